@@ -1,20 +1,31 @@
-/** dnsmasq as a forwarder of `.consul` names and reverse lookups to the agent, and as the agent's recursor. */
+/**
+ * dnsmasq as a forwarder of `.consul` names and reverse lookups to the agent, and as the agent's recursor.
+ * @module-tag dnsmasq
+ */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { decode, encode, type DecodedMessage } from "dns-packet";
 import { expect, test } from "vitest";
-import { Program, startAgentAt, eventually, http } from "../harness/testkit.ts";
+import { DEADLINE_MS, eventually, nextAddress, Program, startDevAgent } from "../harness/index.ts";
 
-const AGENT = "127.0.0.125";
-const FORWARDER = "127.0.0.126";
-const UPSTREAM = "127.0.0.127";
+const FORWARDER = nextAddress();
+const UPSTREAM = nextAddress();
 const PORT = 18_125;
 
-function dnsmasq(host: string, options: readonly string[]): Program {
+async function startDnsmasq(host: string, options: readonly string[]): Promise<Program> {
   const quiet = ["--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts"];
   const own = [`--listen-address=${host}`, `--port=${PORT}`, "--bind-interfaces", "--pid-file="];
-  return new Program(["dnsmasq", ...quiet, ...own, "--user=", "--cache-size=0", ...options]);
+  const program = new Program([
+    "dnsmasq",
+    ...quiet,
+    ...own,
+    "--user=",
+    "--cache-size=0",
+    ...options,
+  ]);
+  await eventually("dnsmasq responds", () => lookUpOverTcp(host, PORT, "ready.test"), Boolean);
+  return program;
 }
 
 function encodeQuestion(name: string, type: string): Buffer {
@@ -36,9 +47,9 @@ async function lookUpOverUdp(
   const socket = createSocket("udp4");
   try {
     socket.send(encodeQuestion(name, type), port, host);
-    const [answer] = (await once(socket, "message", { signal: AbortSignal.timeout(3000) })) as [
-      Buffer,
-    ];
+    const [answer] = (await once(socket, "message", {
+      signal: AbortSignal.timeout(DEADLINE_MS),
+    })) as [Buffer];
     return decode(answer);
   } finally {
     socket.close();
@@ -66,22 +77,17 @@ const dataOf = ({ answers }: DecodedMessage): unknown[] =>
   answers.map((record) => (record.type === "OPT" ? undefined : record.data));
 
 test("dnsmasq forwards .consul names and reverse lookups to the agent", async () => {
-  await using _agent = await startAgentAt(AGENT);
-  await using forwarder = dnsmasq(FORWARDER, [
-    `--server=/consul/${AGENT}#8600`,
-    `--rev-server=10.7.0.0/16,${AGENT}#8600`,
+  await using agent = await startDevAgent();
+  await using _forwarder = await startDnsmasq(FORWARDER, [
+    `--server=/consul/${agent.address}#8600`,
+    `--rev-server=10.7.0.0/16,${agent.address}#8600`,
   ]);
   for (let i = 1; i <= 40; i++) {
     const Service = { Service: "web", Port: 8000 + i };
     const body = JSON.stringify({ Node: `n${i}`, Address: `10.7.0.${i}`, Service });
-    await http(AGENT, "/v1/catalog/register", { method: "PUT", body });
+    await agent.request("/v1/catalog/register", { method: "PUT", body });
   }
-  const node = await eventually(
-    "dnsmasq responds",
-    () => lookUpOverUdp(FORWARDER, PORT, "n1.node.consul"),
-    ({ rcode }) => rcode === "NOERROR",
-  ).catch((error: unknown) => expect.fail(`${String(error)} ${forwarder.output}`));
-  expect(dataOf(node)).toEqual(["10.7.0.1"]);
+  expect(dataOf(await lookUpOverUdp(FORWARDER, PORT, "n1.node.consul"))).toEqual(["10.7.0.1"]);
   expect(dataOf(await lookUpOverTcp(FORWARDER, PORT, "web.service.consul"))).toHaveLength(40);
   const srv = await lookUpOverUdp(FORWARDER, PORT, "_web._tcp.service.consul", "SRV");
   expect(dataOf(srv)[0]).toMatchObject({ priority: 1, weight: 1 });
@@ -93,22 +99,21 @@ test("dnsmasq forwards .consul names and reverse lookups to the agent", async ()
 });
 
 test("the agent forwards other names to dnsmasq, including those that are addresses of services", async () => {
-  await using _agent = await startAgentAt(AGENT, [`-recursor=${UPSTREAM}:${PORT}`]);
-  await using upstream = dnsmasq(UPSTREAM, ["--address=/outside.test/198.51.100.7"]);
+  const flags = [`-recursor=${UPSTREAM}:${PORT}`, '-hcl=dns_config { recursor_timeout = "2m" }'];
+  await using agent = await startDevAgent({ flags });
+  await using _upstream = await startDnsmasq(UPSTREAM, ["--address=/outside.test/198.51.100.7"]);
   const Service = { Service: "ext", Address: "db.outside.test" };
   const body = JSON.stringify({ Node: "n1", Address: "10.7.0.1", Service });
-  await http(AGENT, "/v1/catalog/register", { method: "PUT", body });
-  const first = await eventually(
-    "dnsmasq responds to the agent",
-    () => lookUpOverUdp(AGENT, 8600, "www.outside.test"),
-    ({ rcode }) => rcode === "NOERROR",
-  ).catch((error: unknown) => expect.fail(`${String(error)} ${upstream.output}`));
+  await agent.request("/v1/catalog/register", { method: "PUT", body });
+  const first = await lookUpOverUdp(agent.address, 8600, "www.outside.test");
   expect(dataOf(first)).toEqual(["198.51.100.7"]);
-  expect(dataOf(await lookUpOverTcp(AGENT, 8600, "www.outside.test"))).toEqual(["198.51.100.7"]);
-  expect(dataOf(await lookUpOverUdp(AGENT, 8600, "ext.service.consul"))).toEqual([
+  expect(dataOf(await lookUpOverTcp(agent.address, 8600, "www.outside.test"))).toEqual([
+    "198.51.100.7",
+  ]);
+  expect(dataOf(await lookUpOverUdp(agent.address, 8600, "ext.service.consul"))).toEqual([
     "db.outside.test",
     "198.51.100.7",
   ]);
-  const own = await lookUpOverUdp(AGENT, 8600, "n1.node.consul");
+  const own = await lookUpOverUdp(agent.address, 8600, "n1.node.consul");
   expect([own.flag_aa, own.flag_ra]).toEqual([true, true]);
 });

@@ -1,36 +1,18 @@
 /**
  * Runs Nomad, Traefik, OpenTofu and Vault with the files and the policies of docs/integrations.md. They use a client agent of a cluster
  * with only TLS, and with ACLs that deny. scripts/peers.sh installs them.
+ * @module-tag root-namespaces
+ * @module-tag curl
  */
 import { existsSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ENVOY_VERSIONS, type HealthCheck } from "../../src/model/index.ts";
+import type { HealthCheck } from "../../src/model/index.ts";
+import { ENVOYS, findProgram } from "../harness/index.ts";
 import { meshJob } from "./nomad-job.ts";
-import { ADDRESS, findMissing, SecureMachine, type ProgramToken } from "./secure-machine.ts";
+import { ADDRESS, SecureMachine, type ProgramToken } from "./secure-machine.ts";
 
-const ENVOYS = { newest: "envoy", oldest: `envoy-${ENVOY_VERSIONS.at(-1)}` };
-const CNI_PLUGINS = (process.env["PATH"] ?? "")
-  .split(delimiter)
-  .map((directory) => join(directory, "cni-plugins"))
-  .find((directory) => existsSync(directory));
-/** The features of the kernel that the plugins use. */
-const BRIDGE_PROBE = `
-test -d "${CNI_PLUGINS}" || { echo no cni-plugins in PATH >&2; exit 1; }
-ip link add one type veth peer name other
-iptables -t nat -A POSTROUTING -m comment --comment a -m mark --mark 1 -m conntrack --ctstate NEW -j MASQUERADE
-iptables -t nat -A OUTPUT -p tcp -m multiport --dports 1 -m addrtype --dst-type LOCAL -j DNAT --to-destination 10.0.0.1`;
-
-const missing = {
-  machine: await findMissing([]),
-  nomad: await findMissing(["nomad", "iptables", ...Object.values(ENVOYS)], BRIDGE_PROBE),
-  traefik: await findMissing(["traefik"]),
-  tofu: await findMissing(["tofu"]),
-  vault: await findMissing(["vault"]),
-};
-for (const [name, reason] of Object.entries(missing)) {
-  if (reason !== undefined) console.log(`SKIPPED: ${name}: ${reason}`);
-}
+const JOB_ENVOYS = { newest: "envoy", oldest: ENVOYS.at(-1) ?? "" };
 
 let machine: SecureMachine;
 
@@ -52,7 +34,7 @@ const NOMAD_CLIENT = `
 client {
   enabled = true
   network_interface = "eth0"
-  cni_path = "${CNI_PLUGINS}"
+  cni_path = "${findProgram("cni-plugins")}"
   cpu_total_compute = 4000
   memory_total_mb = 4000
   options {
@@ -70,16 +52,13 @@ plugin "raw_exec" {
 const intend = (source: string, destination: string, Action: string) =>
   machine.api(`connect/intentions/exact?source=${source}&destination=${destination}`, { Action });
 
-describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 300_000 }, () => {
+describe("a secure cluster", () => {
   beforeAll(() => (machine = new SecureMachine()).boot());
   afterAll(() => machine[Symbol.asyncDispose]());
 
-  // A second attempt would find the tokens and the programs of the first one.
-  const concurrent = { concurrent: true };
-
-  test.skipIf(missing.nomad !== undefined)(
+  test(
     "Nomad runs two sidecars, an exposed check and an ingress gateway; an intention stops the traffic",
-    concurrent,
+    { concurrent: true, tags: ["nomad", "cni-plugins", "iptables", ...Object.values(JOB_ENVOYS)] },
     async () => {
       const tokens = [
         await machine.createToken("nomad-server"),
@@ -101,7 +80,7 @@ describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 30
       await machine.api("kv/shop/greeting", "hello");
       await intend("edge", "web", "allow");
       await intend("web", "api", "allow");
-      machine.write("shop.nomad", meshJob(ENVOYS));
+      machine.write("shop.nomad", meshJob(JOB_ENVOYS));
       const readNodes = () => machine.request("http://127.0.0.1:4646/v1/nodes");
       await machine.until("the client finds the server", async () =>
         (await readNodes()).includes('"ready"'),
@@ -151,9 +130,9 @@ describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 30
     },
   );
 
-  test.skipIf(missing.traefik !== undefined)(
+  test(
     "Traefik routes to the healthy instances of a service",
-    concurrent,
+    { concurrent: true, tags: ["traefik"] },
     async () => {
       const token = await machine.createToken("traefik");
       const own = `entryPoints: { web: { address: ":8000" } }\nglobal: { checkNewVersion: false }\n`;
@@ -186,9 +165,9 @@ describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 30
     },
   );
 
-  test.skipIf(missing.tofu !== undefined)(
+  test(
     "OpenTofu locks its state, and stores one that exceeds the size of a key",
-    concurrent,
+    { concurrent: true, tags: ["tofu"] },
     async () => {
       const token = await machine.createToken("tofu");
       // The state has the text twice. The provisioner holds the lock until the test creates a file.
@@ -225,8 +204,9 @@ describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 30
     },
   );
 
-  test.skipIf(missing.vault !== undefined)(
+  test(
     "Vault keeps its data through a change of the leader, and of its active instance",
+    { tags: ["vault"] },
     async () => {
       const token = await machine.createToken("vault");
       const ports = [8200, 8210] as const;
@@ -251,6 +231,7 @@ describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 30
         );
         return found.map(({ Service }) => Service.Port).join();
       };
+      /** Vault refuses requests while its instances elect the active one. */
       const store = (port: number, key: string) =>
         machine.until(`Vault stores ${key}`, () => vault(port, `secret/${key}`, { key }), "204 ");
 
@@ -269,7 +250,7 @@ describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 30
         await machine.until("the first instance is active", readActive, "8200");
       }
       expect(await vault(8200, "sys/mounts/secret", { type: "kv" })).toBe("204 ");
-      await store(8200, "before");
+      expect(await vault(8200, "secret/before", { key: "before" })).toBe("204 ");
       await token.expectLeastPolicy();
 
       await machine.replaceLeader();

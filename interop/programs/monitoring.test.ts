@@ -1,15 +1,26 @@
-/** Tests the Grafana dashboard and the alert rules of packaging/monitoring with Prometheus and a cluster. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+/**
+ * Tests the Grafana dashboard and the alert rules of packaging/monitoring with Prometheus and a cluster.
+ * @module-tag consul-1_8
+ * @module-tag prometheus
+ * @module-tag promtool
+ */
+import { Resolver } from "node:dns/promises";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Certificates } from "../harness/certificates.ts";
-import { waitForLeader, ServerFleet } from "../harness/server-fleet.ts";
-import { eventually, http, Program, run } from "../harness/testkit.ts";
+import {
+  Certificates,
+  Cluster,
+  createDirectory,
+  eventually,
+  nextAddress,
+  Program,
+  run,
+} from "../harness/index.ts";
 
-const ADDRESSES = ["127.0.35.11", "127.0.35.12", "127.0.35.13"] as const;
-const PROMETHEUS = "127.0.35.14:9090";
+const PROMETHEUS = `${nextAddress()}:9090`;
 const FILES = fileURLToPath(new URL("../../packaging/monitoring/", import.meta.url));
 
 interface Dashboard {
@@ -26,40 +37,41 @@ const alerts = [
   ),
 ].map(([, name = "", expr = ""]) => [name, expr] as const);
 
-const directory = mkdtempSync(join(tmpdir(), "rollcall-monitoring-"));
-const telemetry =
-  '-hcl=telemetry {\n prometheus_retention_time = "60s"\n disable_hostname = true\n}';
-const certificates = new Certificates();
-const fleet = new ServerFleet([
-  "-bootstrap-expect=3",
-  `-hcl=connect { enabled = true } backup { path = "${directory}" } ${certificates.ca} ${certificates.files("server")}`,
-  telemetry,
-  ...ADDRESSES.map((address) => `-retry-join=${address}`),
-]);
+const SETTINGS = `
+connect { enabled = true }
+performance { raft_multiplier = 3 }
+telemetry { prometheus_retention_time = "1h", disable_hostname = true }`;
+
+let certificates: Certificates;
 let prometheus: Program | undefined;
+let cluster: Cluster;
 let load: Promise<void> | undefined;
 const loadState = { isStopped: false };
 
 /** Sends writes, refused writes, reads and DNS queries until the tests end, so that every metric has a value. */
 async function generateLoad(): Promise<void> {
   for (let i = 0; !loadState.isStopped; i += 1) {
-    const address = ADDRESSES[i % ADDRESSES.length] as string;
-    await http(address, "/v1/kv/a", { method: "PUT", body: String(i) });
-    await http(address, `/v1/kv/${"a".repeat(9000)}`, { method: "PUT" });
-    await http(address, "/v1/health/service/consul");
-    await run([process.execPath, "-e", DNS_QUERY, `${address}:8600`]);
+    for (const server of cluster.servers) {
+      await server.request("/v1/kv/a", { method: "PUT", body: String(i) });
+      await server.request(`/v1/kv/${"a".repeat(9000)}`, { method: "PUT" });
+      await server.request("/v1/health/service/consul");
+      const dns = new Resolver();
+      dns.setServers([`${server.address}:8600`]);
+      // The name exists only after the leader has registered the servers.
+      await dns.resolve4("consul.service.consul").catch(() => {});
+    }
+    await sleep(250);
   }
 }
-const DNS_QUERY = `const { Resolver } = require("dns").promises;
-  const dns = new Resolver(); dns.setServers([process.argv[1]]); dns.resolve4("consul.service.consul")`;
 
 beforeAll(async () => {
+  const directory = createDirectory();
+  certificates = new Certificates();
   await certificates.createCa();
   await certificates.create("server");
-  for (const [i, address] of ADDRESSES.entries()) {
-    fleet.start({ name: `s${i + 1}`, address, implementation: "rollcall-1.16" });
-  }
-  const targets = ADDRESSES.map((address) => `"${address}:8500"`).join();
+  const paths = `backup { path = "${directory}" } ${certificates.ca} ${certificates.files("server")}`;
+  cluster = new Cluster({ servers: 3, flags: [`-hcl=${SETTINGS}`, `-hcl=${paths}`] });
+  const targets = cluster.servers.map(({ address }) => `"${address}:8500"`).join();
   const config = join(directory, "prometheus.yml");
   writeFileSync(
     config,
@@ -78,17 +90,15 @@ scrape_configs:
     `--storage.tsdb.path=${join(directory, "data")}`,
     `--web.listen-address=${PROMETHEUS}`,
   ]);
-  await waitForLeader(ADDRESSES, 90_000);
+  await cluster.waitForLeader();
   load = generateLoad();
-}, 120_000);
+});
 
 afterAll(async () => {
   loadState.isStopped = true;
-  await load?.catch(() => {});
+  await load;
   await prometheus?.kill("SIGKILL");
-  await fleet[Symbol.asyncDispose]();
   certificates[Symbol.dispose]();
-  rmSync(directory, { recursive: true, force: true });
 });
 
 /** Runs a PromQL query, and returns the values that are numbers. */
@@ -109,7 +119,6 @@ test.each([...queries, ...alerts])("%s: %s", async (_, expr) => {
     expr,
     () => queryPrometheus(expr),
     (values) => values.length > 0,
-    50_000,
   );
 });
 
@@ -154,7 +163,6 @@ test.each([
     expr,
     () => queryPrometheus(expr),
     ({ length }) => length === count,
-    50_000,
   );
 });
 
@@ -171,7 +179,7 @@ test("Prometheus accepts all alert rules", async () => {
 });
 
 test("promtool accepts the metrics, except for the names that Consul chose", async () => {
-  const { body } = await http(ADDRESSES[0], "/v1/agent/metrics?format=prometheus");
+  const { body } = await cluster.agent("s1").request("/v1/agent/metrics?format=prometheus");
   const { stderr } = await run(["promtool", "check", "metrics"], body);
   const problems = stderr.split("\n").filter((line) => line !== "");
   const aboutNames = /camelCase|"_total" suffix|abbreviated units|base unit|reserved suffix/;

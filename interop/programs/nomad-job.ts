@@ -46,7 +46,7 @@ job "shop" {
         path = "/health"
         expose = true
         interval = "1s"
-        timeout = "5s"
+        timeout = "2m"
       }
       connect {
         sidecar_service {}

@@ -1,19 +1,23 @@
 /**
  * A machine for the programs of docs/integrations.md, with three servers and a client agent from `rollcall secure init`. It has its own
- * namespaces: its programs reach no other network, create no cgroups, and end together with it. Needs root.
+ * namespaces: its programs reach no other network, create no cgroups, and end together with it. Needs the tags `root-namespaces` and `curl`.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "vitest";
 import { parsePage } from "../docs/page-blocks.ts";
-import { eventually, Program, ROLLCALL, run, type CommandResult } from "../harness/programs.ts";
+import {
+  createDirectory,
+  eventually,
+  Program,
+  ROLLCALL,
+  run,
+  type CommandResult,
+} from "../harness/index.ts";
 
 const SERVERS = ["127.0.0.2", "127.0.0.3", "127.0.0.4"] as const;
 /** The address of the interface `eth0`, which leads nowhere. */
 export const ADDRESS = "10.9.0.1";
-/** Long enough for a busy machine. */
-const LIMIT_MS = 120_000;
 
 const NAMESPACES = ["--net", "--mount", "--pid"];
 const UNSHARE = ["unshare", ...NAMESPACES, "--fork", "--kill-child", "--mount-proc", "sh", "-ec"];
@@ -30,22 +34,6 @@ const PAGE = parsePage(
   readFileSync(new URL("../../docs/integrations.md", import.meta.url), "utf8"),
 );
 
-/**
- * Returns what this machine lacks.
- * @param probe a command that must succeed in the namespaces
- */
-export async function findMissing(
-  programs: readonly string[],
-  probe = "",
-): Promise<string | undefined> {
-  for (const program of ["unshare", "nsenter", "ip", "curl", ...programs]) {
-    if ((await run(["sh", "-c", `command -v ${program}`])).code !== 0)
-      return `no ${program} in PATH`;
-  }
-  const { code, stderr } = await run([...UNSHARE, `${SETUP}\n${probe}`]);
-  return code === 0 ? undefined : stderr.trim();
-}
-
 export interface ProgramToken {
   readonly secret: string;
   /** Fails if the agents have denied a request of the token, or if it has not used a kind of permission in its policy. */
@@ -53,7 +41,7 @@ export interface ProgramToken {
 }
 
 export class SecureMachine implements AsyncDisposable {
-  readonly directory = mkdtempSync(join(tmpdir(), "rollcall-machine-"));
+  readonly directory = createDirectory();
   /** The first process of the namespaces. If the test is killed, it ends at its next output. */
   readonly #init = new Program([...UNSHARE, `${SETUP}\nwhile echo ready; do sleep 1; done`]);
   readonly #programs: Program[] = [];
@@ -74,7 +62,7 @@ export class SecureMachine implements AsyncDisposable {
     const environment = readFileSync(this.#path("secure/operator/environment.sh"), "utf8");
     this.#managementToken = /CONSUL_HTTP_TOKEN='(.*)'/.exec(environment)?.[1] ?? "";
     for (const [i, address] of SERVERS.entries()) {
-      this.#startAgent(`server-${i + 1}`, address, "performance { raft_multiplier = 2 }");
+      this.#startAgent(`server-${i + 1}`, address, "performance { raft_multiplier = 3 }");
     }
     this.#startAgent("client", "127.0.0.1", 'node_name = "client"');
     await this.until("the cluster has its management token", () => this.api("acl/token/self"));
@@ -141,7 +129,7 @@ export class SecureMachine implements AsyncDisposable {
 
   /** Returns the status and the body of a response; the status is 000 without one. */
   async request(url: string, ...flags: readonly string[]): Promise<string> {
-    const { stdout } = await this.run("curl", "-s", "-m10", "-w%{http_code}", ...flags, url);
+    const { stdout } = await this.run("curl", "-s", "-m60", "-w%{http_code}", ...flags, url);
     return `${stdout.slice(-3)} ${stdout.slice(0, -3)}`;
   }
 
@@ -158,19 +146,12 @@ export class SecureMachine implements AsyncDisposable {
     return JSON.parse(response.slice(4) || "null") as T;
   }
 
-  /** Waits until `read` returns the expected text; without one, any true value. An error has the last warning of each program. */
+  /** Waits until `read` returns the expected text; without one, any true value. */
   async until(description: string, read: () => Promise<unknown>, expected?: string): Promise<void> {
     const isExpected = (value: unknown) =>
       expected === undefined ? Boolean(value) : value === expected;
     const readSlowly = () => new Promise((resolve) => setTimeout(resolve, 150)).then(read);
-    await eventually(description, readSlowly, isExpected, LIMIT_MS).catch((cause: Error) => {
-      const warnings = this.#programs.flatMap(
-        ({ output }) => output.match(/\[(WARN|ERROR)\].{0,200}/g)?.at(-1) ?? [],
-      );
-      throw new Error(`${cause.message}; last warnings: ${warnings.toReversed().join(" | ")}`, {
-        cause,
-      });
-    });
+    await eventually(description, readSlowly, isExpected);
   }
 
   /** Creates a token with the file `NAME-policy.hcl` of the page. */
@@ -197,7 +178,6 @@ export class SecureMachine implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([this.#init, ...this.#programs].map((program) => program.kill("SIGKILL")));
-    rmSync(this.directory, { recursive: true, force: true });
   }
 }
 

@@ -3,17 +3,20 @@
  * each tool works, and needs every rule. tools-prometheus, tools-haproxy and patroni test the policies of these tools.
  */
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { eventually, http, Program, ROLLCALL, run } from "../harness/testkit.ts";
-import { ACL_FLAG, putAsRoot, ROOT, ToolToken } from "./tool-policies.ts";
-
-const directory = mkdtempSync(join(tmpdir(), "rollcall-policies-"));
-afterAll(() => rmSync(directory, { recursive: true }));
+import {
+  createDirectory,
+  eventually,
+  nextAddress,
+  run,
+  tagsOf,
+  type AgentProcess,
+} from "../harness/index.ts";
+import { putAsRoot, startAgentWithAcls, ToolToken } from "./tool-policies.ts";
 
 /** For each line of their input, they print as JSON which operations succeed. */
 const PYTHON = `
@@ -22,14 +25,14 @@ c = consul.Consul(host=sys.argv[1])
 c.http.session.headers["X-Consul-Token"] = sys.argv[2]
 
 def register():
-    return c.agent.service.register("worker", check=consul.Check.ttl("30s"))
+    return c.agent.service.register("worker", check=consul.Check.ttl("1h"))
 
 def store():
     c.kv.put("worker/settings", "x")
     return c.kv.get("worker/settings")[1]["Value"] == b"x"
 
 def lock():
-    session = c.session.create(ttl=10, lock_delay=0)
+    session = c.session.create(ttl=3600, lock_delay=0)
     acquired = c.kv.put("worker/lock", "", acquire=session)
     c.session.destroy(session)
     return acquired
@@ -51,7 +54,7 @@ const [host, token] = process.argv.slice(2);
 const consul = new Consul({ host, defaults: { token } });
 const operations = {
   async register() {
-    await consul.agent.service.register({ name: "worker", check: { ttl: "30s" } });
+    await consul.agent.service.register({ name: "worker", check: { ttl: "1h" } });
     await consul.agent.check.pass({ id: "service:worker" });
     return true;
   },
@@ -60,7 +63,7 @@ const operations = {
     return (await consul.kv.get("worker/settings")).Value === "x";
   },
   async lock() {
-    const { ID } = await consul.session.create({ ttl: "10s", lockdelay: "0s" });
+    const { ID } = await consul.session.create({ ttl: "1h", lockdelay: "0s" });
     const acquired = await consul.kv.set({ key: "worker/lock", value: "", acquire: ID });
     await consul.session.destroy(ID);
     return acquired;
@@ -105,87 +108,96 @@ const OUTPUT: Readonly<Record<string, string>> = {
   "catalog services": "web",
 };
 
-const exists = async (program: string): Promise<boolean> =>
-  (await run(["sh", "-c", `command -v ${program}`])).code === 0;
-const missing: string[] = [];
-for (const { library } of LIBRARIES) if (!(await exists(library))) missing.push(library);
-if (missing.length > 0) console.log(`SKIPPED: not installed: ${missing.join(", ")}`);
-
-describe.each([
-  ["Rollcall", ROLLCALL, "127.0.0.141"],
-  ["Consul", "consul", "127.0.0.142"],
-])("with an agent of %s", (_, agentProgram, address) => {
-  let agent: Program;
-  beforeAll(async () => {
-    const flags = ["-dev", "-node=n1", `-bind=${address}`, `-client=${address}`, ACL_FLAG];
-    agent = new Program([agentProgram, "agent", ...flags]);
-    await eventually(
-      "the agent has the management token",
-      () => http(address, "/v1/acl/tokens", { headers: { "X-Consul-Token": ROOT } }),
-      ({ status }) => status === 200,
-    );
-    await putAsRoot(address, "/v1/agent/service/register", { Name: "web", Port: 80 });
-    await putAsRoot(address, "/v1/kv/worker/settings", "x");
-  });
-  afterAll(() => agent[Symbol.asyncDispose]());
-
-  test.for(LIBRARIES)("$library", async ({ library, program }, { skip }) => {
-    if (missing.includes(library)) return skip();
-    const token = await ToolToken.create(address, "worker");
-    const file = join(directory, library);
-    writeFileSync(file, program);
-    const child = spawn(library, [file, address, token.secret], {
-      stdio: ["pipe", "pipe", "inherit"],
+for (const [title, implementation] of [
+  ["Rollcall", "rollcall"],
+  ["Consul", "consul-1.8"],
+] as const)
+  describe(`with an agent of ${title}`, { tags: tagsOf(implementation) }, () => {
+    const address = nextAddress();
+    let agent: AgentProcess;
+    beforeAll(async () => {
+      agent = await startAgentWithAcls({ implementation, address, name: "n1" });
+      await putAsRoot(address, "/v1/agent/service/register", { Name: "web", Port: 80 });
+      await putAsRoot(address, "/v1/kv/worker/settings", "x");
+      await eventually(
+        "the catalog has the service, and the check of its node",
+        () => agent.request("/v1/health/service/web?passing"),
+        ({ body }) => body.includes("serfHealth"),
+      );
     });
-    const results = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-    const operate = async (): Promise<unknown> => {
-      child.stdin.write("\n");
-      const { value } = await results.next();
-      return JSON.parse(value ?? '"the program has ended"') as unknown;
-    };
-    expect(await operate()).toEqual(ALL);
-    for (const [i, rule] of token.rules.entries()) {
-      await token.without(rule, async () => expect(await operate()).toEqual(WITHOUT_RULE[i]));
-    }
-    child.stdin.end();
-    await once(child, "close");
-  });
+    afterAll(() => agent[Symbol.asyncDispose]());
 
-  /** Runs `consul`, and returns whether it succeeds with this text in its output. */
-  const prints = async (
-    { secret }: ToolToken,
-    command: readonly string[],
-    text: string,
-  ): Promise<boolean> => {
-    const env = [`CONSUL_HTTP_ADDR=${address}:8500`, `CONSUL_HTTP_TOKEN=${secret}`];
-    const { code, stdout } = await run(["env", ...env, "consul", ...command]);
-    return code === 0 && stdout.includes(text);
-  };
-
-  test("consul: commands that read need only their own rule", async () => {
-    const token = await ToolToken.create(address, "read-all");
-    const commands = token.rules.flatMap((rule) =>
-      rule.comment.split(", ").map((command) => ({ rule, command })),
-    );
-    expect(commands.map(({ command }) => command)).toEqual(Object.keys(OUTPUT));
-    for (const { rule, command } of commands) {
-      const isAllowed = () => prints(token, command.split(" "), OUTPUT[command] ?? "");
-      await token.setRules([rule]);
-      expect(await isAllowed(), command).toBe(true);
-      await token.without(rule, async () => expect(await isAllowed(), command).toBe(false));
-    }
-  });
-
-  test.each([
-    ["lock", ["lock", "locks/job", "echo done"], "done"],
-    ["backup", ["snapshot", "save", join(directory, "backup.snap")], "Saved"],
-  ])("consul needs every rule of %s.hcl", async (policy, command, text) => {
-    const token = await ToolToken.create(address, policy);
-    expect(await prints(token, command, text)).toBe(true);
-    for (const rule of token.rules) {
-      await token.without(rule, async () => {
-        expect(await prints(token, command, text), rule.text).toBe(false);
+    for (const { library, program } of LIBRARIES)
+      test(library, { tags: [library] }, async () => {
+        const token = await ToolToken.create(address, "worker");
+        const file = join(createDirectory(), library);
+        writeFileSync(file, program);
+        const child = spawn(library, [file, address, token.secret], {
+          stdio: ["pipe", "pipe", "inherit"],
+        });
+        const results = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+        const operate = async (): Promise<unknown> => {
+          child.stdin.write("\n");
+          const { value } = await results.next();
+          return JSON.parse(value ?? '"the program has ended"') as unknown;
+        };
+        expect(await operate()).toEqual(ALL);
+        for (const [i, rule] of token.rules.entries()) {
+          await token.without(rule, async () => expect(await operate()).toEqual(WITHOUT_RULE[i]));
+        }
+        child.stdin.end();
+        await once(child, "close");
       });
-    }
+
+    /** Runs `consul`, and returns whether it succeeds with this text in its output. */
+    const prints = async (
+      { secret }: ToolToken,
+      command: readonly string[],
+      text: string,
+    ): Promise<boolean> => {
+      const env = [`CONSUL_HTTP_ADDR=${address}:8500`, `CONSUL_HTTP_TOKEN=${secret}`];
+      const { code, stdout } = await run([
+        "env",
+        `--chdir=${createDirectory()}`,
+        ...env,
+        "consul",
+        ...command,
+      ]);
+      return code === 0 && stdout.includes(text);
+    };
+
+    test(
+      "consul: commands that read need only their own rule",
+      { tags: ["consul-1_8"] },
+      async () => {
+        const token = await ToolToken.create(address, "read-all");
+        const commands = token.rules.flatMap((rule) =>
+          rule.comment.split(", ").map((command) => ({ rule, command })),
+        );
+        expect(commands.map(({ command }) => command)).toEqual(Object.keys(OUTPUT));
+        for (const { rule, command } of commands) {
+          const isAllowed = () => prints(token, command.split(" "), OUTPUT[command] ?? "");
+          await token.setRules([rule]);
+          expect(await isAllowed(), command).toBe(true);
+          await token.without(rule, async () => expect(await isAllowed(), command).toBe(false));
+        }
+      },
+    );
+
+    test.for([
+      ["lock", ["lock", "locks/job", "echo done"], "done"],
+      ["backup", ["snapshot", "save", "backup.snap"], "Saved"],
+    ] as const)(
+      "consul needs every rule of %s.hcl",
+      { tags: ["consul-1_8"] },
+      async ([policy, command, text]) => {
+        const token = await ToolToken.create(address, policy);
+        expect(await prints(token, command, text)).toBe(true);
+        for (const rule of token.rules) {
+          await token.without(rule, async () => {
+            expect(await prints(token, command, text), rule.text).toBe(false);
+          });
+        }
+      },
+    );
   });
-});

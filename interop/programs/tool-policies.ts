@@ -2,12 +2,33 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parsePage } from "../docs/page-blocks.ts";
-import { http } from "../harness/testkit.ts";
+import {
+  eventually,
+  http,
+  startDevAgent,
+  type AgentOptions,
+  type AgentProcess,
+} from "../harness/index.ts";
 
 /** Secret of the management token of `ACL_FLAG`. */
 export const ROOT = "11111111-2222-4333-8444-555555555555";
 /** Enables ACLs in agents of Rollcall and Consul. */
 export const ACL_FLAG = `-hcl=acl { enabled = true default_policy = "deny" tokens { master = "${ROOT}" agent = "${ROOT}" } }`;
+
+export async function waitForManagementToken(address: string): Promise<void> {
+  await eventually(
+    "the management token exists",
+    () => http(address, "/v1/acl/tokens", { headers: { "X-Consul-Token": ROOT } }),
+    ({ status }) => status === 200,
+  );
+}
+
+/** Starts a development agent with `ACL_FLAG`. Its `request` sends the management token. */
+export async function startAgentWithAcls(options: AgentOptions): Promise<AgentProcess> {
+  const agent = await startDevAgent({ ...options, flags: [ACL_FLAG], token: ROOT });
+  await waitForManagementToken(agent.address);
+  return agent;
+}
 
 const page = parsePage(
   readFileSync(fileURLToPath(new URL("../../docs/integrations.md", import.meta.url)), "utf8"),

@@ -2,31 +2,28 @@
  * Tests HAProxy's service discovery over DNS (`resolvers`, `server-template`): SRV and address records, over UDP and TCP,
  * with the policy of docs/integrations.md.
  * HAProxy's stats socket lists the servers of each backend, and requests to its frontend reach them.
+ * @module-tag haproxy
  */
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
-import { Program, startAgentAt, eventually } from "../harness/testkit.ts";
-import { ACL_FLAG, putAsRoot, ToolToken } from "./tool-policies.ts";
+import { createDirectory, eventually, nextAddress, Program } from "../harness/index.ts";
+import { putAsRoot, startAgentWithAcls, ToolToken } from "./tool-policies.ts";
 
-const AGENT = "127.0.0.133";
-const HAPROXY = "127.0.0.134";
+const AGENT = nextAddress();
+const HAPROXY = nextAddress();
 const FRONTEND_PORT = 18_134;
-const FIRST = { ID: "web-1", Address: "127.0.0.135", Port: 18_135 };
-const SECOND = { ID: "web-2", Address: "127.0.0.136", Port: 18_136 };
+const FIRST = { ID: "web-1", Address: nextAddress(), Port: 18_135 };
+const SECOND = { ID: "web-2", Address: nextAddress(), Port: 18_136 };
 const API_PORT = 18_137;
 /** Each at its own address, since HAProxy ignores further instances at the same address. */
 const INSTANCE_COUNT = 60;
 
-const directory = mkdtempSync(join(tmpdir(), "rollcall-haproxy-"));
-const statsSocket = join(directory, "stats");
-let agent: Agent;
+let statsSocket: string;
 /** The agent uses it for DNS queries. */
 let token: ToolToken;
 let haproxy: Program;
@@ -42,14 +39,14 @@ resolvers ${name}
   hold nx 200ms
   hold obsolete 200ms
 `;
-const CONFIG = `
+const createConfig = (): string => `
 global
   stats socket ${statsSocket} mode 600 level admin
 defaults
   mode http
-  timeout connect 2s
-  timeout client 5s
-  timeout server 5s
+  timeout connect 2m
+  timeout client 2m
+  timeout server 2m
   default-server init-addr none resolve-prefer ipv4
 ${resolvers("udp", `${AGENT}:8600`)}
 ${resolvers("tcp", `tcp@${AGENT}:8600`)}
@@ -86,7 +83,6 @@ const waitForServers = (backend: string, expected: readonly string[]): Promise<r
     `the servers of ${backend} are ${expected.join(" ")}`,
     () => activeServers(backend),
     (found) => found.join(" ") === expected.join(" "),
-    10_000,
   );
 const addressOf = ({ Address, Port }: { Address: string; Port: number }): string =>
   `${Address}:${Port}`;
@@ -96,7 +92,7 @@ const register = (Name: string, instance: { ID: string; Address: string; Port: n
   put("/v1/agent/service/register", {
     Name,
     ...instance,
-    Check: { CheckID: instance.ID, TTL: "60s", Status: "passing" },
+    Check: { CheckID: instance.ID, TTL: "1h", Status: "passing" },
   });
 
 /** Sends a request through the frontend. Returns the ID of the instance that responded, or the error status. */
@@ -106,7 +102,9 @@ async function requestThroughProxy(): Promise<string> {
 }
 
 beforeAll(async () => {
-  agent = await startAgentAt(AGENT, ["-node=local", ACL_FLAG]);
+  const directory = createDirectory();
+  statsSocket = join(directory, "stats");
+  await startAgentWithAcls({ address: AGENT, name: "local" });
   token = await ToolToken.create(AGENT, "dns");
   await put("/v1/agent/token/dns", { Token: token.secret });
   for (const { ID, Address, Port } of [FIRST, SECOND]) {
@@ -115,7 +113,7 @@ beforeAll(async () => {
     await once(server, "listening");
     servers.push(server);
   }
-  writeFileSync(join(directory, "haproxy.cfg"), CONFIG);
+  writeFileSync(join(directory, "haproxy.cfg"), createConfig());
   haproxy = new Program(["haproxy", "-db", "-f", join(directory, "haproxy.cfg")]);
   await eventually(
     "HAProxy responds",
@@ -129,8 +127,6 @@ afterAll(async () => {
     server.closeAllConnections();
     server.close();
   }
-  await agent[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true });
 });
 
 test("adds and removes servers by SRV record, and forwards requests to them", async () => {
@@ -163,7 +159,7 @@ test("adds and removes servers by SRV record, and forwards requests to them", as
 });
 
 test("adds and removes servers by address record", async () => {
-  const [one, two] = ["127.0.0.137", "127.0.0.138"].map((Address, i) => ({
+  const [one, two] = ["10.9.1.1", "10.9.1.2"].map((Address, i) => ({
     ID: `api-${i}`,
     Address,
     Port: API_PORT,

@@ -1,23 +1,20 @@
 /**
  * Tests Prometheus's service discovery (`consul_sd_configs`) with a Rollcall agent and the policy of docs/integrations.md:
  * Prometheus scrapes registered services with labels from the catalog, and drops deregistered ones.
+ * @module-tag prometheus
  */
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
-import { Program, startAgentAt, eventually } from "../harness/testkit.ts";
-import { ACL_FLAG, putAsRoot, rulesOnPage, ToolToken } from "./tool-policies.ts";
+import { createDirectory, eventually, nextAddress, Program } from "../harness/index.ts";
+import { putAsRoot, rulesOnPage, startAgentWithAcls, ToolToken } from "./tool-policies.ts";
 
-const AGENT = "127.0.0.131";
-const PROMETHEUS = "127.0.0.132";
+const AGENT = nextAddress();
+const PROMETHEUS = nextAddress();
 const SCRAPED_PORT = 18_131;
 
-const directory = mkdtempSync(join(tmpdir(), "rollcall-prometheus-"));
-let agent: Agent;
 let scraped: Server;
 let prometheus: Program;
 
@@ -54,7 +51,8 @@ async function targets(): Promise<readonly Target[]> {
 const put = (path: string, body?: object): Promise<void> => putAsRoot(AGENT, path, body);
 
 beforeAll(async () => {
-  agent = await startAgentAt(AGENT, ["-node=local", ACL_FLAG]);
+  const directory = createDirectory();
+  await startAgentWithAcls({ address: AGENT, name: "local" });
   const jobs = [jobWith("catalog", await ToolToken.create(AGENT, "prometheus"))];
   for (const missing of rulesOnPage("prometheus")) {
     const token = await ToolToken.create(AGENT, "prometheus", missing);
@@ -79,8 +77,6 @@ afterAll(async () => {
   await prometheus[Symbol.asyncDispose]();
   scraped.closeAllConnections();
   scraped.close();
-  await agent[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true });
 });
 
 test("scrapes a service while it is registered", async () => {
@@ -91,7 +87,7 @@ test("scrapes a service while it is registered", async () => {
     Port: SCRAPED_PORT,
     Tags: ["v1", "public"],
     Meta: { team: "red" },
-    Check: { TTL: "60s", Status: "passing" },
+    Check: { TTL: "1h", Status: "passing" },
   });
   const [target] = await eventually(
     "web is a healthy target",
@@ -124,8 +120,11 @@ test("scrapes a service while it is registered", async () => {
   await eventually("web is no target any more", targets, (found) => found.length === 0);
 });
 
-test("Prometheus logs no discovery errors, except for the job that may not read the agent", () => {
-  const errors = prometheus.output.split("\n").filter((line) => /level=(warn|error)/.test(line));
-  expect(errors.length).toBeGreaterThan(0);
+test("Prometheus logs no discovery errors, except for the job that may not read the agent", async () => {
+  const errors = await eventually(
+    "that job logs its error",
+    async () => prometheus.output.split("\n").filter((line) => /level=(warn|error)/.test(line)),
+    ({ length }) => length > 0,
+  );
   expect(errors.filter((line) => !/datacenter name.*agent:read/.test(line))).toEqual([]);
 });

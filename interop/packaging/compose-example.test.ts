@@ -1,12 +1,11 @@
 /** examples/compose: Docker Compose reads the file, and runc starts its containers in network namespaces. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { Container, findContainerError } from "./containers.ts";
+import { Container, CONTAINER_TAGS } from "./containers.ts";
 import { Machines } from "../harness/machines.ts";
-import { eventually, run } from "../harness/programs.ts";
+import { createDirectory, eventually, run } from "../harness/index.ts";
 
 const path = (name: string): string => fileURLToPath(new URL(`../../${name}`, import.meta.url));
 
@@ -26,7 +25,7 @@ interface Service {
   }[];
 }
 
-/** Returns a short name for a service's machine: that of a network interface has at most 15 characters. */
+/** Returns a short name for a service's machine: `Machines` accepts 12 characters. */
 const machineOf = (name: string): string => name.replace(/^service:|erver-/, "");
 
 /** Starts a service as the engine would. @param scratch has the file `hosts`, and gets the volumes */
@@ -46,10 +45,7 @@ function startService(name: string, service: Service, machines: Machines, scratc
   });
 }
 
-test("web finds api until it stops", { timeout: 300_000 }, async ({ skip }) => {
-  const hasCompose = (await run(["sh", "-c", "command -v docker-compose"])).code === 0;
-  const missing = hasCompose ? await findContainerError() : "docker-compose is not installed";
-  if (missing !== undefined) return skip(missing);
+test("web finds api until it stops", { tags: [...CONTAINER_TAGS, "docker-compose"] }, async () => {
   const file = path("examples/compose/compose.yaml");
   const { stdout, stderr } = await run(["docker-compose", "-f", file, "config", "--format=json"]);
   expect(stderr).toBe("");
@@ -58,10 +54,9 @@ test("web finds api until it stops", { timeout: 300_000 }, async ({ skip }) => {
   const entries = Object.entries(services);
   for (const [, { image }] of entries) expect(image).toBe(`rollcall:${version}`);
 
-  const scratch = mkdtempSync(join(tmpdir(), "rollcall-compose-"));
-  onTestFinished(() => rmSync(scratch, { recursive: true, force: true }));
+  const scratch = createDirectory();
   const names = entries.filter(([, one]) => one.network_mode === undefined).map(([name]) => name);
-  await using machines = await Machines.create(names.map(machineOf), "10.83.0");
+  await using machines = await Machines.create(names.map(machineOf));
   const hosts = names.map((name) => `${machines.address(machineOf(name))} ${name}\n`);
   writeFileSync(join(scratch, "hosts"), `127.0.0.1 localhost\n${hosts.join("")}`);
   const containers = new Map<string, Container>();
@@ -77,7 +72,7 @@ test("web finds api until it stops", { timeout: 300_000 }, async ({ skip }) => {
     const port = services["client"]?.ports?.find((one) => one.published === published)?.target;
     const read = async () =>
       (await fetch(`http://${machines.address("client")}:${port}${url}`)).text();
-    return eventually(`${url} has ${expected}`, read, (text) => expected.test(text), 60_000);
+    return eventually(`${url} has ${expected}`, read, (text) => expected.test(text));
   };
   await waitFor("8080", "/", /^web received: hello from api\n$/);
   await waitFor("8500", "/v1/status/peers", /(:8300.*){3}/s);

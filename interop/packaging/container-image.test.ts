@@ -1,22 +1,17 @@
 /** The image of a release under runc, with the inputs of compose files and Dockerfiles that are written for Consul's image. */
-import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Container, findContainerError, type ContainerOptions } from "./containers.ts";
+import { describe, expect, test } from "vitest";
+import { Container, CONTAINER_TAGS, type ContainerOptions } from "./containers.ts";
 import { Machines } from "../harness/machines.ts";
-import { eventually, run } from "../harness/programs.ts";
+import { createDirectory, eventually, run } from "../harness/index.ts";
 import { buildImage } from "./release-files.ts";
 
 const SERVER = ["agent", "-server", "-bootstrap-expect=1", "-bind=127.0.0.1"];
 
-const error = await findContainerError();
-const scratch = mkdtempSync(join(tmpdir(), "rollcall-image-"));
-afterAll(() => rmSync(scratch, { recursive: true, force: true }));
-
 /** Returns a new directory that root owns, as Docker creates it for a mount. */
-function createDirectory(): string {
-  const directory = mkdtempSync(join(scratch, "mount-"));
+function createMount(): string {
+  const directory = createDirectory();
   chmodSync(directory, 0o755);
   return directory;
 }
@@ -33,12 +28,7 @@ async function startAgent(options: ContainerOptions, host = "localhost:8500"): P
   const container = await Container.start(options);
   try {
     const readLeader = () => shell(container, `curl -fsS ${host}/v1/status/leader`);
-    await eventually(
-      "the agent has a leader",
-      readLeader,
-      (text) => text.includes(":8300"),
-      40_000,
-    );
+    await eventually("the agent has a leader", readLeader, (text) => text.includes(":8300"));
     return container;
   } catch (cause) {
     await container[Symbol.asyncDispose]();
@@ -50,13 +40,15 @@ async function startAgent(options: ContainerOptions, host = "localhost:8500"): P
 const userOfAgent = (container: Container): Promise<string> =>
   shell(container, `awk '/^[UG]id/ { print $2 }' /proc/$(pidof consul)/status | paste -sd:`);
 
-describe.skipIf(error !== undefined)(`the container image${error ? ` (${error})` : ""}`, () => {
-  beforeAll(async () => void (await buildImage()), 300_000);
-
+describe("the container image", { tags: CONTAINER_TAGS }, () => {
   test("starts a development agent, and has the tools of Consul's image", async () => {
     await using container = await startAgent({});
     expect(await userOfAgent(container)).toBe("100:1000");
     expect((await container.exec(["consul", "members"])).stdout).toMatch(/^container .* alive /m);
+    const readCatalog = () => shell(container, "curl -fsS localhost:8500/v1/catalog/services");
+    await eventually("the server is in the catalog", readCatalog, (text) =>
+      text.includes("consul"),
+    );
     const commands = {
       "wget -qO- localhost:8500/v1/agent/self | jq -r .Config.NodeName": "container",
       "nslookup -type=a consul.service.consul 127.0.0.1:8600 | tail -n 2": "Address: 127.0.0.1",
@@ -100,14 +92,14 @@ describe.skipIf(error !== undefined)(`the container image${error ? ` (${error})`
 
   test("has /bin/consul as one file that other images can copy", async () => {
     const { root } = await buildImage();
-    const copy = join(scratch, "consul");
+    const copy = join(createDirectory(), "consul");
     await run(["cp", "--no-dereference", join(root, "bin/consul"), copy]);
     expect((await run([copy, "version"])).stdout).toMatch(/^Consul v1\.16\.4\n/);
   });
 
   test("runs with ACLs, another port and another interface, and has no health check", async () => {
     expect((await buildImage()).config).not.toHaveProperty("Healthcheck");
-    await using machines = await Machines.create(["a"], "10.81.0");
+    await using machines = await Machines.create(["a"]);
     const address = machines.address("a");
     const env = {
       CONSUL_BIND_INTERFACE: "eth0",
@@ -128,7 +120,7 @@ describe.skipIf(error !== undefined)(`the container image${error ? ` (${error})`
   });
 
   test("keeps data in a mount that root owns, reads a read-only mount, and reloads on SIGHUP", async () => {
-    const [data, config] = [createDirectory(), createDirectory()];
+    const [data, config] = [createMount(), createMount()];
     const mounts = [
       { source: data, destination: "/consul/data" },
       { source: config, destination: "/consul/config", isReadOnly: true },
@@ -149,7 +141,7 @@ describe.skipIf(error !== undefined)(`the container image${error ? ` (${error})`
   });
 
   test("takes directories, user, addresses and privileged ports from variables", async () => {
-    const [data, config] = [createDirectory(), createDirectory()];
+    const [data, config] = [createMount(), createMount()];
     const env = {
       CONSUL_DATA_DIR: "/data",
       CONSUL_CONFIG_DIR: "/config",
@@ -175,7 +167,7 @@ describe.skipIf(error !== undefined)(`the container image${error ? ` (${error})`
   });
 
   test("changes neither user nor owner with CONSUL_DISABLE_PERM_MGMT", async () => {
-    const mounts = [{ source: createDirectory(), destination: "/consul/data" }];
+    const mounts = [{ source: createMount(), destination: "/consul/data" }];
     await using container = await startAgent({ env: { CONSUL_DISABLE_PERM_MGMT: "" }, mounts });
     expect(await userOfAgent(container)).toBe("0:0");
     expect(await shell(container, "stat -c %u /consul/data")).toBe("0");

@@ -1,10 +1,12 @@
-/** Containers of the release's image, started with runc and with the defaults of Docker. Needs root, runc, umoci and apt. */
+/** Containers of the release's image, started with runc and with the defaults of Docker. */
 import { once } from "node:events";
-import { chownSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chownSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { eventually, Program, run, type CommandResult } from "../harness/programs.ts";
+import { createDirectory, eventually, Program, run, type CommandResult } from "../harness/index.ts";
 import { buildImage, type Image } from "./release-files.ts";
+
+/** The tags of a test that builds the image and runs it. */
+export const CONTAINER_TAGS = ["root-namespaces", "runc", "umoci", "apt-get"];
 
 export interface Mount {
   /** A directory or a file of this machine. */
@@ -110,30 +112,6 @@ function createDefaultMounts(image: Image, bundle: string, given: readonly Mount
   return [hosts, ...volumes].filter((one) => !given.some((g) => g.destination === one.destination));
 }
 
-/** Returns why this machine cannot run containers; undefined if it can. */
-export async function findContainerError(): Promise<string | undefined> {
-  const bundle = mkdtempSync(join(tmpdir(), "rollcall-container-"));
-  try {
-    const found = await run(["sh", "-c", "runc --version && umoci --version && apt-get --version"]);
-    if (found.code !== 0) return found.stderr.trim();
-    // The programs of this machine stand in for those of the image.
-    const config = { Entrypoint: ["/usr/bin/true"], Cmd: [], Env: [], Volumes: {} };
-    const mounts = ["/usr", "/lib", "/lib64"]
-      .filter((path) => statSync(path, { throwIfNoEntry: false }) !== undefined)
-      .map((path) => ({ source: path, destination: path, isReadOnly: true }));
-    const root = join(bundle, "empty");
-    mkdirSync(root);
-    writeFileSync(
-      join(bundle, "config.json"),
-      JSON.stringify(specOf({ root, config }, {}, mounts)),
-    );
-    const { code, stderr } = await run([...WITH_ROOT, bundle, root, ...runc(bundle, "run")]);
-    return code === 0 ? undefined : stderr.trim();
-  } finally {
-    rmSync(bundle, { recursive: true, force: true });
-  }
-}
-
 /** The name of the bundle's directory is also the ID of the container, and so the name of its cgroup. */
 const runc = (bundle: string, ...command: readonly string[]): string[] => [
   "runc",
@@ -163,7 +141,7 @@ export class Container implements AsyncDisposable {
   /** Resolves when the first process runs or has exited. The first call builds the image, which can take a minute. */
   static async start(options: ContainerOptions = {}): Promise<Container> {
     const image = options.image ?? (await (built ??= buildImage()));
-    const bundle = mkdtempSync(join(tmpdir(), "rollcall-container-"));
+    const bundle = createDirectory();
     const { mounts = [] } = options;
     const spec = specOf(image, options, [...createDefaultMounts(image, bundle, mounts), ...mounts]);
     writeFileSync(join(bundle, "config.json"), JSON.stringify(spec));
@@ -199,6 +177,5 @@ export class Container implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop("SIGKILL");
-    rmSync(this.#bundle, { recursive: true, force: true });
   }
 }

@@ -1,30 +1,18 @@
 /** The Helm chart at a real kube-apiserver, and its pods under runc, each in a network namespace. */
 import { Resolver } from "node:dns/promises";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { VERSION } from "../../src/model/index.ts";
-import { findContainerError, type Container } from "./containers.ts";
+import { CONTAINER_TAGS, type Container } from "./containers.ts";
 import { Kubernetes, passesProbe, requestHttps, type Pod, type Workload } from "./kubernetes.ts";
-import { findNamespaceError, Machines } from "../harness/machines.ts";
-import { run } from "../harness/programs.ts";
-import { buildImage } from "./release-files.ts";
+import { Machines } from "../harness/machines.ts";
+import { createDirectory, DEADLINE_MS } from "../harness/index.ts";
 
 const CHART = fileURLToPath(new URL("../../packaging/helm", import.meta.url));
-const POLL = { timeout: 90_000, interval: 250 };
+const POLL = { timeout: DEADLINE_MS, interval: 250 };
 const SERVERS = ["s0", "s1", "s2"];
-
-const found = await run([
-  "sh",
-  "-c",
-  "command -v helm && command -v kube-apiserver && command -v etcd",
-]);
-const missing =
-  found.code === 0 ? undefined : "helm, kube-apiserver or etcd is not in PATH (scripts/peers.sh)";
-const cannotRun = missing ?? (await findContainerError()) ?? (await findNamespaceError());
-if (cannotRun !== undefined) console.log(`SKIPPED: ${cannotRun}`);
 
 test("the chart has the version of the release", () => {
   const chart = readFileSync(join(CHART, "Chart.yaml"), "utf8");
@@ -40,7 +28,7 @@ interface Service {
   };
 }
 
-describe.skipIf(missing !== undefined)("the installed chart", () => {
+describe("the installed chart", { tags: ["helm", "kube-apiserver", "etcd"] }, () => {
   let directory: string;
   let kubernetes: Kubernetes;
   let secret: Readonly<Record<string, string>>;
@@ -48,9 +36,9 @@ describe.skipIf(missing !== undefined)("the installed chart", () => {
   const pods = new Map<string, Pod>();
 
   beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), "rollcall-helm-"));
+    directory = createDirectory();
     kubernetes = await Kubernetes.start(directory, "mesh");
-    const values = "--set=clients.enabled=true,servers.config.performance.raft_multiplier=2";
+    const values = "--set=clients.enabled=true,servers.config.performance.raft_multiplier=3";
     const { code, stderr } = await kubernetes.helm("install", "rollcall", CHART, values);
     expect([code, stderr]).toEqual([0, ""]);
     secret = await kubernetes.readSecret("rollcall");
@@ -63,17 +51,14 @@ describe.skipIf(missing !== undefined)("the installed chart", () => {
       const created = await kubernetes.createPods(workload as Workload);
       for (const [at, pod] of created.entries()) pods.set(`${prefix}${at}`, pod);
     }
-  }, 240_000);
-  afterAll(async () => {
-    await kubernetes?.[Symbol.asyncDispose]();
-    rmSync(directory, { recursive: true, force: true });
   });
+  afterAll(() => kubernetes?.[Symbol.asyncDispose]());
 
-  test.skipIf(cannotRun !== undefined)(
+  test(
     "forms a secure cluster, and again after all pods were lost and have other addresses",
+    { tags: CONTAINER_TAGS },
     async () => {
-      await buildImage();
-      await using machines = await Machines.create([...pods.keys()], "10.84.0");
+      await using machines = await Machines.create([...pods.keys()]);
       const containers = new Map<string, Container>();
       await using _containers = {
         [Symbol.asyncDispose]: async () => {
@@ -182,9 +167,11 @@ describe.skipIf(missing !== undefined)("the installed chart", () => {
         Stats: { serf_lan: { encrypted: "true" } },
       });
       const members = "CONSUL_HTTP_TOKEN=$MANAGEMENT_TOKEN rollcall members | grep -c alive";
-      expect(await containers.get("s0")?.exec(["sh", "-c", members])).toMatchObject({
-        stdout: "4\n",
-      });
+      await expect
+        .poll(() => containers.get("s0")?.exec(["sh", "-c", members]), POLL)
+        .toMatchObject({
+          stdout: "4\n",
+        });
       const secrets = await containers.get("c0")?.exec(["sh", "-c", "env; ls /consul/tls"]);
       expect(secrets?.stdout).toContain("client.key");
       expect(secrets?.stdout).not.toMatch(new RegExp(`server.key|${secret["management-token"]}`));
@@ -204,7 +191,6 @@ describe.skipIf(missing !== undefined)("the installed chart", () => {
       expect(await repeated.exited, repeated.output).toBe(0);
       expect(await read("acl/tokens")).toHaveLength(4);
     },
-    600_000,
   );
 
   test("an upgrade keeps the Secret, and refuses unknown values", async () => {

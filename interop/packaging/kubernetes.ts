@@ -7,9 +7,9 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, writeFileSync } from "nod
 import { request } from "node:https";
 import { join } from "node:path";
 import { Container } from "./containers.ts";
-import { eventually, Program, run, type CommandResult } from "../harness/programs.ts";
+import { eventually, nextAddress, Program, run, type CommandResult } from "../harness/index.ts";
 
-const HOST = "127.0.63.1";
+const HOST = nextAddress();
 const TOKEN = "admin";
 
 type Labels = Readonly<Record<string, string>>;
@@ -104,22 +104,13 @@ export class Kubernetes implements AsyncDisposable {
   static async start(directory: string, name: string): Promise<Kubernetes> {
     const started = new Kubernetes(directory, name);
     const metadata = { name, labels: { "pod-security.kubernetes.io/enforce": "restricted" } };
-    try {
-      const hasExited = (): boolean =>
-        started.#programs.some(({ child }) => child.exitCode !== null);
-      await eventually(
-        "the API server",
-        async () => hasExited() || started.#send("/readyz"),
-        Boolean,
-        120_000,
-      );
-      await started.#send("/api/v1/namespaces", { metadata });
-    } catch (error) {
-      await started[Symbol.asyncDispose]();
-      throw new Error(started.#programs.map(({ output }) => output.slice(-2000)).join("\n"), {
-        cause: error,
-      });
-    }
+    const hasExited = (): boolean => started.#programs.some(({ isRunning }) => !isRunning);
+    await eventually(
+      "the API server",
+      async () => hasExited() || started.#send("/readyz"),
+      Boolean,
+    );
+    await started.#send("/api/v1/namespaces", { metadata });
     return started;
   }
 

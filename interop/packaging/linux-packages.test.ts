@@ -1,29 +1,21 @@
 /**
  * The deb and the rpm, in a minimal Debian root: installation beside Consul, the steps of `secure init`, upgrade and removal.
- * Requires root, debootstrap and a Debian mirror. With FULL_SIZE=1, the real systemd also runs in that root.
+ * debootstrap downloads the root from a Debian mirror.
+ * @module-tag root-namespaces
+ * @module-tag debootstrap
+ * @module-tag dpkg-deb
  */
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { Container } from "./containers.ts";
 import { Machines } from "../harness/machines.ts";
-import { eventually, Program, run, type CommandResult } from "../harness/programs.ts";
+import { createDirectory, eventually, Program, run, type CommandResult } from "../harness/index.ts";
 import { buildExecutable } from "./release-files.ts";
 
 const UNIT = "/usr/lib/systemd/system/rollcall.service";
-const LIMIT = { timeout: 300_000 };
 
-const root = mkdtempSync(join(tmpdir(), "rollcall-debian-"));
-// The agent's user must be able to enter it.
-chmodSync(root, 0o755);
+let root: string;
 // Faster than `rmSync`, which needs 10 s for a whole system.
 afterAll(() => run(["rm", "-rf", "--one-file-system", root]));
 
@@ -38,18 +30,15 @@ const shellOf =
 type Shell = ReturnType<typeof shellOf>;
 const onHost = shellOf(run);
 /** Like chroot, with /proc in a mount namespace of its own. */
-const CHROOT = ["unshare", `--mount-proc=${root}/proc`, "chroot"];
-const inRoot = shellOf((argv) => run([...CHROOT, root, ...argv]));
+const chrootCommand = (): string[] => ["unshare", `--mount-proc=${root}/proc`, "chroot"];
+const inRoot = shellOf((argv) => run([...chrootCommand(), root, ...argv]));
 
-let rootError: string | undefined;
 beforeAll(async () => {
+  root = createDirectory();
+  // The agent's user must be able to enter it.
+  chmodSync(root, 0o755);
   // In a mount namespace: what debootstrap mounts below the root cannot remain there.
-  const debootstrap = `unshare --mount debootstrap --variant=minbase bookworm ${root}`;
-  const { code, stdout, stderr } = await run(["sh", "-c", debootstrap]);
-  if (code !== 0) {
-    rootError = `no Debian root: ${stderr}${stdout.split("\n").slice(-5).join("\n")}`;
-    return;
-  }
+  await onHost(`unshare --mount debootstrap --variant=minbase bookworm ${root}`);
   const script = `
     import { execFileSync as run } from "node:child_process";
     import { buildLinuxPackages } from "${new URL("../../scripts/linux-packages.mjs", import.meta.url).href}";
@@ -58,8 +47,7 @@ beforeAll(async () => {
   const node = [process.execPath, "--input-type=module", "-e", script];
   const built = await run([...node, await buildExecutable(), join(root, "opt")]);
   expect(built.code, built.stderr).toBe(0);
-}, 600_000);
-beforeEach(({ skip }) => skip(rootError !== undefined, rootError));
+});
 
 /** The parts of a package `consul` that, like HashiCorp's and Debian's, contains /usr/bin/consul. */
 const CONSUL_PACKAGE = {
@@ -117,8 +105,8 @@ const AS_OPERATOR = ". /root/secure/operator/environment.sh;";
 
 /** Starts the agent twice with the user and the command of the unit: the second start finds the data of the first. */
 async function runSecureServerTwice(): Promise<void> {
-  await using machines = await Machines.create(["a"], "10.82.0");
-  const chroot = [...machines.commandPrefix("a"), ...CHROOT];
+  await using machines = await Machines.create(["a"]);
+  const chroot = [...machines.commandPrefix("a"), ...chrootCommand()];
   const shell = shellOf((argv) => run([...chroot, root, ...argv]));
   await followSecureInit(shell, machines.address("a"));
   const unit = readFileSync(join(root, UNIT), "utf8");
@@ -126,68 +114,64 @@ async function runSecureServerTwice(): Promise<void> {
   for (const action of ["put a b", "get a"]) {
     const argv = [...chroot, `--userspec=${user}:${group}`, root, ...command.split(" ")];
     await using agent = new Program(argv);
-    const use = (): Promise<string> => {
-      expect(agent.child.exitCode, agent.output).toBeNull();
-      return shell(`${AS_OPERATOR} consul kv ${action}`);
-    };
-    await eventually(action, use, (output) => /^(Success|b$)/.test(output), 60_000);
+    const readKeys = () => shell(`${AS_OPERATOR} consul kv get -keys`);
+    await eventually("the server answers the operator", readKeys, () => true);
+    expect(await shell(`${AS_OPERATOR} consul kv ${action}`)).toMatch(/^(Success|b$)/);
     await agent.kill("SIGTERM");
   }
 }
 
-test.for(["deb", "rpm"] as const)(
-  "the %s runs a secure server, and provides the command consul unless Consul does",
-  LIMIT,
-  async (name, { skip }) => {
-    if (name === "rpm" && (await run(["sh", "-c", "rpmbuild --version"])).code !== 0) {
-      return skip("rpmbuild is not installed");
-    }
-    const format = FORMATS[name];
-    const readVersion = (): Promise<string> => inRoot("consul version | head -n 1");
-    await format.install();
-    expect(await format.verify()).toBe("");
-    const owners = "stat -c '%a %U:%G %n' /etc/rollcall.d /etc/rollcall.d/* /var/lib/rollcall";
-    expect((await inRoot(owners)).split("\n")).toEqual([
-      "750 root:rollcall /etc/rollcall.d",
-      "640 root:rollcall /etc/rollcall.d/00-defaults.hcl",
-      "640 root:rollcall /etc/rollcall.d/rollcall.hcl",
-      "750 rollcall:rollcall /var/lib/rollcall",
-    ]);
-    // Other tests add private addresses to this machine, among which an agent cannot choose.
-    writeFileSync(join(root, "tmp/bind.hcl"), 'bind_addr = "127.0.0.1"');
-    const validate = "rollcall validate /etc/rollcall.d /tmp/bind.hcl";
-    expect(await inRoot(validate)).toContain("is valid");
-    // The minimal root has no systemd, and so no other units.
-    const verify = `systemd-analyze verify --man=no --root=${root} rollcall.service`;
-    const { stderr } = await run(["sh", "-c", `! command -v systemd-analyze || ${verify}`]);
-    expect(stderr.replace(/^.*Unit sysinit.target not found.*\n/m, "")).toBe("");
-    await runSecureServerTwice();
+for (const name of ["deb", "rpm"] as const)
+  test(
+    `the ${name} runs a secure server, and provides the command consul unless Consul does`,
+    { tags: name === "rpm" ? ["rpmbuild"] : [] },
+    async () => {
+      const format = FORMATS[name];
+      const readVersion = (): Promise<string> => inRoot("consul version | head -n 1");
+      await format.install();
+      expect(await format.verify()).toBe("");
+      const owners = "stat -c '%a %U:%G %n' /etc/rollcall.d /etc/rollcall.d/* /var/lib/rollcall";
+      expect((await inRoot(owners)).split("\n")).toEqual([
+        "750 root:rollcall /etc/rollcall.d",
+        "640 root:rollcall /etc/rollcall.d/00-defaults.hcl",
+        "640 root:rollcall /etc/rollcall.d/rollcall.hcl",
+        "750 rollcall:rollcall /var/lib/rollcall",
+      ]);
+      // Other tests add private addresses to this machine, among which an agent cannot choose.
+      writeFileSync(join(root, "tmp/bind.hcl"), 'bind_addr = "127.0.0.1"');
+      const validate = "rollcall validate /etc/rollcall.d /tmp/bind.hcl";
+      expect(await inRoot(validate)).toContain("is valid");
+      // The minimal root has no systemd, and so no other units.
+      const verify = `systemd-analyze verify --man=no --root=${root} rollcall.service`;
+      const { stderr } = await run(["sh", "-c", `! command -v systemd-analyze || ${verify}`]);
+      expect(stderr.replace(/^.*Unit sysinit.target not found.*\n/m, "")).toBe("");
+      await runSecureServerTwice();
 
-    await inRoot("chown rollcall /etc/rollcall.d/agent.hcl");
-    const before = await inRoot(owners);
-    await format.upgrade();
-    expect(await inRoot(owners)).toBe(before);
-    expect(await readVersion()).toBe("Consul v1.16.4");
+      await inRoot("chown rollcall /etc/rollcall.d/agent.hcl");
+      const before = await inRoot(owners);
+      await format.upgrade();
+      expect(await inRoot(owners)).toBe(before);
+      expect(await readVersion()).toBe("Consul v1.16.4");
 
-    await format.installConsul();
-    expect(await readVersion()).toBe("original");
-    await format.remove();
-    expect(await readVersion()).toBe("original");
-    await format.install();
-    expect(await readVersion()).toBe("original");
-    await format.removeConsul();
-    expect(await readVersion()).toBe("Consul v1.16.4");
+      await format.installConsul();
+      expect(await readVersion()).toBe("original");
+      await format.remove();
+      expect(await readVersion()).toBe("original");
+      await format.install();
+      expect(await readVersion()).toBe("original");
+      await format.removeConsul();
+      expect(await readVersion()).toBe("Consul v1.16.4");
 
-    await format.remove();
-    expect(await inRoot("find /usr/bin -name consul -o -name rollcall")).toBe("");
-    expect(existsSync(join(root, "var/lib/rollcall/raft"))).toBe(true);
-    await format.purge();
-    expect(await inRoot("getent passwd rollcall || true")).toBe("");
-    for (const path of [UNIT, "/etc/rollcall.d", "/var/lib/rollcall"]) {
-      expect(existsSync(join(root, path)), path).toBe(false);
-    }
-  },
-);
+      await format.remove();
+      expect(await inRoot("find /usr/bin -name consul -o -name rollcall")).toBe("");
+      expect(existsSync(join(root, "var/lib/rollcall/raft"))).toBe(true);
+      await format.purge();
+      expect(await inRoot("getent passwd rollcall || true")).toBe("");
+      for (const path of [UNIT, "/etc/rollcall.d", "/var/lib/rollcall"]) {
+        expect(existsSync(join(root, path)), path).toBe(false);
+      }
+    },
+  );
 
 /** The settings that matter in the unit of Consul's packages: a user other than root, and no NotifyAccess. */
 const CONSUL_UNIT = `[Service]
@@ -195,11 +179,11 @@ Type=notify
 User=nobody
 ExecStart=/usr/bin/consul agent -dev
 KillMode=process
-TimeoutStartSec=30`;
+TimeoutStartSec=120`;
 
-test.skipIf(process.env["FULL_SIZE"] !== "1")(
+test(
   "systemd starts the unit of the package, and one that is written for Consul",
-  LIMIT,
+  { tags: ["long", "runc"] },
   async () => {
     await inRoot(`apt-get install -y --no-install-recommends systemd; ${installDeb}`);
     const Env = ["container=oci", "PATH=/usr/sbin:/usr/bin"];
@@ -207,7 +191,7 @@ test.skipIf(process.env["FULL_SIZE"] !== "1")(
     await using system = await Container.start({ image: { root, config }, runsSystemd: true });
     const shell = shellOf((argv) => system.exec(argv));
     const readState = () => shell("systemctl is-system-running || true");
-    await eventually("systemd runs", readState, (state) => /running|degraded/.test(state), 60_000);
+    await eventually("systemd runs", readState, (state) => /running|degraded/.test(state));
 
     await followSecureInit(shell, "127.0.0.1");
     await shell("systemctl enable --now rollcall || { journalctl -u rollcall; exit 1; }");

@@ -2,9 +2,9 @@
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { testNodeDefaults } from "./node-defaults.ts";
-import { ROLLCALL, run } from "../harness/programs.ts";
+import { ROLLCALL, run } from "../harness/index.ts";
 
-testNodeDefaults(ROLLCALL, "127.0.35.41");
+testNodeDefaults(() => ROLLCALL);
 
 test("SIGHUP does not end an agent that still loads its code", async () => {
   // `load` returns before the code of the command is loaded.

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { constants, totalmem } from "node:os";
 import { expect, test } from "vitest";
-import { eventually, Program, run } from "../harness/programs.ts";
+import { AgentProcess, eventually, Program, run } from "../harness/index.ts";
 
 /** Consul 1.16.4 continues after each of them. */
 const HARMLESS_SIGNALS = [
@@ -42,28 +42,36 @@ export function expectHeapToFollowMemory(log: string): void {
   expect(limitBytes).toBeLessThan(0.75 * memoryBytes + 64 * 2 ** 20);
 }
 
-/** @param address a loopback address that no other test uses */
-export function testNodeDefaults(program: string, address: string): void {
-  const httpAddr = `-http-addr=${address}:8500`;
-  const argv = [program, "agent", "-dev", `-bind=${address}`, `-client=${address}`];
-  const waitFor = (running: Program, text: string): Promise<string> =>
-    eventually(
-      `the output contains ${text}`,
-      async () => running.output,
-      (output) => output.includes(text),
-      60_000,
-    );
+const waitFor = (running: { readonly output: string }, text: string): Promise<string> =>
+  eventually(
+    `the output contains ${text}`,
+    async () => running.output,
+    (output) => output.includes(text),
+  );
 
+/** Waits until the agent accepts writes and sessions. */
+const waitForRegistration = (agent: AgentProcess): Promise<unknown> =>
+  eventually(
+    "the agent is in the catalog",
+    () => agent.request(`/v1/health/node/${agent.name}`),
+    ({ body }) => body.includes("serfHealth"),
+  );
+
+/** @param getProgram is called only inside tests, so a hook can build the program */
+export function testNodeDefaults(getProgram: () => string): void {
   test("SIGUSR1 prints the metrics of an agent, opens no debugger, and other signals have no effect", async () => {
-    await using agent = new Program(argv);
+    const program = getProgram();
+    await using agent = new AgentProcess("dev", { command: [program] });
+    const httpAddr = `-http-addr=${agent.address}:8500`;
     // The first moment at which Node handles the signal, before it runs any JavaScript.
-    while (!hasSigusr1Handler(agent.child.pid));
-    agent.child.kill("SIGUSR1");
+    while (!hasSigusr1Handler(agent.program.child.pid));
+    agent.program.child.kill("SIGUSR1");
     await waitFor(agent, "agent running!");
+    await waitForRegistration(agent);
     await using watch = new Program([program, "watch", httpAddr, "-type=key", "-key=a", "cat"]);
     await waitFor(watch, "null");
     for (const signal of HARMLESS_SIGNALS)
-      for (const { child } of [agent, watch]) child.kill(signal);
+      for (const { child } of [agent.program, watch]) child.kill(signal);
     await waitFor(agent, "[G] 'consul.runtime.alloc_bytes': ");
     await run([program, "kv", "put", httpAddr, "a", "b"]);
     await waitFor(watch, '"Key":"a"');
@@ -71,8 +79,12 @@ export function testNodeDefaults(program: string, address: string): void {
   });
 
   test("ignores the variables of Node, and passes them on to its programs", async () => {
-    await using agent = new Program([...argv, "-enable-script-checks"], VARIABLES);
+    const program = getProgram();
+    const flags = ["-enable-script-checks"];
+    await using agent = new AgentProcess("dev", { command: [program], flags, env: VARIABLES });
+    const httpAddr = `-http-addr=${agent.address}:8500`;
     await waitFor(agent, "agent running!");
+    await waitForRegistration(agent);
     const assignments = Object.entries(VARIABLES).map((entry) => entry.join("="));
     const locked = await run(["env", ...assignments, program, "lock", httpAddr, "a", "env"]);
     expect(locked.stderr).toBe("");
@@ -81,24 +93,24 @@ export function testNodeDefaults(program: string, address: string): void {
 
     const Args = ["printenv", "NODE_DEBUG"];
     const body = JSON.stringify({ Name: "env", Args, Interval: "1s" });
-    await fetch(`http://${address}:8500/v1/agent/check/register`, { method: "PUT", body });
+    await agent.request("/v1/agent/check/register", { method: "PUT", body });
     await eventually(
       "the script has the variable",
-      async () => (await fetch(`http://${address}:8500/v1/agent/checks`)).text(),
+      async () => (await agent.request("/v1/agent/checks")).body,
       (checks) => checks.includes(VARIABLES.NODE_DEBUG),
     );
     expect(agent.output).not.toMatch(/^(NET|CHILD_PROCESS) \d+/m);
   });
 
   test("the heap may use three quarters of the memory", async () => {
-    await using agent = new Program(argv);
+    await using agent = new AgentProcess("dev", { command: [getProgram()] });
     expectHeapToFollowMemory(await waitFor(agent, "agent running!"));
   });
 
   test.each(["--env-file=/no/such", "--inspect", "--node-options=--version"])(
     "Node does not read the argument %s",
     async (argument) => {
-      const { stderr } = await run([program, "keygen", argument]);
+      const { stderr } = await run([getProgram(), "keygen", argument]);
       expect(stderr).toMatch(/^flag provided but not defined/);
     },
   );

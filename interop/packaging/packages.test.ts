@@ -1,29 +1,35 @@
 /** Tests the npm packages: packs them, installs them into an empty project, and uses them there as users would. */
 import {
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   readlinkSync,
   realpathSync,
-  rmSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { CHROMIUM, openBrowser, openPage } from "../ui/browser.ts";
+import { beforeAll, expect, test } from "vitest";
+import { openBrowser, openPage } from "../ui/browser.ts";
 import { expectHeapToFollowMemory } from "./node-defaults.ts";
 import { parsePage } from "../docs/page-blocks.ts";
-import { downloadNode, eventually, Program, run, type CommandResult } from "../harness/programs.ts";
+import {
+  AgentProcess,
+  createDirectory,
+  DEADLINE_MS,
+  eventually,
+  IS_FULL_SIZE,
+  Program,
+  run,
+  type CommandResult,
+} from "../harness/index.ts";
+import { downloadNode } from "../harness/programs.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const project = mkdtempSync(join(tmpdir(), "rollcall-packages-"));
-const tarballs = join(project, "tarballs");
-afterAll(() => rmSync(project, { recursive: true, force: true }));
+let project: string;
+let tarballs: string;
 
 interface Manifest {
   readonly name: string;
@@ -48,6 +54,9 @@ function write(name: string, text: string): void {
 }
 
 beforeAll(async () => {
+  project = createDirectory();
+  tarballs = join(project, "tarballs");
+  // Adds only files that no other test reads.
   const built = await run([process.execPath, join(root, "scripts/build-commonjs.mjs")]);
   expect(built).toMatchObject({ code: 0, stderr: "" });
   mkdirSync(tarballs);
@@ -60,7 +69,7 @@ beforeAll(async () => {
     const installed = await install(`--prefer-offline ./tarballs/${tarballOf(manifest)}`);
     expect(installed).toMatchObject({ code: 0, stderr: "" });
   }
-}, 600_000);
+});
 
 test.each([rollcall, client])("publint accepts $name", async (manifest) => {
   const { buffer } = Uint8Array.from(readFileSync(join(tarballs, tarballOf(manifest))));
@@ -105,15 +114,14 @@ test("the library and the command work on Node 20.19, the oldest supported versi
   expect(used).toEqual({ code: 0, stdout: "v20.19.5 consul,web\n", stderr: "" });
 
   const command = join(project, "node_modules/.bin/rollcall");
-  const flags = ["-dev", "-bind=127.0.35.43", "-client=127.0.35.43"];
   const PATH = `${dirname(node)}:${process.env["PATH"]}`;
-  await using agent = new Program([command, "agent", ...flags], { PATH });
+  await using agent = new AgentProcess("dev", { command: [command], env: { PATH } });
   const log = await eventually(
     "the agent runs",
     async () => agent.output,
     (output) => output.includes("agent running!"),
   );
-  expect(readlinkSync(`/proc/${agent.child.pid}/exe`)).toBe(realpathSync(node));
+  expect(readlinkSync(`/proc/${agent.program.child.pid}/exe`)).toBe(realpathSync(node));
   expectHeapToFollowMemory(log);
 });
 
@@ -142,34 +150,31 @@ test.each([
   ["nodenext", "commonjs"],
   ["bundler", "module"],
   ["node10", "commonjs"],
-])(
-  "TypeScript finds all types with moduleResolution %s, type %s",
-  async (resolution, type) => {
-    const folder = `${resolution}-${type}`;
-    const modules = { nodenext: "nodenext", bundler: "esnext", node10: "commonjs" };
-    const compilerOptions = {
-      noEmit: true,
-      strict: true,
-      module: modules[resolution as keyof typeof modules],
-      moduleResolution: resolution,
-      target: "es2022",
-      types: ["node"],
-      typeRoots: [join(root, "node_modules/@types")],
-      ...(resolution === "node10" ? { ignoreDeprecations: "6.0" } : {}),
-    };
-    const imports = ENTRY_POINTS.map((name, at) => `import * as module${at} from "${name}";`);
-    const uses = ENTRY_POINTS.map((_, at) => `void module${at};`);
-    write(`${folder}/package.json`, JSON.stringify({ type }));
-    write(`${folder}/tsconfig.json`, JSON.stringify({ compilerOptions, files: ["index.ts"] }));
-    write(`${folder}/index.ts`, [...imports, ...uses].join("\n"));
-    // TypeScript 7 is faster, but does not support `node10`.
-    const compiler = resolution === "node10" ? "typescript" : "@typescript/native";
-    const tsc = join(root, "node_modules", compiler, "bin/tsc");
-    const checked = await run([process.execPath, tsc, "-p", join(project, folder)]);
-    expect(checked).toEqual({ code: 0, stdout: "", stderr: "" });
-  },
-  300_000,
-);
+])("TypeScript finds all types with moduleResolution %s, type %s", async (resolution, type) => {
+  const folder = `${resolution}-${type}`;
+  const modules = { nodenext: "nodenext", bundler: "esnext", node10: "commonjs" };
+  const compilerOptions = {
+    noEmit: true,
+    strict: true,
+    module: modules[resolution as keyof typeof modules],
+    moduleResolution: resolution,
+    target: "es2022",
+    types: ["node"],
+    typeRoots: [join(root, "node_modules/@types")],
+    // The other rows check the same declaration files, with a faster compiler.
+    ...(resolution === "node10" ? { ignoreDeprecations: "6.0", skipLibCheck: !IS_FULL_SIZE } : {}),
+  };
+  const imports = ENTRY_POINTS.map((name, at) => `import * as module${at} from "${name}";`);
+  const uses = ENTRY_POINTS.map((_, at) => `void module${at};`);
+  write(`${folder}/package.json`, JSON.stringify({ type }));
+  write(`${folder}/tsconfig.json`, JSON.stringify({ compilerOptions, files: ["index.ts"] }));
+  write(`${folder}/index.ts`, [...imports, ...uses].join("\n"));
+  // TypeScript 7 is faster, but does not support `node10`.
+  const compiler = resolution === "node10" ? "typescript" : "@typescript/native";
+  const tsc = join(root, "node_modules", compiler, "bin/tsc");
+  const checked = await run([process.execPath, tsc, "-p", join(project, folder)]);
+  expect(checked).toEqual({ code: 0, stdout: "", stderr: "" });
+});
 
 const use = `const agent = await startAgent();
     await agent.client.kv.put("a", "b");
@@ -177,22 +182,18 @@ const use = `const agent = await startAgent();
     await agent.close();`;
 const agentScript = `import { startAgent } from "rollcall";\n${use}\nconsole.log(text);`;
 
-test("agents run in Jest and in Bun", async () => {
-  write("agent.mjs", agentScript);
+test("agents run in Jest", async () => {
   write(
     "jest/agent.test.js",
     `const { startAgent } = require("rollcall");
     test("agent", async () => { ${use} expect(text).toBe("b"); });`,
   );
-  // Bun's package contains the program only after its install script.
-  expect(await install("jest@30 bun@1 --foreground-scripts=false")).toMatchObject({ code: 0 });
-  expect(await inProject("npx bun agent.mjs")).toMatchObject({ code: 0, stdout: "b\n" });
-  const jest = await inProject("npx jest --rootDir=jest");
+  expect(await install("jest@30")).toMatchObject({ code: 0 });
+  const jest = await inProject(`npx jest --rootDir=jest --testTimeout=${DEADLINE_MS}`);
   expect(jest.code, jest.stderr).toBe(0);
-}, 600_000);
+});
 
-test("agents run in Vitest and in Deno", async () => {
-  write("agent.mjs", agentScript);
+test("agents run in Vitest", async () => {
   write(
     "vitest/agent.test.js",
     `import { expect, test } from "vitest";
@@ -200,35 +201,44 @@ test("agents run in Vitest and in Deno", async () => {
     test("agent", async () => { ${use} expect(text).toBe("b"); });`,
   );
   const vitest = [process.execPath, join(root, "node_modules/vitest/vitest.mjs"), "run"];
-  const tested = await run([...vitest, "--root", join(project, "vitest")]);
+  const tested = await run([
+    ...vitest,
+    "--root",
+    join(project, "vitest"),
+    `--testTimeout=${DEADLINE_MS}`,
+  ]);
   expect(tested.code, tested.stderr).toBe(0);
-  expect(await install("deno@2 --foreground-scripts=false")).toMatchObject({ code: 0 });
-  const command = "npx deno run --allow-all --node-modules-dir=manual agent.mjs";
-  expect(await inProject(command)).toMatchObject({ code: 0, stdout: "b\n" });
-}, 600_000);
+});
 
-const hasBrowser = CHROMIUM !== "";
-test.skipIf(!hasBrowser)(
-  "a page that Vite has built watches a key in a browser",
-  async () => {
-    write(
-      "page/index.html",
-      '<title>-</title><link rel="icon" href="data:,"><script type="module" src="main.js"></script>',
-    );
-    write(
-      "page/main.js",
-      `import { Client } from "@rollcall/client";
+test.for([
+  ["Bun", "bun@1", "bun"],
+  ["Deno", "deno@2", "deno run --allow-all --node-modules-dir=manual"],
+])("agents run in %s", { tags: ["long"] }, async ([, name, command]) => {
+  write("agent.mjs", agentScript);
+  // The package contains the program only after its install script.
+  expect(await install(`${name} --foreground-scripts=false`)).toMatchObject({ code: 0 });
+  expect(await inProject(`npx ${command} agent.mjs`)).toMatchObject({ code: 0, stdout: "b\n" });
+});
+
+test("a page that Vite has built watches a key in a browser", { tags: ["chromium"] }, async () => {
+  write(
+    "page/index.html",
+    '<title>-</title><link rel="icon" href="data:,"><script type="module" src="main.js"></script>',
+  );
+  write(
+    "page/main.js",
+    `import { Client } from "@rollcall/client";
     const client = new Client({ address: location.hash.slice(1) });
     for await (const entry of client.watch("GET /v1/kv/:key", { path: "a" })) {
       document.title = atob(entry[0].Value);
     }`,
-    );
-    const vite = [process.execPath, join(root, "node_modules/vite/bin/vite.js")];
-    const built = await run([...vite, "build", "--logLevel=warn", join(project, "page")]);
-    expect(built.code, built.stderr).toBe(0);
-    write(
-      "page/serve.mjs",
-      `import { createServer } from "node:http";
+  );
+  const vite = [process.execPath, join(root, "node_modules/vite/bin/vite.js")];
+  const built = await run([...vite, "build", "--logLevel=warn", join(project, "page")]);
+  expect(built.code, built.stderr).toBe(0);
+  write(
+    "page/serve.mjs",
+    `import { createServer } from "node:http";
     import { readFileSync } from "node:fs";
     import { startAgent } from "rollcall";
     const headers = {
@@ -237,7 +247,7 @@ test.skipIf(!hasBrowser)(
     };
     const agent = await startAgent({ settings: { http_config: { response_headers: headers } } });
     await agent.client.kv.put("a", "first");
-    setTimeout(() => agent.client.kv.put("a", "second"), 3000);
+    process.on("SIGUSR2", () => agent.client.kv.put("a", "second"));
     const server = createServer(({ url }, response) => {
       const type = url.endsWith(".js") ? "text/javascript" : "text/html";
       response.setHeader("content-type", type);
@@ -246,23 +256,25 @@ test.skipIf(!hasBrowser)(
     server.listen(0, "127.0.0.1", () => {
       console.log("http://127.0.0.1:" + server.address().port + "/#" + agent.httpAddress);
     });`,
-    );
-    await using serving = new Program([process.execPath, join(project, "page/serve.mjs")]);
-    const url = (
-      await eventually(
-        "url",
-        async () => serving.output,
-        (text) => text !== "",
-      )
-    ).trim();
-    await using browser = await openBrowser();
-    await using opened = await openPage(browser, new URL(url).origin);
-    await opened.page.goto(url);
+  );
+  await using serving = new Program([process.execPath, join(project, "page/serve.mjs")]);
+  const url = (
     await eventually(
-      "title",
+      "url",
+      async () => serving.output,
+      (text) => text !== "",
+    )
+  ).trim();
+  await using browser = await openBrowser();
+  await using opened = await openPage(browser, new URL(url).origin);
+  await opened.page.goto(url, { timeout: DEADLINE_MS });
+  const waitForTitle = (text: string) =>
+    eventually(
+      `the title is ${text}`,
       () => opened.page.title(),
-      (title) => title === "second",
+      (title) => title === text,
     );
-  },
-  300_000,
-);
+  await waitForTitle("first");
+  serving.child.kill("SIGUSR2");
+  await waitForTitle("second");
+});

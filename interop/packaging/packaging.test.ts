@@ -1,15 +1,12 @@
 /** The packages and the image of a release: the same contents give the same bytes. */
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
-import { run } from "../harness/programs.ts";
+import { expect, test } from "vitest";
+import { createDirectory, run } from "../harness/index.ts";
 
-const scratch = mkdtempSync(join(tmpdir(), "rollcall-packages-"));
-afterAll(() => rmSync(scratch, { recursive: true, force: true }));
-
-test("the Linux packages and the container image depend only on their contents", async () => {
-  const script = `
+test(
+  "the Linux packages and the container image depend only on their contents",
+  { tags: ["apt-get", "dpkg-deb"] },
+  async () => {
+    const script = `
     import { execFileSync } from "node:child_process";
     import { buildLinuxPackages } from "${new URL("../../scripts/linux-packages.mjs", import.meta.url).href}";
     import { buildOciImage } from "${new URL("../../scripts/oci-image.mjs", import.meta.url).href}";
@@ -18,15 +15,14 @@ test("the Linux packages and the container image depend only on their contents",
     const run = (command, args) => execFileSync(command, args);
     buildLinuxPackages({ ...common, target: "linux-x64", release, run, report: () => {} });
     buildOciImage({ ...common, output: release + "/image.tar", level: 0 });`;
-  const checksums: string[] = [];
-  for (const name of ["first", "second"]) {
-    const release = join(scratch, name);
-    mkdirSync(release);
-    const node = [process.execPath, "--input-type=module", "-e", script, release];
-    const built = await run(["env", "SOURCE_DATE_EPOCH=1700000000", ...node]);
-    expect(built.code, built.stderr).toBe(0);
-    checksums.push((await run(["sh", "-c", `cd ${release} && sha256sum *`])).stdout);
-  }
-  expect(checksums[0]).toContain("rollcall_1.0.0_amd64.deb");
-  expect(checksums[1]).toBe(checksums[0]);
-});
+    const checksums: string[] = [];
+    for (const release of [createDirectory(), createDirectory()]) {
+      const node = [process.execPath, "--input-type=module", "-e", script, release];
+      const built = await run(["env", "SOURCE_DATE_EPOCH=1700000000", ...node]);
+      expect(built.code, built.stderr).toBe(0);
+      checksums.push((await run(["sh", "-c", `cd ${release} && sha256sum *`])).stdout);
+    }
+    expect(checksums[0]).toContain("rollcall_1.0.0_amd64.deb");
+    expect(checksums[1]).toBe(checksums[0]);
+  },
+);

@@ -1,26 +1,27 @@
 /**
  * The executable for Windows, under Wine. It contains Node 20 here, because Node 24 crashes in Debian's Wine 8.
  * `scripts/tools.sh wine` installs Wine.
+ * @module-tag wine
+ * @module-tag root-namespaces
  */
-import { spawnSync } from "node:child_process";
 import { Resolver } from "node:dns/promises";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { eventually, Program, run } from "../harness/programs.ts";
+import { createDirectory, eventually, http, Program, run } from "../harness/index.ts";
+import { Machines } from "../harness/machines.ts";
 
-/** Wine sends all datagrams from this address, so the agents differ in their ports. */
-const ADDRESS = "127.0.0.1";
-const PORTS = { first: 23_500, second: 23_510 };
-const API = `http://${ADDRESS}:${PORTS.first}/v1`;
-const canRun = process.arch === "x64" && spawnSync("wine", ["--version"]).status === 0;
-if (!canRun) console.warn("skipping the tests for Windows: they need Wine on x64");
+/** The first of the five ports of an agent. */
+const PORTS = { first: 8500, second: 9500 };
 
-describe.skipIf(!canRun)("the executable for Windows", () => {
+describe("the executable for Windows", () => {
   let directory = "";
+  /** Wine sends all datagrams on the loopback interface from 127.0.0.1, so it runs on a machine of its own. */
+  let machines: Machines;
+  let address = "";
   const environment = (): readonly string[] => [
+    ...machines.commandPrefix("windows"),
     "env",
     `WINEPREFIX=${join(directory, "wine")}`,
     "WINEDEBUG=-all",
@@ -37,21 +38,22 @@ describe.skipIf(!canRun)("the executable for Windows", () => {
   const outputOf = (log: string): string => readFileSync(join(directory, log), "utf8");
   const serverFlags = (port: number): string =>
     [
-      `agent -server -bootstrap -node=windows -data-dir=data -bind=${ADDRESS}`,
+      `agent -server -bootstrap -node=windows -data-dir=data -bind=${address} -client=${address}`,
       ...["http", "dns", "server", "serf-lan", "serf-wan"].map(
-        (name, at) => `-${name}-port=${port + at}`,
+        (name, at) => `-${name}-port=${port + 10 * at}`,
       ),
     ].join(" ");
   const waitForLeader = (): Promise<unknown> =>
     eventually(
       "the agent is leader",
-      async () => (await fetch(`${API}/catalog/nodes?consistent`)).text(),
+      async () => (await http(address, "/v1/catalog/nodes?consistent")).body,
       (nodes) => nodes.includes('"Node":"windows"'),
-      90_000,
     );
 
   beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), "rollcall-windows-"));
+    directory = createDirectory();
+    machines = await Machines.create(["windows"]);
+    address = machines.address("windows");
     const build = fileURLToPath(new URL("../../scripts/build-exe.mjs", import.meta.url));
     const { code, stderr } = await run([
       "env",
@@ -62,25 +64,25 @@ describe.skipIf(!canRun)("the executable for Windows", () => {
       join(directory, "rollcall.exe"),
     ]);
     expect(code, stderr).toBe(0);
-  }, 600_000);
+  });
 
   afterAll(async () => {
     // Stops only the processes of this prefix.
     await run([...environment(), "wineserver", "--kill"]);
     await run([...environment(), "wineserver", "--wait"]);
-    rmSync(directory, { recursive: true, force: true });
+    await machines[Symbol.asyncDispose]();
   });
 
-  test("serves HTTP and DNS, and keeps its data after a crash", { timeout: 300_000 }, async () => {
+  test("serves HTTP and DNS, and keeps its data after a crash", async () => {
     await using first = new Program(commandOf("first.log", serverFlags(PORTS.first)));
     await waitForLeader();
-    expect(await (await fetch(`${API}/agent/host`)).json()).toMatchObject({
+    expect((await http(address, "/v1/agent/host")).json()).toMatchObject({
       Host: { os: "windows" },
     });
     const dns = new Resolver();
-    dns.setServers([`${ADDRESS}:${PORTS.first + 1}`]);
-    expect(await dns.resolve4("windows.node.consul")).toEqual([ADDRESS]);
-    await run(commandOf("put.log", `kv put -http-addr=${ADDRESS}:${PORTS.first} color blue`));
+    dns.setServers([`${address}:${PORTS.first + 10}`]);
+    expect(await dns.resolve4("windows.node.consul")).toEqual([address]);
+    await run(commandOf("put.log", `kv put -http-addr=${address}:${PORTS.first} color blue`));
     expect(outputOf("put.log")).toContain("Success! Data written to: color");
 
     const second = await run(commandOf("second.log", serverFlags(PORTS.second)));
@@ -90,6 +92,6 @@ describe.skipIf(!canRun)("the executable for Windows", () => {
     await first.kill("SIGKILL");
     await using _restarted = new Program(commandOf("restarted.log", serverFlags(PORTS.first)));
     await waitForLeader();
-    expect(await (await fetch(`${API}/kv/color?raw`)).text()).toBe("blue");
+    expect((await http(address, "/v1/kv/color?raw")).body).toBe("blue");
   });
 });

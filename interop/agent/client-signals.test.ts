@@ -76,6 +76,6 @@ test("a signal releases the lock before the program ends", async () => {
   requests.length = 0;
   process.emit("SIGTERM", "SIGTERM");
   expect(lock.signal.aborted).toBe(true);
-  await vi.waitFor(() => expect(kill.mock.calls).toEqual([[process.pid, "SIGTERM"]]));
+  await expect.poll(() => kill.mock.calls).toEqual([[process.pid, "SIGTERM"]]);
   expect(requests).toEqual(["/v1/kv/a?release=s1", "/v1/session/destroy/s1"]);
 });

@@ -1,8 +1,8 @@
 /** The V8 code cache that the build creates for the bundle (scripts/code-cache.mjs, bin/launch.cjs). */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { expect, test } from "vitest";
-import { AGENT_NODE } from "../harness/programs.ts";
+import { beforeAll, expect, test } from "vitest";
+import { AGENT_NODE } from "../harness/index.ts";
 
 /**
  * Runs `agent -help` as bin/rollcall does, then loads all other chunks, and prints as the last line for each chunk whether V8
@@ -31,27 +31,28 @@ interface Report {
 }
 
 const launch = fileURLToPath(new URL("../../bin/launch.cjs", import.meta.url));
-const printed = execFileSync(AGENT_NODE, ["-e", REPORT, launch], { encoding: "utf8" });
-const { classes, allClasses, rejected } = JSON.parse(
-  printed.trimEnd().split("\n").at(-1) ?? "",
-) as Report;
+let report: Report;
+beforeAll(() => {
+  const printed = execFileSync(AGENT_NODE, ["-e", REPORT, launch], { encoding: "utf8" });
+  report = JSON.parse(printed.trimEnd().split("\n").at(-1) ?? "") as Report;
+});
 
 test("V8 accepts the code cache of every chunk", () => {
-  expect(rejected.length).toBeGreaterThan(50);
-  expect(rejected.filter(([, isRejected]) => isRejected !== false)).toEqual([]);
+  expect(report.rejected.length).toBeGreaterThan(50);
+  expect(report.rejected.filter(([, isRejected]) => isRejected !== false)).toEqual([]);
 });
 
 test("an agent loads no classes that only servers need", () => {
-  expect(classes).toContain("AntiEntropy");
+  expect(report.classes).toContain("AntiEntropy");
   for (const serverClass of ["RaftLog", "Store", "ExternalNodes"]) {
-    expect(classes).not.toContain(serverClass);
+    expect(report.classes).not.toContain(serverClass);
   }
 });
 
 test.each(["RE2JS", "YamuxSession", "XMLParser", "JOSEError"])(
   "an agent loads %s at its first use",
   (name) => {
-    expect(allClasses).toContain(name);
-    expect(classes).not.toContain(name);
+    expect(report.allClasses).toContain(name);
+    expect(report.classes).not.toContain(name);
   },
 );

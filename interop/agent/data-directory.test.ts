@@ -1,66 +1,60 @@
 /** Several agents, as processes, on one data directory. */
-import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { eventually, http, Program, ROLLCALL, run } from "../harness/testkit.ts";
-
-const FIRST = "127.0.0.31";
-const SECOND = "127.0.0.32";
-
-let directory: string;
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "rollcall-data-"));
-});
-afterEach(() => rm(directory, { recursive: true, force: true }));
-
-const server = (address: string): readonly [string, ...string[]] => [
+import { expect, test } from "vitest";
+import {
+  AgentProcess,
+  createDirectory,
+  eventually,
+  nextAddress,
   ROLLCALL,
-  "agent",
-  "-server",
-  "-bootstrap",
-  `-node=${address}`,
-  `-bind=${address}`,
-  `-client=${address}`,
-  `-data-dir=${directory}`,
-];
+  run,
+  type Implementation,
+} from "../harness/index.ts";
 
-const put = (address: string, key: string): Promise<unknown> =>
-  eventually(
-    `a write of ${key}`,
-    () => http(address, `/v1/kv/${key}`, { method: "PUT", body: key }),
-    ({ status }) => status === 200,
-  );
+const startServer = (dataDirectory: string): AgentProcess =>
+  new AgentProcess("server", { dataDirectory, flags: ["-bootstrap"] });
+
+async function put(server: AgentProcess, key: string): Promise<void> {
+  await eventually(`${server.name} is the leader`, () => server.fetchLeader(), Boolean);
+  const { status, body } = await server.request(`/v1/kv/${key}`, { method: "PUT", body: key });
+  expect(status, body).toBe(200);
+}
 
 test("a second server exits at once and names the first, also if that one is paused", async () => {
-  await using first = new Program(server(FIRST));
-  await put(FIRST, "a");
-  const holder = `is in use by process ${first.child.pid} on host `;
-  const second = await run(server(SECOND));
-  expect(second).toMatchObject({ code: 1, stdout: expect.stringContaining(holder) as unknown });
+  const directory = createDirectory();
+  await using first = startServer(directory);
+  await put(first, "a");
+  const { child } = first.program;
+  const holder = `is in use by process ${child.pid} on host `;
+  const expectRefusal = async (): Promise<void> => {
+    const second = startServer(directory);
+    await expect.poll(() => second.program.child.exitCode).toBe(1);
+    await expect.poll(() => second.output).toContain(holder);
+  };
+  await expectRefusal();
   const recovery = await run([ROLLCALL, "recover", "-apply", "-yes", directory]);
   expect(recovery).toMatchObject({ code: 1, stderr: expect.stringContaining(holder) as unknown });
-  first.child.kill("SIGSTOP");
-  expect((await run(server(SECOND))).stdout).toContain(holder);
-  first.child.kill("SIGCONT");
-  await put(FIRST, "b");
+  child.kill("SIGSTOP");
+  await expectRefusal();
+  child.kill("SIGCONT");
+  await put(first, "b");
 });
 
 test("a server starts at once after the previous one was killed", async () => {
-  {
-    await using first = new Program(server(FIRST));
-    await put(FIRST, "a");
-    await first.kill("SIGKILL");
-  }
-  await using _second = new Program(server(SECOND));
-  await put(SECOND, "b");
-  expect((await http(SECOND, "/v1/kv/a?raw")).body).toBe("a");
+  const first = startServer(createDirectory());
+  await put(first, "a");
+  await first.kill("SIGKILL");
+  await using second = startServer(first.dataDirectory);
+  await put(second, "b");
+  expect((await second.request("/v1/kv/a?raw")).body).toBe("a");
 });
 
-test.skipIf(CONSUL_1_16 === undefined)(
+test(
   "Consul 1.16.4 loads the client's directory that Rollcall has rewritten",
+  { tags: ["consul-1_16"] },
   async () => {
+    const [dataDirectory, address] = [createDirectory(), nextAddress()];
     const recording = new URL(
       "../../src/agent/testdata/consul-1.16-data-dir.json",
       import.meta.url,
@@ -69,32 +63,28 @@ test.skipIf(CONSUL_1_16 === undefined)(
       files: Record<string, string>;
     };
     for (const [path, text] of Object.entries(files)) {
-      await mkdir(dirname(join(directory, path)), { recursive: true });
-      await writeFile(join(directory, path), text);
+      await mkdir(dirname(join(dataDirectory, path)), { recursive: true });
+      await writeFile(join(dataDirectory, path), text);
     }
-    const flags = [
-      "agent",
-      "-node=c1",
-      `-bind=${FIRST}`,
-      `-client=${FIRST}`,
-      `-data-dir=${directory}`,
-    ];
-    const runClient = async (program: string): Promise<unknown> => {
-      await using client = new Program([program, ...flags]);
+    const runClient = async (implementation: Implementation): Promise<unknown> => {
+      await using client = new AgentProcess("client", {
+        implementation,
+        name: "c1",
+        address,
+        dataDirectory,
+      });
       const read = async (path: string) =>
-        Object.keys((await http(FIRST, path)).json() as object).sort();
+        Object.keys((await client.request(path)).json() as object).sort();
       const ids = await eventually(
         "the agent responds",
         () => Promise.all([read("/v1/agent/services"), read("/v1/agent/checks")]),
         () => true,
-        60_000,
       );
       expect(client.output).not.toMatch(/Failed (?:decoding|to restore)/);
       return ids;
     };
-    const before = await runClient(CONSUL_1_16 ?? "");
-    expect(await runClient(ROLLCALL)).toEqual(before);
-    expect(await runClient(CONSUL_1_16 ?? "")).toEqual(before);
+    const before = await runClient("consul-1.16");
+    expect(await runClient("rollcall")).toEqual(before);
+    expect(await runClient("consul-1.16")).toEqual(before);
   },
-  180_000,
 );

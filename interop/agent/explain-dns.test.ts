@@ -3,9 +3,9 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { decode, encode } from "dns-packet";
 import { expect, test } from "vitest";
-import { startAgentAt, http } from "../harness/testkit.ts";
+import { http, nextAddress, startDevAgent } from "../harness/index.ts";
 
-const HOST = "127.0.0.77";
+const HOST = nextAddress();
 const DNS_PORT = 8600;
 
 interface Explanation {
@@ -39,7 +39,7 @@ async function countAddresses(name: string): Promise<number> {
 }
 
 test("explain=dns lists the instances that fit into a DNS response, and why the others are excluded", async () => {
-  await using _agent = await startAgentAt(HOST);
+  await using _agent = await startDevAgent({ address: HOST });
   for (const [i, status] of ["passing", "passing", "passing", "warning", "critical"].entries()) {
     const body = JSON.stringify({
       Node: `n${i}`,

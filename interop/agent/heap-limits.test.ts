@@ -1,7 +1,10 @@
-/** The limits of the heap that `adaptHeapToLoad` sets, in the version of Node that the executable contains. */
+/**
+ * The limits of the heap that `adaptHeapToLoad` sets, in the version of Node that the executable contains.
+ * @module-tag executable-node
+ */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { downloadNode, run } from "../harness/programs.ts";
+import { AGENT_NODE, run } from "../harness/index.ts";
 
 const MODULE = fileURLToPath(new URL("../../src/platform/node/heap-growth.ts", import.meta.url));
 
@@ -33,7 +36,6 @@ const PROGRAM = `
 `;
 
 test("a large heap stays below its limit when the process becomes idle", async () => {
-  const node = await downloadNode();
   const flags = [
     "--max-semi-space-size=8",
     "--expose-gc",
@@ -41,12 +43,12 @@ test("a large heap stays below its limit when the process becomes idle", async (
     "--allow-natives-syntax",
     "--no-memory-reducer",
   ];
-  const { code, stdout, stderr } = await run([node, ...flags, "-e", PROGRAM, MODULE]);
+  const { code, stdout, stderr } = await run([AGENT_NODE, ...flags, "-e", PROGRAM, MODULE]);
   expect(code, stderr).toBe(0);
   const idleTrace = stdout.slice(stdout.indexOf("becomes idle"));
   expect(idleTrace).not.toContain("Mark-Compact");
   expect(idleTrace).toContain("Scavenge");
-}, 120_000);
+});
 
 /** Keeps 700 buffers of 1 MiB, replaces them several times, and prints the largest total in MiB. */
 const REPLACE_BUFFERS = `
@@ -69,11 +71,10 @@ const REPLACE_BUFFERS = `
 `;
 
 test("the buffers of a busy process with a small heap do not triple between collections", async () => {
-  const node = await downloadNode();
   // Without threads, the result does not depend on the load of the machine.
   const flags = ["--expose-gc", "--single-threaded-gc", "--max-semi-space-size=1"];
-  const { code, stdout, stderr } = await run([node, ...flags, "-e", REPLACE_BUFFERS, MODULE]);
+  const { code, stdout, stderr } = await run([AGENT_NODE, ...flags, "-e", REPLACE_BUFFERS, MODULE]);
   expect(code, stderr).toBe(0);
   expect(Number(stdout)).toBeGreaterThan(700);
   expect(Number(stdout)).toBeLessThan(2100);
-}, 120_000);
+});

@@ -1,15 +1,18 @@
-/** Lookups of host names, in private namespaces with their own /etc/hosts, /etc/resolv.conf and name server. */
+/**
+ * Lookups of host names, in private namespaces with their own /etc/hosts, /etc/resolv.conf and name server.
+ * @module-tag user-namespaces
+ * @module-tag ip
+ */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { run } from "../harness/programs.ts";
+import { DEADLINE_MS, run } from "../harness/index.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const UNSHARE = ["unshare", "--map-root-user", "--mount", "--net"];
-const { code: isolation } = await run([...UNSHARE, "ip", "link"]).catch(() => ({ code: 1 }));
-if (isolation !== 0) console.log("SKIPPED: host names need `unshare`, `ip` and namespaces");
 
+/** Lookups without a response take longer than the deadline. */
 const SETUP = `set -e; cd "$1"; ip link set lo up; mount -t tmpfs none /mnt
-  printf 'nameserver 127.0.0.53\\nsearch corp.test\\noptions timeout:30\\n' >/mnt/resolv.conf
+  printf 'nameserver 127.0.0.53\\nsearch corp.test\\noptions timeout:30 attempts:5\\n' >/mnt/resolv.conf
   echo '127.0.0.1 listed' >/mnt/hosts
   for file in hosts resolv.conf; do mount --bind /mnt/$file /etc/$file; done
   exec "$2" --input-type=module -e "$3"`;
@@ -35,12 +38,12 @@ const PROGRAM = `
     void network.resolve("gone" + i);
     void network.exchangeDatagram({ host: "gone-udp" + i, port: 53 }, Buffer.of(), { signal });
   }
-  setTimeout(() => process.kill(process.pid, "SIGKILL"), 20_000);
+  setTimeout(() => process.kill(process.pid, "SIGKILL"), ${DEADLINE_MS});
   for (const host of ["listed", "web", "unknown"]) console.log(host, await connect(host));
   process.kill(process.pid, "SIGKILL");
 `;
 
-test.runIf(isolation === 0)("names without a response delay no other name", async () => {
+test("names without a response delay no other name", async () => {
   const argv = [...UNSHARE, "sh", "-c", SETUP, "sh", ROOT, process.execPath, PROGRAM];
   const { stdout, stderr } = await run(argv);
   expect(stdout, stderr).toBe(

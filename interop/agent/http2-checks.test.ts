@@ -1,12 +1,10 @@
 /** Tests gRPC and HTTP/2 checks with the built program, which loads Node's HTTP/2 module only for the first of them. */
-import { readFileSync } from "node:fs";
 import { createSecureServer, createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Certificates } from "../harness/certificates.ts";
-import { eventually, http, Program, ROLLCALL } from "../harness/testkit.ts";
+import { pem } from "../../src/tls/testkit.ts";
+import { eventually, startDevAgent } from "../harness/index.ts";
 
-const ADDRESS = "127.0.35.7";
 /** A gRPC message with the status SERVING ("gRPC Health Checking Protocol"). */
 const SERVING = Buffer.from([0, 0, 0, 0, 2, 8, 1]);
 
@@ -24,36 +22,26 @@ beforeAll(async () => {
 afterAll(() => server.close());
 
 test("gRPC and HTTP/2 ping checks pass, also after an ORIGIN frame for an invalid server name", async () => {
-  using certificates = new Certificates();
-  await certificates.createCa();
-  await certificates.create("server");
-  const read = (name: string) => readFileSync(certificates.path(`dc1-server-consul-0${name}.pem`));
   const secure = createSecureServer({
-    cert: read(""),
-    key: read("-key"),
+    cert: pem("no-subject.pem"),
+    key: pem("no-subject.key"),
     origins: ["https://a.example"],
   });
   await new Promise<void>((resolve) => secure.listen(0, "127.0.0.1", resolve).unref());
   const H2PING = `127.0.0.1:${(secure.address() as AddressInfo).port}`;
-  const flags = ["-dev", `-bind=${ADDRESS}`, `-client=${ADDRESS}`];
-  await using agent = new Program([ROLLCALL, "agent", ...flags]);
-  await eventually(
-    `the agent responds: ${agent.output}`,
-    () => http(ADDRESS, "/v1/agent/checks").catch(() => undefined),
-    (response) => response?.status === 200,
-  );
+  await using agent = await startDevAgent();
   for (const check of [
     { Name: "grpc", GRPC: target, Interval: "1s" },
     { Name: "ping", H2PING: target, H2PingUseTLS: false, Interval: "1s" },
     { Name: "origin", H2PING, TLSServerName: "a b", TLSSkipVerify: true, Interval: "1s" },
   ]) {
     const body = JSON.stringify(check);
-    const registered = await http(ADDRESS, "/v1/agent/check/register", { method: "PUT", body });
+    const registered = await agent.request("/v1/agent/check/register", { method: "PUT", body });
     expect(registered.status, registered.body).toBe(200);
   }
   await eventually(
     "all checks pass",
-    async () => (await http(ADDRESS, "/v1/agent/checks")).body,
+    async () => (await agent.request("/v1/agent/checks")).body,
     (body) => body.match(/"Status": ?"passing"/g)?.length === 3,
   );
 });

@@ -1,14 +1,18 @@
 /**
  * Large honest users get complete results without a refusal, from a server and through a client agent.
- * `LARGE_USERS=full` selects the full size, which takes minutes and several gigabytes of memory.
+ * `FULL_SIZE=1` selects the full size, which takes minutes and several gigabytes of memory.
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { eventually, http, Program, ROLLCALL } from "../harness/testkit.ts";
+import { beforeAll, describe, expect, test } from "vitest";
+import {
+  eventually,
+  http,
+  IS_FULL_SIZE,
+  nextAddress,
+  startCluster,
+  type Cluster,
+} from "../harness/index.ts";
 
-const SCALE = process.env["LARGE_USERS"] === "full" ? 1 : 1 / 50;
+const SCALE = IS_FULL_SIZE ? 1 : 1 / 50;
 const INSTANCES = 50_000 * SCALE;
 /** These instances belong to the service `web`, and have the tags. Each other service has 10. */
 const WEB_INSTANCES = 5000 * SCALE;
@@ -16,12 +20,10 @@ const TAGS = 200;
 const KEYS = 500_000 * SCALE;
 const INSTANCES_PER_NODE = 25;
 const KEYS_PER_TXN = 125;
-const TIMEOUT_MS = 600_000;
 
-const SERVER = "127.0.150.1";
-const CLIENT = "127.0.150.2";
-const agents: Program[] = [];
-let directory = "";
+const SERVER = nextAddress();
+const CLIENT = nextAddress();
+let cluster: Cluster;
 
 const listOf = <T>(length: number, create: (at: number) => T): T[] =>
   Array.from({ length }, (_, at) => create(at));
@@ -72,23 +74,11 @@ const keyOps = (txn: number): readonly object[] =>
   });
 
 beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), "large-users-"));
-  const start = (name: string, address: string, ...flags: readonly string[]): void => {
-    const own = [`-node=${name}`, `-bind=${address}`, `-client=${address}`];
-    const argv = [ROLLCALL, "agent", `-data-dir=${join(directory, name)}`, ...own, ...flags];
-    agents.push(new Program(argv));
-  };
-  start("server", SERVER, "-server", "-bootstrap");
-  start("client", CLIENT, `-retry-join=${SERVER}`, "-retry-interval=1s");
+  cluster = await startCluster({ servers: [{ address: SERVER }], clients: [{ address: CLIENT }] });
   const nodes = () => send<readonly object[]>(CLIENT, "/v1/catalog/nodes");
-  await eventually("both agents are in the catalog", nodes, ({ length }) => length === 2, 60_000);
+  await eventually("both agents are in the catalog", nodes, ({ length }) => length === 2);
   await write(INSTANCES / INSTANCES_PER_NODE, nodeOps);
   await write(KEYS / KEYS_PER_TXN, keyOps);
-}, TIMEOUT_MS);
-
-afterAll(async () => {
-  for (const agent of agents) await agent.kill("SIGKILL");
-  await rm(directory, { recursive: true, force: true });
 });
 
 type Tags = readonly string[];
@@ -99,7 +89,7 @@ const sumOf = <T>(items: readonly T[], countOf: (item: T) => number): number =>
 describe.each([
   ["a server", SERVER],
   ["a client agent", CLIENT],
-])("%s", { timeout: TIMEOUT_MS }, (_, address) => {
+])("%s", (_, address) => {
   const get = <T>(path: string): Promise<T> => send<T>(address, path);
 
   test("lists all services with all tags", async () => {
@@ -146,5 +136,5 @@ describe.each([
 });
 
 test("no agent has reached a limit", () => {
-  for (const { output } of agents) expect(output).not.toContain("Limit exceeded");
+  for (const { output } of cluster.agents) expect(output).not.toContain("Limit exceeded");
 });

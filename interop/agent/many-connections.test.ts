@@ -8,24 +8,31 @@ import { testMemory } from "../../src/limits/testkit.ts";
 import { noLogger } from "../../src/platform/index.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
 import { DEFAULT_QUERY, RpcPool } from "../../src/rpc/index.ts";
-import { eventually, http, Program, ROLLCALL } from "../harness/testkit.ts";
+import {
+  eventually,
+  http,
+  IS_FULL_SIZE,
+  nextAddress,
+  startDevAgent,
+  type AgentProcess,
+} from "../harness/index.ts";
 
-const AGENT = "127.0.92.1";
-const CLIENTS = process.env["FULL_SIZE"] === "1" ? 10_000 : 300;
+const AGENT = nextAddress();
+const CLIENTS = IS_FULL_SIZE ? 10_000 : 300;
 /** The heap gets three quarters of the machine, and the budget a quarter of that. */
 const BUDGET_BYTES = (CLIENTS * (4e9 * 0.75 * 0.25)) / 10_000;
 const KEYS = ["a", "b"];
-const TIME_LIMIT_MS = 120_000;
+/** An address can have 100 connections to port 8300. */
+const SOURCES = Array.from({ length: 200 }, nextAddress);
 
 const platform = nodePlatform();
-let agent: Program;
+let agent: AgentProcess;
 let MinQueryIndex: number;
 
-/** An address can have 100 connections to port 8300. */
 const connect = (client: number, port: number) =>
   platform.network.connect(
     { host: AGENT, port },
-    { signal: new AbortController().signal, fromHost: `127.0.93.${1 + (client % 200)}` },
+    { signal: new AbortController().signal, fromHost: SOURCES[client % SOURCES.length] as string },
   );
 
 /** In groups, so that the backlog of the listener does not overflow. */
@@ -50,11 +57,9 @@ async function writeKeysAt(clientBytes: number): Promise<void> {
 }
 
 beforeEach(async () => {
-  const hcl = `limits { memory_max_bytes = ${BUDGET_BYTES} } telemetry { prometheus_retention_time = "1m" disable_hostname = true }`;
-  const flags = [`-bind=${AGENT}`, `-client=${AGENT}`, "-log-level=warn", `-hcl=${hcl}`];
-  agent = new Program([ROLLCALL, "agent", "-dev", ...flags]);
-  const write = () => http(AGENT, "/v1/kv/last", { method: "PUT", body: "" });
-  await eventually("the agent accepts writes", write, ({ status }) => status === 200);
+  const hcl = `limits { memory_max_bytes = ${BUDGET_BYTES} } telemetry { prometheus_retention_time = "1h" disable_hostname = true }`;
+  agent = await startDevAgent({ address: AGENT, flags: ["-log-level=warn", `-hcl=${hcl}`] });
+  await http(AGENT, "/v1/kv/last", { method: "PUT", body: "" });
   const [last] = JSON.parse((await http(AGENT, "/v1/kv/last")).body) as [{ ModifyIndex: number }];
   MinQueryIndex = last.ModifyIndex;
 });
@@ -63,42 +68,34 @@ afterEach(async () => {
   expect(agent.output).not.toMatch(/Limit exceeded|too many connections/i);
 });
 
-test(
-  "answers the blocking queries of many connections to port 8300",
-  async () => {
-    const server = { name: "server", address: `${AGENT}:8300` };
-    const options = { ...platform, memory: testMemory(), logger: noLogger, datacenter: "dc1" };
-    const clients = await startClients(async (client) => {
-      const pool = new RpcPool({ ...options, dial: () => connect(client, 8300) });
-      await pool.call(server, "KVS.Get", { ...DEFAULT_QUERY, Key: "last" });
-      const replies = KEYS.map((Key) =>
-        pool.call(server, "KVS.Get", { ...DEFAULT_QUERY, Key, MinQueryIndex }),
-      );
-      return { pool, replies };
-    });
-    const replies = Promise.all(clients.flatMap((client) => client.replies));
-    await writeKeysAt(8192 + KEYS.length * 5120);
-    const found = (await replies).filter(({ value }) => value.Entries.length === 1);
-    expect(found).toHaveLength(CLIENTS * KEYS.length);
-    for (const { pool } of clients) await pool[Symbol.asyncDispose]();
-  },
-  TIME_LIMIT_MS,
-);
+test("answers the blocking queries of many connections to port 8300", async () => {
+  const server = { name: "server", address: `${AGENT}:8300` };
+  const options = { ...platform, memory: testMemory(), logger: noLogger, datacenter: "dc1" };
+  const clients = await startClients(async (client) => {
+    const pool = new RpcPool({ ...options, dial: () => connect(client, 8300) });
+    await pool.call(server, "KVS.Get", { ...DEFAULT_QUERY, Key: "last" });
+    const replies = KEYS.map((Key) =>
+      pool.call(server, "KVS.Get", { ...DEFAULT_QUERY, Key, MinQueryIndex }),
+    );
+    return { pool, replies };
+  });
+  const replies = Promise.all(clients.flatMap((client) => client.replies));
+  await writeKeysAt(8192 + KEYS.length * 5120);
+  const found = (await replies).filter(({ value }) => value.Entries.length === 1);
+  expect(found).toHaveLength(CLIENTS * KEYS.length);
+  for (const { pool } of clients) await pool[Symbol.asyncDispose]();
+});
 
-test(
-  "answers the blocking queries of many connections to the HTTP port",
-  async () => {
-    const clients = await startClients(async (client) => {
-      const stream = await connect(client, 8500);
-      stream.write(`GET /v1/kv/a?raw&index=${MinQueryIndex} HTTP/1.1\r\nHost: ${AGENT}\r\n\r\n`);
-      return { stream, response: once(stream, "data") };
-    });
-    await writeKeysAt(8192);
-    const responses = await Promise.all(clients.map(({ response }) => response));
-    expect(
-      responses.filter(([bytes]) => /^HTTP\/1.1 200 .*new$/s.test(String(bytes))),
-    ).toHaveLength(CLIENTS);
-    for (const { stream } of clients) stream.destroy();
-  },
-  TIME_LIMIT_MS,
-);
+test("answers the blocking queries of many connections to the HTTP port", async () => {
+  const clients = await startClients(async (client) => {
+    const stream = await connect(client, 8500);
+    stream.write(`GET /v1/kv/a?raw&index=${MinQueryIndex} HTTP/1.1\r\nHost: ${AGENT}\r\n\r\n`);
+    return { stream, response: once(stream, "data") };
+  });
+  await writeKeysAt(8192);
+  const responses = await Promise.all(clients.map(({ response }) => response));
+  expect(responses.filter(([bytes]) => /^HTTP\/1.1 200 .*new$/s.test(String(bytes)))).toHaveLength(
+    CLIENTS,
+  );
+  for (const { stream } of clients) stream.destroy();
+});

@@ -1,23 +1,22 @@
-/** Profiles of an agent, read by Go's pprof tool and by the real `consul debug`. */
-import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+/**
+ * Profiles of an agent, read by Go's pprof tool and by the real `consul debug`.
+ * @module-tag go
+ */
+import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
-import { startAgentAt, run } from "../harness/testkit.ts";
+import { beforeAll, expect, test } from "vitest";
+import {
+  createDirectory,
+  eventually,
+  nextAddress,
+  Program,
+  run,
+  startDevAgent,
+} from "../harness/index.ts";
 
-const ADDRESS = "127.0.22.70";
-const hasGo = spawnSync("go", ["version"]).status === 0;
-const directory = mkdtempSync(join(tmpdir(), "rollcall-pprof-"));
-let agent: Agent;
-
+const ADDRESS = nextAddress();
 beforeAll(async () => {
-  agent = await startAgentAt(ADDRESS, ["-node=here"]);
-});
-afterAll(async () => {
-  await agent[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true, force: true });
+  await startDevAgent({ address: ADDRESS });
 });
 
 /** Returns what `go tool pprof -top` prints for a file. */
@@ -27,37 +26,37 @@ async function top(file: string): Promise<string> {
   return stdout;
 }
 
-test.skipIf(!hasGo).each([
+test.each([
   ["profile?seconds=1", /^Type: cpu$/m],
   ["heap", /^Type: inuse_space$/m],
   ["goroutine", /^Type: goroutine$[^]* (?:Timeout|TCPServerWrap|TCPSocketWrap)$/m],
-])(
-  "go tool pprof reads %s",
-  async (name, expected) => {
-    const response = await fetch(`http://${ADDRESS}:8500/debug/pprof/${name}`);
-    const file = join(directory, "profile");
-    writeFileSync(file, Buffer.from(await response.arrayBuffer()));
-    expect(await top(file)).toMatch(expected);
-  },
-  // Go builds the tool at its first use.
-  300_000,
-);
+])("go tool pprof reads %s", async (name, expected) => {
+  const response = await fetch(`http://${ADDRESS}:8500/debug/pprof/${name}`);
+  const file = join(createDirectory(), "profile");
+  writeFileSync(file, Buffer.from(await response.arrayBuffer()));
+  expect(await top(file)).toMatch(expected);
+});
 
-test("consul debug records profiles", async () => {
-  const output = join(directory, "debug");
-  rmSync(output, { recursive: true, force: true });
-  const flags = ["-duration=10s", "-interval=5s", "-capture=pprof", "-archive=false"];
-  const recorded = await run([
-    "consul",
-    "debug",
-    `-http-addr=${ADDRESS}:8500`,
-    ...flags,
+test("consul debug records profiles", { tags: ["consul-1_8"] }, async () => {
+  const output = join(createDirectory(), "debug");
+  const flags = [
+    "-duration=1h",
+    "-interval=5s",
+    "-capture=pprof",
+    "-archive=false",
     `-output=${output}`,
+  ];
+  await using debug = new Program(["consul", "debug", `-http-addr=${ADDRESS}:8500`, ...flags]);
+  const findProfiles = async (): Promise<string> => {
+    const [interval = ""] = readdirSync(output).filter((name) => /^\d+$/.test(name));
+    return join(output, interval);
+  };
+  const directory = await eventually("the profiles of the first interval", findProfiles, (path) =>
+    ["goroutine", "heap", "profile"].every((name) => statSync(join(path, `${name}.prof`)).size > 0),
+  );
+  expect(await debug.kill("SIGINT"), debug.output).toBe(0);
+  expect(debug.output.match(/.*(error|fail).*/gi)).toEqual([
+    expect.stringContaining("due to shutdown signal"),
   ]);
-  expect(recorded, recorded.stderr).toMatchObject({ code: 0, stderr: "" });
-  const [interval = ""] = readdirSync(output).filter((name) => /^\d+$/.test(name));
-  const files = readdirSync(join(output, interval));
-  // The command does not wait for the last ones.
-  expect(files).toEqual(expect.arrayContaining(["goroutine.prof", "heap.prof", "profile.prof"]));
-  if (hasGo) expect(await top(join(output, interval, "profile.prof"))).toMatch(/^Type: cpu$/m);
-}, 60_000);
+  expect(await top(join(directory, "profile.prof"))).toMatch(/^Type: cpu$/m);
+});

@@ -5,17 +5,23 @@ import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Certificates } from "../harness/certificates.ts";
-import { findNamespaceError, Machines } from "../harness/machines.ts";
-import { ServerFleet, waitForLeader, waitForVoters } from "../harness/server-fleet.ts";
-import { eventually, Program, ROLLCALL, run } from "../harness/testkit.ts";
+import {
+  AgentProcess,
+  Certificates,
+  fetchRaftServers,
+  nextAddress,
+  Program,
+  PROGRAMS,
+  run,
+  tagsOf,
+} from "../harness/index.ts";
+import { Machines } from "../harness/machines.ts";
 
-const API_ADDRESS = "127.0.47.1";
-const certificates = new Certificates();
+const API_ADDRESS = nextAddress();
+const IMPLEMENTATIONS = ["rollcall", "consul-1.8"] as const;
 const servers: Server[] = [];
 afterAll(() => {
   for (const server of servers) server.close();
-  certificates[Symbol.dispose]();
 });
 
 /** @returns `host:port` */
@@ -26,19 +32,24 @@ async function listen(server: Server): Promise<string> {
 }
 
 /** Starts three servers that know only this entry of `retry_join`, and waits until they are one cluster. */
-async function formCluster(addresses: readonly string[], entry: string): Promise<string> {
-  await using fleet = new ServerFleet(["-bootstrap-expect=3", `-retry-join=${entry}`]);
-  const names = addresses.map((_, i) => `s${i + 1}`);
-  for (const [i, address] of addresses.entries()) {
-    fleet.start({ name: names[i] ?? "", address, implementation: "rollcall" });
+async function formCluster(
+  addresses: readonly string[],
+  entry: string,
+  env: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  const flags = ["-bootstrap-expect=3", `-retry-join=${entry}`];
+  const agents = addresses.map((address) => new AgentProcess("server", { address, flags, env }));
+  for (const agent of agents) {
+    await expect
+      .poll(() => fetchRaftServers(agent))
+      .toMatchObject(addresses.map(() => ({ Voter: true })));
   }
-  const leader = await waitForLeader(addresses);
-  await waitForVoters(leader, names);
-  return names.map((name) => fleet.program(name).output).join("");
+  await Promise.all(agents.map((agent) => agent.kill("SIGKILL")));
+  return agents.map(({ output }) => output).join("");
 }
 
 describe("EC2", () => {
-  const addresses = ["127.0.47.11", "127.0.47.12", "127.0.47.13"];
+  const addresses = [nextAddress(), nextAddress(), nextAddress()];
   const METADATA: Readonly<Record<string, string>> = {
     "PUT /latest/api/token": "imds-token",
     "GET /latest/meta-data/iam/security-credentials/": "consul",
@@ -76,34 +87,27 @@ describe("EC2", () => {
     });
   };
 
-  test(
-    "three servers form a cluster, although the API fails at first",
-    { timeout: 60_000 },
-    async () => {
-      const api = `http://${await listen(createServer(respond))}`;
-      process.env["AWS_EC2_METADATA_SERVICE_ENDPOINT"] = api;
-      const entry = `provider=aws tag_key=role tag_value=consul endpoint=${api}`;
-      const log = await formCluster(addresses, entry);
-      expect(log).toContain("Cannot discover address: error=");
-      expect(log).toMatch(
-        /discover-aws: POST http:\S+: 503 Service Unavailable: .*RequestLimitExceeded/,
-      );
-      expect(log).toContain(`Discovered servers: servers="${addresses.join(" ")}"`);
-      expect(log).not.toMatch(/s3cret|s3ssion/);
-    },
-  );
+  test("three servers form a cluster, although the API fails at first", async () => {
+    const api = `http://${await listen(createServer(respond))}`;
+    const entry = `provider=aws tag_key=role tag_value=consul endpoint=${api}`;
+    const log = await formCluster(addresses, entry, { AWS_EC2_METADATA_SERVICE_ENDPOINT: api });
+    expect(log).toContain("Cannot discover address: error=");
+    expect(log).toMatch(
+      /discover-aws: POST http:\S+: 503 Service Unavailable: .*RequestLimitExceeded/,
+    );
+    expect(log).toContain(`Discovered servers: servers="${addresses.join(" ")}"`);
+    expect(log).not.toMatch(/s3cret|s3ssion/);
+  });
 });
 
-describe("Kubernetes", () => {
-  const addresses = ["127.0.47.21", "127.0.47.22", "127.0.47.23"];
+describe("Kubernetes", { tags: ["consul-1_8"] }, () => {
+  const addresses = [nextAddress(), nextAddress(), nextAddress()];
   const pods = addresses.map((podIP) => ({ status: { phase: "Running", podIP } }));
 
-  beforeAll(async () => {
+  test("three servers form a cluster", async () => {
+    using certificates = new Certificates();
     await certificates.createCa();
     await certificates.create("server");
-  });
-
-  test("three servers form a cluster", { timeout: 60_000 }, async () => {
     const read = (name: string): string => readFileSync(certificates.path(name), "utf8");
     const options = {
       cert: read("dc1-server-consul-0.pem"),
@@ -149,10 +153,11 @@ users:
 });
 
 describe("OpenStack", () => {
-  const SERVERS = [1, 2, 3].map((id) => ({
-    id: `s${id}`,
-    metadata: { role: id === 3 ? "web" : "consul" },
-    addresses: { net: [{ addr: `127.0.47.3${id}`, version: 4, "OS-EXT-IPS:type": "fixed" }] },
+  const addresses = [nextAddress(), nextAddress(), nextAddress()];
+  const SERVERS = addresses.map((addr, i) => ({
+    id: `s${i + 1}`,
+    metadata: { role: i === 2 ? "web" : "consul" },
+    addresses: { net: [{ addr, version: 4, "OS-EXT-IPS:type": "fixed" }] },
   }));
   const respond: RequestListener = ({ method, url = "", headers }, response) => {
     const { pathname } = new URL(url, "http://api");
@@ -172,84 +177,53 @@ describe("OpenStack", () => {
     response.writeHead(isAllowed ? 200 : 403).end(JSON.stringify({ servers: SERVERS }));
   };
 
-  test.each([
-    ["rollcall", ROLLCALL, "127.0.47.31"],
-    ["consul", "consul", "127.0.47.32"],
-  ])(
-    "%s finds the servers with the same arguments",
-    { timeout: 60_000 },
-    async (_, agent, address) => {
+  for (const implementation of IMPLEMENTATIONS) {
+    const tags = tagsOf(implementation);
+    test(`${implementation} finds the servers with the same arguments`, { tags }, async () => {
       const api = await listen(createServer(respond));
       const login = `auth_url=http://${api}/v3 user_name=u password=p domain_name=d project_id=p1`;
-      await using client = new Program([
-        agent,
-        "agent",
-        "-dev",
-        `-bind=${address}`,
-        `-client=${address}`,
-        "-retry-interval=1s",
-        `-retry-join=provider=os tag_key=role tag_value=consul ${login}`,
-      ]);
-      await eventually(
-        "the agent has found the servers",
-        async () => client.output,
-        (text) => text.includes('servers="127.0.47.31 127.0.47.32"'),
-        15_000,
-      );
-    },
-  );
+      const flags = [`-retry-join=provider=os tag_key=role tag_value=consul ${login}`];
+      await using agent = new AgentProcess("dev", { implementation, flags });
+      await expect.poll(() => agent.output).toContain(`servers="${addresses[0]} ${addresses[1]}"`);
+    });
+  }
 });
 
-const namespaceError = await findNamespaceError();
-if (namespaceError !== undefined) {
-  console.log(`SKIPPED: multicast DNS needs network namespaces: ${namespaceError}`);
-}
-
-describe.skipIf(namespaceError !== undefined)("multicast DNS", () => {
+describe("multicast DNS", { tags: ["root-namespaces"] }, () => {
   let machines: Machines;
   beforeAll(async () => {
     machines = await Machines.create(["server", "client"]);
     // Consul sends its query through the interface of this route.
     const route = ["ip", "route", "add", "224.0.0.0/4", "dev", "eth0"];
     await run([...machines.commandPrefix("client"), ...route]);
+    return () => machines[Symbol.asyncDispose]();
   });
-  afterAll(() => machines[Symbol.asyncDispose]());
 
-  test.each([
-    ["rollcall", ROLLCALL],
-    ["consul", "consul"],
-  ])(
-    "%s finds the service that another machine announces",
-    { timeout: 60_000 },
-    async (_, agent) => {
-      const address = machines.address("server");
-      const script = fileURLToPath(new URL("mdns-responder.mjs", import.meta.url));
-      await using responder = new Program([
-        ...machines.commandPrefix("server"),
-        process.execPath,
-        script,
-        address,
-      ]);
-      await eventually(
-        "the responder listens",
-        async () => responder.output,
-        (text) => text !== "",
-      );
-      await using client = new Program([
-        ...machines.commandPrefix("client"),
-        agent,
-        "agent",
-        "-dev",
-        `-bind=${machines.address("client")}`,
-        "-retry-interval=1s",
-        "-retry-join=provider=mdns service=_consul._tcp timeout=1s v6=false",
-      ]);
-      await eventually(
-        "the agent has found the service",
-        async () => client.output,
-        (text) => /Discovered servers:.*/.exec(text)?.[0].includes(`${address}:8301`) === true,
-        30_000,
-      );
-    },
-  );
+  for (const implementation of IMPLEMENTATIONS) {
+    const tags = tagsOf(implementation);
+    test(
+      `${implementation} finds the service that another machine announces`,
+      { tags },
+      async () => {
+        const address = machines.address("server");
+        const script = fileURLToPath(new URL("mdns-responder.mjs", import.meta.url));
+        await using responder = new Program([
+          ...machines.commandPrefix("server"),
+          process.execPath,
+          script,
+          address,
+        ]);
+        await expect.poll(() => responder.output).toContain("ready");
+        await using agent = new AgentProcess("dev", {
+          implementation,
+          address: machines.address("client"),
+          command: [...machines.commandPrefix("client"), PROGRAMS[implementation]],
+          flags: ["-retry-join=provider=mdns service=_consul._tcp timeout=1s v6=false"],
+        });
+        await expect
+          .poll(() => agent.output.match(/Discovered servers:.*/g)?.join())
+          .toContain(`${address}:8301`);
+      },
+    );
+  }
 });

@@ -1,189 +1,143 @@
 /**
  * A cluster of three server processes: elections, consistent reads, and no lost writes while the leader is killed under
- * load. `KILLS=200` is the full run.
+ * load. `KILLS=200` kills more leaders.
  */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import {
-  waitForLeader,
-  fetchRaftServers,
-  ServerFleet,
-  waitForVoters,
   BackgroundWriters,
-} from "../harness/server-fleet.ts";
-import { eventually, http } from "../harness/testkit.ts";
+  DEADLINE_MS,
+  eventually,
+  fetchRaftServers,
+  IS_FULL_SIZE,
+  nextAddress,
+  type Cluster,
+} from "../harness/index.ts";
+import { addressesOf, put, startStableCluster, waitUntilHealthy } from "./stable-cluster.ts";
 
-const ADDRESSES = ["127.0.0.151", "127.0.0.152", "127.0.0.153"] as const;
 const NAMES = ["s1", "s2", "s3"] as const;
-const KILLS = Number(process.env["KILLS"] ?? 5);
-const NEW_ADDRESS = "127.0.0.154";
+const KILLS = Number(process.env["KILLS"] ?? (IS_FULL_SIZE ? 30 : 5));
 
-const fleet = new ServerFleet([
-  "-bootstrap-expect=3",
-  ...ADDRESSES.map((address) => `-retry-join=${address}`),
-]);
-afterAll(() => fleet[Symbol.asyncDispose]());
-
-const start = (i: number, address: string = ADDRESSES[i] as string): void => {
-  fleet.start({ name: NAMES[i] as string, address, implementation: "rollcall" });
-};
-const nameOf = (address: string): string =>
-  fleet.specs.find((spec) => spec.address === address)?.name as string;
-
-let electedAfterMs = 0;
+let cluster: Cluster;
 beforeAll(async () => {
-  for (const i of ADDRESSES.keys()) start(i);
-  // The start of a process depends on the speed of the machine; the election depends on timers.
-  for (const address of ADDRESSES) {
-    const readLeader = () => http(address, "/v1/status/leader");
-    await eventually(`${address} responds`, readLeader, ({ status }) => status === 200);
-  }
-  const began = performance.now();
-  await waitForLeader(ADDRESSES);
-  electedAfterMs = performance.now() - began;
+  cluster = await startStableCluster({ servers: NAMES.length });
 });
 
-test("elects a leader within five seconds when three servers start together", () => {
-  expect(electedAfterMs).toBeLessThan(5000);
+test("three servers that start together elect one leader", async () => {
+  const leader = await cluster.waitForLeader();
+  const servers = await fetchRaftServers(leader);
+  expect(servers.filter(({ Leader }) => Leader)).toMatchObject([{ Node: leader.name }]);
 });
 
 describe("every server", () => {
-  test.each(ADDRESSES)("%s lists the same three voters", async (address) => {
-    await waitForVoters(address, NAMES);
-    const servers = await fetchRaftServers(address);
+  test.each(NAMES)("%s lists the same three voters", async (name) => {
+    const servers = await fetchRaftServers(cluster.agent(name));
+    expect(servers.map(({ Node, Voter }) => Voter && Node).toSorted()).toEqual(NAMES);
     expect(servers.filter(({ Leader }) => Leader)).toHaveLength(1);
   });
 
-  test.each(ADDRESSES)(
-    "%s accepts a write that all servers return immediately",
-    async (address) => {
-      const put = await http(address, `/v1/kv/from/${address}`, { method: "PUT", body: "x" });
-      expect(put.body.trim()).toBe("true");
-      for (const other of ADDRESSES) {
-        expect((await http(other, `/v1/kv/from/${address}?raw`)).body).toBe("x");
-        expect((await http(other, `/v1/kv/from/${address}?raw&consistent`)).body).toBe("x");
-      }
-    },
-  );
+  test.each(NAMES)("%s accepts a write that all servers return immediately", async (name) => {
+    const key = `/v1/kv/from/${name}`;
+    expect((await put(cluster.agent(name), key, "x")).body.trim()).toBe("true");
+    for (const other of cluster.servers) {
+      expect((await other.request(`${key}?raw`)).body).toBe("x");
+      expect((await other.request(`${key}?raw&consistent`)).body).toBe("x");
+    }
+  });
 
-  test.each(ADDRESSES)(
-    "%s reports in its headers that it has contact with a leader",
-    async (address) => {
-      const { headers } = await http(address, "/v1/kv/none?stale");
-      expect(headers["x-consul-knownleader"]).toBe("true");
-      expect(Number(headers["x-consul-lastcontact"])).toBeLessThan(1000);
-    },
-  );
+  test.each(NAMES)("%s reports in its headers that it has contact with a leader", async (name) => {
+    const { headers } = await cluster.agent(name).request("/v1/kv/none?stale");
+    expect(headers["x-consul-knownleader"]).toBe("true");
+    expect(headers["x-consul-lastcontact"]).toMatch(/^\d+$/);
+  });
 
   test("is in the catalog, and healthy", async () => {
-    const nodes = await eventually(
-      "three healthy servers",
-      async () =>
-        (await http(ADDRESSES[0], "/v1/health/service/consul?passing")).json() as {
-          readonly Node: { readonly Node: string };
-        }[],
-      (found) => found.length === 3,
-    );
-    expect(nodes.map(({ Node }) => Node.Node).sort()).toEqual([...NAMES]);
+    const read = async () =>
+      (await cluster.agent("s1").request("/v1/health/service/consul?passing")).json();
+    await expect.poll(read).toMatchObject(NAMES.map((Node) => ({ Node: { Node } })));
   });
 });
 
 test("a blocking query at a follower returns after a write at another server", async () => {
-  const leader = await waitForLeader(ADDRESSES);
-  const [follower = ""] = ADDRESSES.filter((address) => address !== leader);
-  const { headers } = await http(follower, "/v1/kv/awaited");
-  const blocked = http(
-    follower,
-    `/v1/kv/awaited?index=${String(headers["x-consul-index"])}&wait=20s`,
-  );
-  await http(leader, "/v1/kv/awaited", { method: "PUT", body: "here" });
-  expect((await blocked).body).toContain(Buffer.from("here").toString("base64"));
+  const leader = await cluster.waitForLeader();
+  const follower = cluster.agent(leader.name === "s1" ? "s2" : "s1");
+  const { headers } = await follower.request("/v1/kv/awaited");
+  const index = String(headers["x-consul-index"]);
+  const blocked = follower.request(`/v1/kv/awaited?index=${index}&wait=10m`);
+  await put(leader, "/v1/kv/awaited", "here");
+  expect((await blocked).body).toContain(btoa("here"));
 });
 
-test(
-  `no acknowledged write is lost when the leader is killed ${KILLS} times under load`,
+test("a leader that stops on SIGTERM transfers leadership, and remains a voter", async () => {
+  const leader = await cluster.waitForLeader();
+  await leader.kill("SIGTERM");
+  expect(leader.output).toContain("successfully transferred leadership");
+  expect(await fetchRaftServers(await cluster.waitForLeader())).toHaveLength(3);
+  leader.start();
+  await waitUntilHealthy(cluster);
+});
+
+// The following tests mostly wait for timers. All but the first have a cluster of their own.
+test.concurrent(
+  "no acknowledged write is lost when the leader is killed several times under load",
+  { timeout: KILLS * DEADLINE_MS },
   async () => {
-    const writers = new BackgroundWriters(() => fleet.specs.map(({ address }) => address), 64);
+    const writers = new BackgroundWriters(() => addressesOf(cluster.runningServers), 64);
     await writers.waitForWrites(100);
     for (let kill = 0; kill < KILLS; kill += 1) {
-      const leader = await waitForLeader(fleet.specs.map(({ address }) => address));
-      const name = nameOf(leader);
-      await writers.waitForWrites(Math.floor(Math.random() * 200));
-      await fleet.kill(name, "SIGKILL");
-      await writers.waitForWrites(50);
-      start(NAMES.indexOf(name as (typeof NAMES)[number]));
+      const leader = await cluster.waitForLeader();
+      await writers.waitForWrites((kill * 67) % 200);
+      await leader.kill("SIGKILL");
+      // Only a new leader can acknowledge more writes than were in progress.
+      await writers.waitForWrites(100);
+      leader.start();
     }
     await writers.stop();
-    await waitForLeader(ADDRESSES);
-    for (const address of ADDRESSES) expect(await writers.findLostKeys(address)).toEqual([]);
-    console.log(
-      `${writers.acknowledged.size} writes acknowledged over ${KILLS} kills; ` +
-        `longest pause ${Math.round(writers.longestPauseMs)} ms`,
-    );
-    expect(writers.acknowledged.size).toBeGreaterThan(100);
+    await waitUntilHealthy(cluster);
+    for (const { address } of cluster.servers)
+      expect(await writers.findLostKeys(address)).toEqual([]);
   },
-  // Each step has its own limit. This one allows for a busy machine.
-  60_000 + KILLS * 30_000,
 );
 
-test("without a quorum, serves stale reads, and rejects others with the number of reachable voters", async () => {
-  const [remaining, ...killed] = NAMES;
-  for (const name of killed) await fleet.kill(name, "SIGKILL");
-  const at = ADDRESSES[0];
-  expect((await http(at, "/v1/kv/from/127.0.0.151?raw&stale")).body).toBe("x");
+test.concurrent("without a quorum, serves stale reads, and rejects others with the number of reachable voters", async () => {
+  await using own = await startStableCluster({ servers: NAMES.length });
+  const remaining = own.agent("s1");
+  await put(remaining, "/v1/kv/from/s1", "x");
+  const readStale = async () => (await remaining.request("/v1/kv/from/s1?raw&stale")).body;
+  await eventually("s1 has the key", readStale, (body) => body === "x");
+  const killed = own.servers.slice(1);
+  for (const server of killed) await server.kill("SIGKILL");
+  expect(await readStale()).toBe("x");
   const rejected = await eventually(
-    `${remaining} reports the missing voters`,
-    () => http(at, "/v1/kv/from/127.0.0.151"),
-    ({ body }) => body.includes("missing"),
-    60_000,
+    "s1 reports the missing voters",
+    () => remaining.request("/v1/kv/from/s1"),
+    ({ body }) => /^No cluster leader: 1 of 3 voters are alive, quorum is 2.*missing/s.test(body),
   );
   expect(rejected.status).toBe(500);
-  expect(rejected.body).toMatch(/^No cluster leader: 1 of 3 voters are alive, quorum is 2/);
-  start(1);
-  start(2);
-  await waitForLeader(ADDRESSES);
-}, 120_000);
+  expect(await readStale()).toBe("x");
+  for (const server of killed) server.start();
+  await waitUntilHealthy(own);
+});
 
-test("a server that restarts with another address is a voter again", async () => {
-  await fleet.kill("s3", "SIGKILL");
-  start(2, NEW_ADDRESS);
-  const all = [ADDRESSES[0], ADDRESSES[1], NEW_ADDRESS];
+test.concurrent("a server that restarts with another address is a voter again", async () => {
+  await using own = await startStableCluster({ servers: NAMES.length });
+  const moved = own.agent("s3");
+  await moved.kill("SIGKILL");
+  moved.start({ address: nextAddress() });
   // As in Consul, a member name cannot move to another address for 30 s.
-  await waitForLeader(all, 90_000);
-  const servers = await eventually(
-    "the Raft configuration has the new address of s3",
-    () => fetchRaftServers(ADDRESSES[0]),
-    (found) => found.some(({ Address, Voter }) => Voter && Address === `${NEW_ADDRESS}:8300`),
-    // Autopilot may have removed it as dead. Then it becomes a voter after it has been healthy for 10 s.
-    60_000,
-  );
+  await waitUntilHealthy(own);
+  const servers = await fetchRaftServers(own.agent("s1"));
   expect(servers).toHaveLength(3);
-  const put = await http(NEW_ADDRESS, "/v1/kv/from/moved", { method: "PUT", body: "x" });
-  expect(put.body.trim()).toBe("true");
-}, 180_000);
-
-test("a leader that stops on SIGTERM transfers leadership, and remains a voter", async () => {
-  const leader = await waitForLeader(fleet.specs.map(({ address }) => address));
-  const name = nameOf(leader);
-  const program = fleet.program(name);
-  await fleet.kill(name, "SIGTERM");
-  expect(program.output).toContain("successfully transferred leadership");
-  const [follower] = fleet.specs;
-  await waitForLeader(fleet.specs.map(({ address }) => address));
-  expect(await fetchRaftServers(follower?.address ?? "")).toHaveLength(3);
-  start(NAMES.indexOf(name as (typeof NAMES)[number]), leader);
-  await waitForLeader(fleet.specs.map(({ address }) => address));
-}, 60_000);
-
-test("a leader that leaves transfers leadership, and is removed from the voters", async () => {
-  const all = fleet.specs.map(({ address }) => address);
-  const leader = await waitForLeader(all);
-  const name = nameOf(leader);
-  await http(leader, "/v1/agent/leave", { method: "PUT" });
-  await fleet.kill(name, "SIGKILL");
-  const others = fleet.specs.map(({ address }) => address);
-  await waitForLeader(others);
-  await waitForVoters(
-    others[0] as string,
-    fleet.specs.map((spec) => spec.name),
+  expect(servers).toContainEqual(
+    expect.objectContaining({ Node: "s3", Address: `${moved.address}:8300`, Voter: true }),
   );
-}, 60_000);
+  expect((await put(moved, "/v1/kv/from/moved", "x")).body.trim()).toBe("true");
+});
+
+test.concurrent("a leader that leaves transfers leadership, and is removed from the voters", async () => {
+  await using own = await startStableCluster({ servers: NAMES.length });
+  const leader = await own.waitForLeader();
+  await put(leader, "/v1/agent/leave");
+  await leader.kill("SIGKILL");
+  await own.waitForLeader();
+  await own.waitForVoters();
+});

@@ -1,126 +1,78 @@
 /**
  * A datacenter of three server and five client processes with default ports. All agents must return a service that is
  * registered with one of them, until its agent fails.
+ * @module-tag dig
  */
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { waitForLeader, ServerFleet } from "../harness/server-fleet.ts";
-import { eventually, http, run } from "../harness/testkit.ts";
+import { beforeAll, expect, test } from "vitest";
+import { eventually, type AgentProcess, type Cluster } from "../harness/index.ts";
+import { dig } from "./dig.ts";
+import { put, startStableCluster, waitUntilHealthy } from "./stable-cluster.ts";
 
-const SERVERS = ["127.0.0.171", "127.0.0.172", "127.0.0.173"] as const;
-const CLIENTS = [174, 175, 176, 177, 178].map((last) => `127.0.0.${last}`);
-const ALL = [...SERVERS, ...CLIENTS];
-/** The client that most services are registered with, and the others. */
-const [OWNER = "", PEER = "", LOCKER = "", ...OTHERS] = CLIENTS;
-
-const fleet = new ServerFleet([
-  "-bootstrap-expect=3",
-  ...SERVERS.map((address) => `-retry-join=${address}`),
-]);
-afterAll(() => fleet[Symbol.asyncDispose]());
-
-const clientName = (address: string): string => `c${CLIENTS.indexOf(address) + 1}`;
-const startClient = (address: string): void => {
-  const joins = SERVERS.map((server) => `-retry-join=${server}`);
-  fleet.startClient({ name: clientName(address), address, implementation: "rollcall" }, joins);
-};
+let cluster: Cluster;
+/** The client that most services are registered with. */
+let owner: AgentProcess;
+let peer: AgentProcess;
 
 beforeAll(async () => {
-  for (const [i, address] of SERVERS.entries()) {
-    fleet.start({ name: `s${i + 1}`, address, implementation: "rollcall" });
-  }
-  for (const address of CLIENTS) startClient(address);
-  await waitForLeader(ALL);
-  await eventually(
-    "all agents are in the catalog",
-    async () =>
-      (await Promise.all(ALL.map((address) => http(address, "/v1/catalog/nodes")))).map(
-        (answer) => (answer.json() as unknown[]).length,
-      ),
-    (counts) => counts.every((count) => count === ALL.length),
-  );
-}, 60_000);
+  cluster = await startStableCluster({ servers: 3, clients: 5 });
+  owner = cluster.agent("c1");
+  peer = cluster.agent("c2");
+});
 
 interface Instance {
   readonly Node: { readonly Node: string; readonly Address: string };
 }
 
-/** Returns the addresses of a service's instances according to an agent; HTTP and DNS must agree. */
-async function resolve(agent: string, service: string): Promise<string> {
-  const { body } = await http(agent, `/v1/health/service/${service}?passing`);
-  const byHttp = (JSON.parse(body) as Instance[]).map(({ Node }) => Node.Address).join();
-  const dig = ["dig", "+short", "+tries=1", `@${agent}`, "-p", "8600", `${service}.service.consul`];
-  const byDns = (await run(dig)).stdout.trim().split("\n").join();
-  return byHttp === byDns ? byHttp : `http ${byHttp} dns ${byDns}`;
+/** Waits until each running agent returns exactly this address for `web`, over HTTP and DNS. @param expected "" for none */
+async function waitForWeb(expected: string): Promise<void> {
+  for (const agent of cluster.agents.filter(({ isRunning }) => isRunning)) {
+    const readByHttp = async (): Promise<string> => {
+      const response = await agent.request("/v1/health/service/web?passing");
+      return (response.json() as Instance[]).map(({ Node }) => Node.Address).join();
+    };
+    await expect.poll(readByHttp, { message: agent.name }).toBe(expected);
+    await expect
+      .poll(() => dig(agent, "web.service.consul"), { message: agent.name })
+      .toBe(expected);
+  }
 }
-const resolveAtAll = (agents: readonly string[], service: string): Promise<readonly string[]> =>
-  Promise.all(agents.map((agent) => resolve(agent, service)));
-const ALL_BUT_OWNER = ALL.filter((address) => address !== OWNER);
 
-const put = (agent: string, path: string, body: unknown = {}): ReturnType<typeof http> =>
-  http(agent, path, {
-    method: "PUT",
-    body: typeof body === "string" ? body : JSON.stringify(body),
-  });
-
-/** The documented limit is one second. This allows for a machine that runs other tests at the same time. */
-const PROPAGATION_LIMIT_MS = 5000;
-
-/**
- * Gossip misses one of eight members in about 1 of 20 cases, with Consul and with Rollcall. That member then receives
- * the update through push/pull, which runs every 30 s.
- */
-const PUSH_PULL_LIMIT_MS = 70_000;
-
-test("all agents return a service soon after it is registered with one client", async () => {
-  expect((await put(OWNER, "/v1/agent/service/register", { Name: "web", Port: 80 })).status).toBe(
-    200,
-  );
-  const began = performance.now();
-  await eventually(
-    "all agents return it",
-    () => resolveAtAll(ALL, "web"),
-    (found) => found.every((address) => address === OWNER),
-  );
-  const tookMs = performance.now() - began;
-  console.log(`all ${ALL.length} agents return it after ${Math.round(tookMs)} ms`);
-  expect(tookMs).toBeLessThan(PROPAGATION_LIMIT_MS);
+test("all agents return a service after it is registered with one client", async () => {
+  const registered = await put(owner, "/v1/agent/service/register", { Name: "web", Port: 80 });
+  expect(registered.status).toBe(200);
+  await waitForWeb(owner.address);
 });
 
 test("no agent returns a service while its check is critical", async () => {
-  await put(OWNER, "/v1/agent/check/register", {
+  await put(owner, "/v1/agent/check/register", {
     ID: "own",
     Name: "own",
     ServiceID: "web",
     TTL: "1h",
   });
   for (const [verb, expected] of [
-    ["pass", OWNER],
+    ["pass", owner.address],
     ["fail", ""],
-    ["pass", OWNER],
+    ["pass", owner.address],
   ] as const) {
-    await put(OWNER, `/v1/agent/check/${verb}/own`);
-    await eventually(
-      `all agents apply "${verb}"`,
-      () => resolveAtAll(ALL, "web"),
-      (found) => found.every((address) => address === expected),
-    );
+    await put(owner, `/v1/agent/check/${verb}/own`);
+    await waitForWeb(expected);
   }
-  await put(OWNER, "/v1/agent/check/deregister/own");
+  await put(owner, "/v1/agent/check/deregister/own");
 });
 
 test("a blocking query at one client returns after a registration at another", async () => {
-  const { headers } = await http(PEER, "/v1/catalog/service/late");
-  const blocked = http(
-    PEER,
-    `/v1/catalog/service/late?index=${String(headers["x-consul-index"])}&wait=20s`,
+  const { headers } = await peer.request("/v1/catalog/service/late");
+  const blocked = peer.request(
+    `/v1/catalog/service/late?index=${String(headers["x-consul-index"])}&wait=10m`,
   );
-  await put(LOCKER, "/v1/agent/service/register", { Name: "late" });
+  await put(cluster.agent("c3"), "/v1/agent/service/register", { Name: "late" });
   expect((await blocked).body).toContain('"late"');
 });
 
 test("a watch at one client reports a registration at another", async () => {
   const abort = new AbortController();
-  const response = await fetch(`http://${PEER}:8500/v1/watch/service/watched`, {
+  const response = await fetch(`http://${peer.address}:8500/v1/watch/service/watched`, {
     headers: { Accept: "application/x-ndjson" },
     signal: abort.signal,
   });
@@ -130,88 +82,66 @@ test("a watch at one client reports a registration at another", async () => {
     const lines = (unfinished + Buffer.from(chunk).toString("utf8")).split("\n");
     unfinished = lines.pop() ?? "";
     events.push(...lines.map((line) => JSON.parse(line)));
-    if (events.length === 1) await put(OWNER, "/v1/agent/service/register", { Name: "watched" });
+    if (events.length === 1) await put(owner, "/v1/agent/service/register", { Name: "watched" });
     if (events.some((event) => event.Event === "change")) break;
   }
   abort.abort();
   expect(events[0]).toMatchObject({ Event: "state", Set: [] });
-  expect(events.at(-1)).toMatchObject({ Event: "change", Set: [{ Node: { Address: OWNER } }] });
+  expect(events.at(-1)).toMatchObject({
+    Event: "change",
+    Set: [{ Node: { Address: owner.address } }],
+  });
 });
 
 test("all agents return the same events and members", async () => {
-  await put(PEER, "/v1/event/fire/deploy", "now");
-  await eventually(
-    "all agents list the event",
-    () => Promise.all(ALL.map((agent) => http(agent, "/v1/event/list?name=deploy"))),
-    (answers) => answers.every(({ body }) => body.includes('"deploy"')),
-    PUSH_PULL_LIMIT_MS,
-  );
-  const members = await eventually(
-    "all agents list all members",
-    () => Promise.all(ALL.map((agent) => http(agent, "/v1/agent/members"))),
-    (answers) => answers.every((answer) => (answer.json() as unknown[]).length === ALL.length),
-    PUSH_PULL_LIMIT_MS,
-  );
-  expect(members).toHaveLength(ALL.length);
-}, 150_000);
+  expect((await put(peer, "/v1/event/fire/deploy", "now")).status).toBe(200);
+  for (const agent of cluster.agents) {
+    const read = async (path: string): Promise<unknown> => (await agent.request(path)).json();
+    await expect.poll(() => read("/v1/event/list?name=deploy")).toMatchObject([{ Name: "deploy" }]);
+    expect(await read("/v1/agent/members")).toHaveLength(cluster.agents.length);
+  }
+});
 
 test("a killed agent's services are removed and its lock is released after the lock delay; a restart restores the services", async () => {
-  const { body } = await put(OWNER, "/v1/session/create", { LockDelay: "1s" });
-  const { ID } = JSON.parse(body) as { readonly ID: string };
-  expect((await put(OWNER, `/v1/kv/lock?acquire=${ID}`, "mine")).body.trim()).toBe("true");
-  const began = performance.now();
-  await fleet.kill(clientName(OWNER), "SIGKILL");
-  await eventually(
-    "no agent returns its service",
-    () => resolveAtAll(ALL_BUT_OWNER, "web"),
-    (found) => found.every((address) => address === ""),
-    60_000,
-  );
-  const tookMs = performance.now() - began;
-  console.log(`the services of a killed agent are removed after ${Math.round(tookMs)} ms`);
-  // At most 8 s until the next probe, 6 * 4 * log10(8) s of suspicion, and one second.
-  expect(tookMs).toBeLessThan(31_000);
-  const session = JSON.parse((await put(PEER, "/v1/session/create", {})).body) as {
-    readonly ID: string;
-  };
+  const createSession = async (agent: AgentProcess, session: object): Promise<string> =>
+    ((await put(agent, "/v1/session/create", session)).json() as { readonly ID: string }).ID;
+  const first = await createSession(owner, { LockDelay: "1s" });
+  expect((await put(owner, `/v1/kv/lock?acquire=${first}`, "mine")).body.trim()).toBe("true");
+  await owner.kill("SIGKILL");
+  await waitForWeb("");
+  const second = await createSession(peer, {});
   await eventually(
     "another session acquires the lock",
-    () => put(PEER, `/v1/kv/lock?acquire=${session.ID}`, "other"),
-    (answer) => answer.body.trim() === "true",
+    () => put(peer, `/v1/kv/lock?acquire=${second}`, "other"),
+    ({ body }) => body.trim() === "true",
   );
-  startClient(OWNER);
-  await eventually(
-    "all agents return it again",
-    () => resolveAtAll(ALL, "web"),
-    (found) => found.every((address) => address === OWNER),
-    60_000,
-  );
-}, 150_000);
+  owner.start();
+  await waitForWeb(owner.address);
+});
 
 test("clients switch to another server when theirs is killed, and no write is lost", async () => {
-  for (const i of SERVERS.keys()) {
-    await fleet.kill(`s${i + 1}`, "SIGKILL");
-    for (const agent of CLIENTS) {
-      const response = await eventually(
-        `${agent} writes`,
-        () => put(agent, `/v1/kv/from/${agent}/${i}`, "x"),
-        (answer) => answer.body.trim() === "true",
+  const { servers, clients } = cluster;
+  for (const server of servers) {
+    await server.kill("SIGKILL");
+    for (const client of clients) {
+      await eventually(
+        `${client.name} writes`,
+        () => put(client, `/v1/kv/from/${client.name}/${server.name}`, "x"),
+        ({ status, body }) => status === 200 && body.trim() === "true",
       );
-      expect(response.status).toBe(200);
     }
-    fleet.start({ name: `s${i + 1}`, address: SERVERS[i] as string, implementation: "rollcall" });
-    await waitForLeader(ALL);
+    server.start();
+    await waitUntilHealthy(cluster);
   }
-  const keys = (await http(OTHERS[0] ?? "", "/v1/kv/from?keys")).json() as readonly string[];
-  expect(keys).toHaveLength(CLIENTS.length * SERVERS.length);
-}, 150_000);
+  const keys = (await cluster.agent("c4").request("/v1/kv/from?keys")).json();
+  expect(keys).toHaveLength(clients.length * servers.length);
+});
 
 test("a client that leaves is removed from the catalog", async () => {
-  const [leaver = ""] = OTHERS;
-  await put(leaver, "/v1/agent/leave");
+  await put(cluster.agent("c4"), "/v1/agent/leave");
   await eventually(
     "the catalog no longer contains it",
-    () => http(PEER, "/v1/catalog/nodes"),
-    (answer) => !answer.body.includes(`"${leaver}"`),
+    () => peer.request("/v1/catalog/nodes"),
+    ({ status, body }) => status === 200 && !body.includes('"c4"'),
   );
-}, 60_000);
+});

@@ -2,34 +2,36 @@
  * A server starts on the data directory of an earlier Rollcall, which followed the model of Consul 1.8. That server was killed. The
  * records named `early` are in its snapshot, and those named `late` only in its log.
  */
-import { mkdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { ServerFleet } from "../harness/server-fleet.ts";
-import { eventually, http, run } from "../harness/testkit.ts";
+import {
+  AgentProcess,
+  createDirectory,
+  eventually,
+  RECORDED_ADDRESSES,
+  run,
+} from "../harness/index.ts";
 
-const SERVER = { name: "s1", address: "127.0.174.1", implementation: "rollcall-1.16" } as const;
 const ROOT = "11111111-2222-3333-4444-555555555555";
 const ARCHIVE = fileURLToPath(new URL("../testdata/data-dir-0.1.0.tgz", import.meta.url));
 
-const get = async (path: string): Promise<unknown> =>
-  (await http(SERVER.address, `/v1/${path}`, { headers: { "X-Consul-Token": ROOT } })).json();
-
 test("keeps its records, converts its intentions, and assigns virtual IPs", async () => {
-  await using fleet = new ServerFleet([
-    `-hcl=acl { enabled = true, default_policy = "deny", tokens { agent = "${ROOT}" } }`,
-  ]);
-  const directory = fleet.dataDirectory(SERVER);
-  mkdirSync(directory);
-  expect(await run(["tar", "-xzf", ARCHIVE, "-C", directory])).toMatchObject({ code: 0 });
-  fleet.start(SERVER, ["-bootstrap"]);
+  const dataDirectory = createDirectory();
+  expect(await run(["tar", "-xzf", ARCHIVE, "-C", dataDirectory])).toMatchObject({ code: 0 });
+  await using server = new AgentProcess("server", {
+    name: "s1",
+    address: RECORDED_ADDRESSES.earlierDataDirectory,
+    dataDirectory,
+    token: ROOT,
+    flags: [
+      "-bootstrap",
+      `-hcl=acl { enabled = true, default_policy = "deny", tokens { agent = "${ROOT}" } }`,
+    ],
+  });
+  const get = async (path: string): Promise<unknown> =>
+    (await server.request(`/v1/${path}`)).json();
   const hasAddress = (services: unknown): boolean => JSON.stringify(services).includes('"240.0.0.');
-  await eventually(
-    "the gateway has a virtual IP",
-    () => get("catalog/service/exit"),
-    hasAddress,
-    30_000,
-  );
+  await eventually("the gateway has a virtual IP", () => get("catalog/service/exit"), hasAddress);
   const isConverted = (entry: unknown): boolean => "Hash" in (entry as object);
   await eventually(
     "the intentions are entries",
@@ -40,17 +42,19 @@ test("keeps its records, converts its intentions, and assigns virtual IPs", asyn
   for (const name of ["early", "late"]) {
     expect(await get(`kv/${name}`)).toMatchObject([{ Value: "dg==" }]);
     expect(await get(`acl/policy/name/${name}`)).toMatchObject({ Rules: 'mesh = "read"' });
-    expect(await get(`catalog/service/${name}-proxy`)).toMatchObject([
-      {
-        ServiceTaggedAddresses: {
-          "consul-virtual": { Address: expect.stringMatching(/^240\.0\.0\./) },
+    await expect
+      .poll(() => get(`catalog/service/${name}-proxy`))
+      .toMatchObject([
+        {
+          ServiceTaggedAddresses: {
+            "consul-virtual": { Address: expect.stringMatching(/^240\.0\.0\./) },
+          },
+          ServiceProxy: {
+            TransparentProxy: { OutboundListenerPort: 15_002 },
+            AccessLogs: { Enabled: true },
+          },
         },
-        ServiceProxy: {
-          TransparentProxy: { OutboundListenerPort: 15_002 },
-          AccessLogs: { Enabled: true },
-        },
-      },
-    ]);
+      ]);
     const sourcesOf = async (destination: string): Promise<unknown> =>
       ((await get(`config/service-intentions/${destination}`)) as { Sources: unknown }).Sources;
     expect(await sourcesOf(name)).toMatchObject([{ Name: "by-name", Action: "deny" }]);

@@ -1,54 +1,44 @@
 /**
  * Faults of machines and networks, simulated with network namespaces (`machines.ts`). After each fault, the catalog must
  * agree with every agent again, without lost registrations or duplicate nodes.
+ * @module-tag root-namespaces
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { fetchLeader, BackgroundWriters } from "../harness/server-fleet.ts";
-import { Machines, findNamespaceError } from "../harness/machines.ts";
-import { eventually, http, Program, ROLLCALL } from "../harness/testkit.ts";
+import { beforeAll, describe, expect, test } from "vitest";
+import {
+  AgentProcess,
+  BackgroundWriters,
+  DEADLINE_MS,
+  eventually,
+  http,
+  ROLLCALL,
+} from "../harness/index.ts";
+import { Machines } from "../harness/machines.ts";
 
 const SERVERS = ["s1", "s2", "s3"];
 const CLIENTS = ["c1", "c2"];
 const ALL = [...SERVERS, ...CLIENTS];
-/** Time of two full syncs in a pool of this size. */
-const LIMIT_MS = 2 * 60_000;
+/** An agent in a pool of this size runs a full sync at least every two minutes. */
+const SYNC_DEADLINE_MS = 2 * 60_000 + DEADLINE_MS;
 
-const namespaceError = await findNamespaceError();
-if (namespaceError !== undefined) {
-  console.log(`SKIPPED: machine faults need network namespaces: ${namespaceError}`);
-}
-/** Whether to run the slower tests as well. */
-const runsAll = process.env["FAULTS"] === "1";
-
-describe.skipIf(namespaceError !== undefined)("a datacenter of five machines recovers", () => {
-  const directory = mkdtempSync(join(tmpdir(), "rollcall-faults-"));
-  const programs = new Map<string, Program>();
+describe("a datacenter of five machines recovers", () => {
+  const agents = new Map<string, AgentProcess>();
   /** IDs of the services that each client has acknowledged. */
   const registered = new Map(CLIENTS.map((name) => [name, new Set<string>()]));
   let machines: Machines;
 
   const at = (name: string): string => machines.address(name);
+  /** Starts an agent with the current addresses of the machines. */
   function start(name: string): void {
-    const role = SERVERS.includes(name) ? ["-server", "-bootstrap-expect=3"] : [];
-    const program = new Program([
-      ...machines.commandPrefix(name),
-      ROLLCALL,
-      "agent",
-      `-node=${name}`,
-      `-bind=${at(name)}`,
-      "-client=0.0.0.0",
-      `-data-dir=${join(directory, name)}`,
-      "-retry-interval=1s",
-      ...SERVERS.map((server) => `-retry-join=${at(server)}`),
-      ...role,
-    ]);
-    programs.set(name, program);
+    const isServer = SERVERS.includes(name);
+    const joins = SERVERS.map((server) => `-retry-join=${at(server)}`);
+    const flags = [...joins, ...(isServer ? ["-bootstrap-expect=3"] : [])];
+    const command = [...machines.commandPrefix(name), ROLLCALL];
+    const options = { name, address: at(name), command, flags };
+    if (agents.has(name)) agents.get(name)?.start(options);
+    else agents.set(name, new AgentProcess(isServer ? "server" : "client", options));
   }
   const kill = async (names: readonly string[]): Promise<void> => {
-    await Promise.all(names.map(async (name) => programs.get(name)?.kill("SIGKILL")));
+    await Promise.all(names.map(async (name) => agents.get(name)?.kill("SIGKILL")));
   };
   async function register(client: string, id: string, status = "passing"): Promise<void> {
     const body = JSON.stringify({ Name: id, Port: 80, Check: { TTL: "1h", Status: status } });
@@ -88,77 +78,65 @@ describe.skipIf(namespaceError !== undefined)("a datacenter of five machines rec
     return [name, node.Node.Address, ...[...services, ...statuses].sort()].join("\n");
   }
   async function waitForAgreement(after: string): Promise<void> {
-    const began = performance.now();
     const expected = (await Promise.all(ALL.map(readAgent))).join("\n\n");
     for (const from of ["s1", "c2"]) {
-      await eventually(
+      const read = async () => ({
+        catalog: (await Promise.all(ALL.map((name) => readCatalog(name, from)))).join("\n\n"),
+        nodes: (await http(at(from), "/v1/catalog/nodes")).json() as { Node: string }[],
+      });
+      const { nodes } = await eventually(
         `the catalog agrees after ${after}`,
-        async () => (await Promise.all(ALL.map((name) => readCatalog(name, from)))).join("\n\n"),
-        (catalog) => catalog === expected,
-        LIMIT_MS - (performance.now() - began),
+        read,
+        ({ catalog }) => catalog === expected,
+        SYNC_DEADLINE_MS,
       );
-      const nodes = (await http(at(from), "/v1/catalog/nodes")).json() as { Node: string }[];
       expect(nodes.map(({ Node }) => Node).sort()).toEqual([...ALL].sort());
     }
-    const tookS = ((performance.now() - began) / 1000).toFixed(1);
-    console.log(`after ${after}: the catalog agrees with all agents within ${tookS} s`);
   }
+  /** Waits until all agents respond, and the servers report the same leader. */
   async function waitForCommonLeader(): Promise<void> {
-    try {
-      await eventually(
-        "there is a leader",
-        () => Promise.all(SERVERS.map((name) => fetchLeader(at(name)))),
-        ([first, ...others]) => first !== "" && others.every((leader) => leader === first),
-        LIMIT_MS,
-      );
-    } catch (error) {
-      const logs = SERVERS.map((name) => `== ${name}\n${programs.get(name)?.output.slice(-3000)}`);
-      throw new Error(logs.join("\n"), { cause: error });
-    }
+    await eventually(
+      "there is a leader",
+      () => Promise.all(SERVERS.map(async (name) => agents.get(name)?.fetchLeader())),
+      ([first, ...others]) => first !== "" && others.every((leader) => leader === first),
+    );
+    for (const name of CLIENTS)
+      await eventually(`${name} responds`, () => http(at(name), "/v1/agent/self"), Boolean);
   }
 
   beforeAll(async () => {
     machines = await Machines.create(ALL);
+    return () => machines[Symbol.asyncDispose]();
+  });
+  beforeAll(async () => {
     ALL.forEach(start);
     await waitForCommonLeader();
     await registerEverywhere("first");
     await waitForAgreement("the start");
-  }, 2 * LIMIT_MS);
-  afterAll(async () => {
+  });
+
+  test("after all servers restart: clients sync the changes that they made without a server", async () => {
+    await kill(SERVERS);
+    await register("c1", "while-down", "critical");
+    const path = "/v1/agent/check/fail/service:first-c2";
+    expect((await http(at("c2"), path, { method: "PUT" })).status).toBe(200);
+    expect(await readAgent("c2")).toContain("service:first-c2 critical");
+    SERVERS.forEach(start);
+    await waitForCommonLeader();
+    await waitForAgreement("all servers were down");
+  });
+
+  test("after every agent restarts with another address", async () => {
     await kill(ALL);
-    await machines[Symbol.asyncDispose]();
-    rmSync(directory, { recursive: true, force: true });
+    for (const name of ALL) await machines.changeAddress(name);
+    ALL.forEach(start);
+    await waitForCommonLeader();
+    await waitForAgreement("every address changed");
   });
 
   test(
-    "after all servers restart: clients sync the changes that they made without a server",
-    async () => {
-      await kill(SERVERS);
-      await register("c1", "while-down", "critical");
-      const path = "/v1/agent/check/fail/service:first-c2";
-      expect((await http(at("c2"), path, { method: "PUT" })).status).toBe(200);
-      expect(await readAgent("c2")).toContain("service:first-c2 critical");
-      SERVERS.forEach(start);
-      await waitForCommonLeader();
-      await waitForAgreement("all servers were down");
-    },
-    2 * LIMIT_MS,
-  );
-
-  test(
-    "after every agent restarts with another address",
-    async () => {
-      await kill(ALL);
-      for (const name of ALL) await machines.changeAddress(name);
-      ALL.forEach(start);
-      await waitForCommonLeader();
-      await waitForAgreement("every address changed");
-    },
-    2 * LIMIT_MS,
-  );
-
-  test.runIf(runsAll)(
     "after a rolling restart of the servers, while clients write and register",
+    { tags: ["long"] },
     async () => {
       const writers = new BackgroundWriters(() => CLIENTS.map(at), 4);
       for (const name of SERVERS) {
@@ -172,11 +150,11 @@ describe.skipIf(namespaceError !== undefined)("a datacenter of five machines rec
       await waitForAgreement("each server was restarted");
       expect(await writers.findLostKeys(at("c1"))).toEqual([]);
     },
-    3 * LIMIT_MS,
   );
 
-  test.runIf(runsAll)(
+  test(
     "after a partition in which half of the clients are marked as failed",
+    { tags: ["long"] },
     async () => {
       const half = CLIENTS.slice(0, 1);
       await machines.isolate(half);
@@ -184,12 +162,10 @@ describe.skipIf(namespaceError !== undefined)("a datacenter of five machines rec
         "the isolated clients are marked as failed",
         () => Promise.all(half.map((name) => readCatalog(name, "s1"))),
         (seen) => seen.every((text, i) => text === `${half[i]} is critical`),
-        60_000,
       );
       await register("c2", "while-isolated");
       await machines.heal(half);
       await waitForAgreement("half of the clients were isolated");
     },
-    2 * LIMIT_MS,
   );
 });

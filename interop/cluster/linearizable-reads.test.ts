@@ -1,66 +1,32 @@
 /**
  * Real processes under partitions and pauses: writes, and the default and consistent reads of followers and read replicas, are
- * linearizable. Three voters have a machine each, and two replicas share one. `FULL_SIZE=1` has each fault for each role, twice.
+ * linearizable. Three voters and two replicas have a machine each. `FULL_SIZE=1` has each fault for each role, twice.
+ * @module-tag root-namespaces
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { checkLinearizable, type Operation } from "../../sim/linearizability.ts";
 import { REGISTER, type RegisterCall, type RegisterResult } from "../../sim/registers.ts";
-import { findNamespaceError, Machines } from "../harness/machines.ts";
-import { waitForLeader, waitForVoters } from "../harness/server-fleet.ts";
-import { eventually, Program, ROLLCALL } from "../harness/testkit.ts";
+import { Cluster, eventually, fetchRaftServers, IS_FULL_SIZE, ROLLCALL } from "../harness/index.ts";
+import { Machines } from "../harness/machines.ts";
+import { STABLE_FLAGS } from "./stable-cluster.ts";
 
 const ROLES = ["replica", "follower", "leader"] as const;
 const ALL_FAULTS = ROLES.flatMap((role) => [
   ["partition", role] as const,
   ["pause", role] as const,
 ]);
-const FAULTS =
-  process.env["FULL_SIZE"] === "1"
-    ? [...ALL_FAULTS, ...ALL_FAULTS]
-    : ALL_FAULTS.filter(([fault, role]) => (fault === "pause") === (role === "follower"));
+const FAULTS = IS_FULL_SIZE
+  ? [...ALL_FAULTS, ...ALL_FAULTS]
+  : ALL_FAULTS.filter(([fault, role]) => (fault === "pause") === (role === "follower"));
 const VOTERS = ["s1", "s2", "s3"];
-const AGENTS = [...VOTERS, "r1", "r2"];
-const MODES = ["default", "consistent", "stale"] as const;
-const LIMIT_MS = 90_000;
-const SETTINGS = "performance { raft_multiplier = 1 } autopilot { cleanup_dead_servers = false }";
-
-const machineOf = (agent: string): string => (VOTERS.includes(agent) ? agent : "r");
-const portOf = (agent: string, port: number): number => port + (agent === "r2" ? 1000 : 0);
-
-const namespaceError = await findNamespaceError();
-if (namespaceError !== undefined) {
-  console.log(`SKIPPED: partitions need network namespaces: ${namespaceError}`);
-}
-
-function startAgent(machines: Machines, directory: string, agent: string): Program {
-  return new Program([
-    ...machines.commandPrefix(machineOf(agent)),
-    ROLLCALL,
-    "agent",
-    "-server",
-    VOTERS.includes(agent) ? "-bootstrap-expect=3" : "-read-replica",
-    `-node=${agent}`,
-    `-bind=${machines.address(machineOf(agent))}`,
-    "-client=0.0.0.0",
-    `-data-dir=${join(directory, agent)}`,
-    `-http-port=${portOf(agent, 8500)}`,
-    `-server-port=${portOf(agent, 8300)}`,
-    `-serf-lan-port=${portOf(agent, 8301)}`,
-    `-serf-wan-port=${portOf(agent, 8302)}`,
-    `-dns-port=${portOf(agent, 8600)}`,
-    "-retry-interval=1s",
-    ...VOTERS.map((voter) => `-retry-join=${machines.address(voter)}:8301`),
-    `-hcl=${SETTINGS}`,
-  ]);
-}
+const REPLICAS = ["r1", "r2"];
+const AGENTS = [...VOTERS, ...REPLICAS];
+const MODES = ["default", "consistent", "stale", "write"] as const;
 
 interface Call extends Operation<RegisterCall, RegisterResult> {
   readonly agent: string;
-  readonly mode: (typeof MODES)[number] | "write";
+  readonly mode: (typeof MODES)[number];
 }
 
 /** At each agent, one client writes a key of its own, and one for each mode reads all keys in turn. */
@@ -73,27 +39,28 @@ class RegisterClients implements AsyncDisposable {
 
   constructor(machines: Machines) {
     this.#running = AGENTS.flatMap((agent) => {
-      const url = `http://${machines.address(machineOf(agent))}:${portOf(agent, 8500)}/v1/kv`;
-      return [...MODES, "write" as const].map((mode) => this.#run(agent, url, mode));
+      const url = `http://${machines.address(agent)}:8500/v1/kv`;
+      return MODES.map((mode) => this.#run(agent, url, mode));
     });
   }
 
-  /** Resolves when each of these agents has answered new calls of each kind. */
-  async waitForAnswers(agents: readonly string[]): Promise<void> {
-    const since = performance.now();
-    const silent = async () => {
-      const recent = this.calls.filter((one) => one.calledAt > since && one.returnedAt < Infinity);
+  /** Resolves when each of these agents has answered new calls in each mode: enough to have read every key. */
+  async waitForAnswers(
+    agents: readonly string[],
+    modes: readonly Call["mode"][] = MODES,
+  ): Promise<void> {
+    const [since, known] = [performance.now(), this.calls.length];
+    const findSilent = async () => {
+      const recent = this.calls
+        .slice(known)
+        .filter((one) => one.calledAt > since && one.returnedAt < Infinity);
+      const isSilent = (agent: string, mode: Call["mode"]): boolean =>
+        recent.filter((one) => one.agent === agent && one.mode === mode).length < AGENTS.length;
       return agents.flatMap((agent) =>
-        [...MODES, "write"]
-          .filter(
-            (mode) =>
-              recent.filter((one) => one.agent === agent && one.mode === mode).length <
-              AGENTS.length,
-          )
-          .map((mode) => `${agent} ${mode}`),
+        modes.filter((mode) => isSilent(agent, mode)).map((mode) => `${agent} ${mode}`),
       );
     };
-    await eventually("the agents answer", silent, ({ length }) => length === 0, LIMIT_MS);
+    await eventually("the agents answer", findSilent, ({ length }) => length === 0);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -144,50 +111,47 @@ function check(calls: readonly Call[]) {
   return "history" in verdict ? { ...verdict, history: verdict.history.slice(-12) } : verdict;
 }
 
-test.skipIf(namespaceError !== undefined)(
-  "followers and read replicas answer linearizable reads under partitions and pauses",
-  { timeout: FAULTS.length * LIMIT_MS },
-  async () => {
-    const directory = mkdtempSync(join(tmpdir(), "rollcall-reads-"));
-    const machines = await Machines.create([...VOTERS, "r"], "10.77.61");
-    const programs = new Map(AGENTS.map((one) => [one, startAgent(machines, directory, one)]));
-    onTestFinished(async () => {
-      await Promise.all([...programs.values()].map((program) => program.kill("SIGKILL")));
-      await machines[Symbol.asyncDispose]();
-      rmSync(directory, { recursive: true, force: true });
-    });
-    const pause = async (agent: string): Promise<AsyncDisposable> => {
-      const child = programs.get(agent)?.child;
-      child?.kill("SIGSTOP");
-      return { [Symbol.asyncDispose]: async () => void child?.kill("SIGCONT") };
-    };
-    await waitForVoters(machines.address("s1"), [...VOTERS, "r1?", "r2?"], LIMIT_MS);
+test("followers and read replicas answer linearizable reads under partitions and pauses", async () => {
+  await using machines = await Machines.create(AGENTS);
+  const onMachine = (name: string) => ({
+    name,
+    address: machines.address(name),
+    command: [...machines.commandPrefix(name), ROLLCALL],
+  });
+  await using cluster = new Cluster({ servers: VOTERS.map(onMachine), flags: STABLE_FLAGS });
+  for (const name of REPLICAS) cluster.addServer({ ...onMachine(name), flags: ["-read-replica"] });
+  const pause = async (agent: string): Promise<AsyncDisposable> => {
+    const { child } = cluster.agent(agent).program;
+    child.kill("SIGSTOP");
+    return { [Symbol.asyncDispose]: async () => void child.kill("SIGCONT") };
+  };
+  const fetchRoles = async () =>
+    (await fetchRaftServers(cluster.agent("s1")))
+      .map(({ Node, Voter }) => `${Node} ${Voter}`)
+      .toSorted();
+  await expect.poll(fetchRoles).toEqual(["r1 false", "r2 false", "s1 true", "s2 true", "s3 true"]);
 
-    await using clients = new RegisterClients(machines);
-    await clients.waitForAnswers(AGENTS);
-    for (const [fault, role] of FAULTS) {
-      const address = await waitForLeader(VOTERS.map((voter) => machines.address(voter)));
-      const isWanted = (voter: string): boolean =>
-        (machines.address(voter) === address) === (role === "leader");
-      const agent = role === "replica" ? "r1" : (VOTERS.find(isWanted) as string);
-      if (role === "leader") clients.replacedLeader = agent;
-      {
-        await using _fault = await (fault === "pause"
-          ? pause(agent)
-          : machines.cutOff(machineOf(agent)));
-        await clients.waitForAnswers(AGENTS.filter((one) => machineOf(one) !== machineOf(agent)));
-      }
-      await clients.waitForAnswers(AGENTS.filter((one) => one !== clients.replacedLeader));
-      clients.replacedLeader = "";
-      await clients.waitForAnswers([agent]);
+  await using clients = new RegisterClients(machines);
+  await clients.waitForAnswers(AGENTS);
+  for (const [fault, role] of FAULTS) {
+    const leader = (await cluster.waitForLeader()).name;
+    const agent = { leader, follower: leader === "s1" ? "s2" : "s1", replica: "r1" }[role];
+    if (role === "leader") clients.replacedLeader = agent;
+    {
+      await using _fault = await (fault === "pause" ? pause(agent) : machines.cutOff(agent));
+      await clients.waitForAnswers(AGENTS.filter((one) => one !== agent));
+      // The others have acknowledged writes that this agent cannot have.
+      if (fault === "partition") await clients.waitForAnswers([agent], ["stale"]);
     }
-    await clients[Symbol.asyncDispose]();
+    // After a consistent read, a replaced leader knows its successor.
+    await clients.waitForAnswers([agent], ["consistent"]);
+    clients.replacedLeader = "";
+    await clients.waitForAnswers(AGENTS);
+  }
+  await clients[Symbol.asyncDispose]();
 
-    const { calls } = clients;
-    const promised = calls.filter(({ mode }) => mode !== "stale");
-    console.log(`${promised.length} operations, ${FAULTS.length} faults`);
-    expect(check(promised)).toEqual({ kind: "linearizable" });
-    // The same check finds the old data that stale reads return behind a partition.
-    expect(check(calls).kind).toBe("not linearizable");
-  },
-);
+  const { calls } = clients;
+  expect(check(calls.filter(({ mode }) => mode !== "stale"))).toEqual({ kind: "linearizable" });
+  // The same check finds the old data that stale reads return behind a partition.
+  expect(check(calls).kind).toBe("not linearizable");
+});

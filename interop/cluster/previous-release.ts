@@ -20,8 +20,8 @@ const SKIPPED_STEPS = {
   "licenses.mjs": 'export const bundleLicenses = () => "";',
 };
 
-/** False in a shallow clone, in an archive of the sources, and without git. */
-export const hasPreviousRelease =
+/** Returns false in a shallow clone, in an archive of the sources, and without git. */
+export const hasPreviousRelease = (): boolean =>
   spawnSync("git", ["-C", ROOT, "cat-file", "-e", `${PREVIOUS_RELEASE.commit}^{tree}`]).status ===
   0;
 

@@ -131,11 +131,11 @@ raft.subscribe((event) => {
   process.exit(1);
 });
 
-/** Returns a hash of the index, term and bytes of every log entry from index `from` on. */
-async function hashLog(from) {
+/** Returns a hash of the index, term and bytes of every log entry from index `from` to index `to`. */
+async function hashLog(from, to) {
   const hash = createHash("sha1");
-  for (let next = from; next <= wal.lastIndex;) {
-    const entries = await wal.read(next, wal.lastIndex, 1024 * 1024);
+  for (let next = from; next <= to;) {
+    const entries = await wal.read(next, to, 1024 * 1024);
     for (const { index, term, bytes } of entries) hash.update(`${index} ${term} `).update(bytes);
     next += entries.length;
   }
@@ -149,7 +149,7 @@ const REQUESTS = {
     return { ...status, applied: applied.index, lastIndex, firstIndex: wal.firstIndex };
   },
   state: () => recorder.summary(),
-  log: ({ from }) => hashLog(from),
+  log: ({ from, to }) => hashLog(from, to),
 };
 await network.listen({ host: addressOf(self.address).host, port: clientPort }, (stream) => {
   const lines = createInterface({ input: stream });

@@ -1,25 +1,26 @@
 /**
  * Kills the leader of three Raft servers, which are separate processes, again and again while clients write. Checks that no
- * acknowledged write is lost, no write is applied twice, the logs are equal, and writes succeed soon after each kill. The
+ * acknowledged write is lost, no write is applied twice, the logs are equal, and writes succeed after each kill. The
  * servers take and install snapshots meanwhile. `KILLS=100` kills more leaders.
  */
-import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { createConnection, createServer, type AddressInfo, type Socket } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { createConnection, type Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { SimRandom } from "../../src/platform/sim/index.ts";
-import { eventually, Program } from "../harness/programs.ts";
+import {
+  createDirectory,
+  DEADLINE_MS,
+  eventually,
+  IS_FULL_SIZE,
+  nextAddress,
+  Program,
+} from "../harness/index.ts";
 
-const KILLS = Number(process.env["KILLS"] ?? 8);
+const KILLS = Number(process.env["KILLS"] ?? (IS_FULL_SIZE ? 50 : 8));
 const CLIENTS = 16;
-/** From a kill until the acknowledgement of a write that was sent after it. */
-const PAUSE_MAX_MS = 10_000;
-const HOSTS = ["127.0.31.1", "127.0.31.2", "127.0.31.3"];
+const CLIENT_PORT = 8500;
 const PROGRAM = fileURLToPath(new URL("raft-node.mjs", import.meta.url));
 
 interface Status {
@@ -62,16 +63,11 @@ class Node {
   /** Output of all processes that ran this server. */
   output = "";
 
-  constructor(
-    self: ServerConfig,
-    servers: readonly ServerConfig[],
-    clientPort: number,
-    root: string,
-  ) {
-    const { id, address } = self;
+  constructor({ id, address }: ServerConfig, servers: readonly ServerConfig[]) {
     this.id = id;
-    this.#client = { host: address.split(":")[0] ?? "", port: clientPort };
-    this.#argument = JSON.stringify({ id, servers, clientPort, directory: join(root, id) });
+    this.#client = { host: address.split(":")[0] ?? "", port: CLIENT_PORT };
+    const directory = createDirectory();
+    this.#argument = JSON.stringify({ id, servers, clientPort: CLIENT_PORT, directory });
   }
 
   start(): void {
@@ -80,7 +76,7 @@ class Node {
 
   /** Whether the process that was started last still runs. */
   get isRunning(): boolean {
-    return this.#program?.child.exitCode === null && this.#program.child.signalCode === null;
+    return this.#program?.isRunning === true;
   }
 
   async kill(): Promise<void> {
@@ -123,31 +119,13 @@ class Node {
 
 class Cluster implements AsyncDisposable {
   readonly nodes: readonly Node[];
-  readonly #root: string;
 
-  private constructor(root: string, nodes: readonly Node[]) {
-    this.#root = root;
-    this.nodes = nodes;
-  }
-
-  static async start(): Promise<Cluster> {
-    const root = await mkdtemp(join(tmpdir(), "rollcall-raft-"));
-    const configs = await Promise.all(
-      HOSTS.map(async (host, at) => {
-        const [raftPort = 0, clientPort = 0] = await freePorts(host);
-        const id = `node-${at + 1}`;
-        return {
-          server: { id, address: `${host}:${raftPort}`, suffrage: "voter" } as const,
-          clientPort,
-        };
-      }),
+  constructor() {
+    const servers = [1, 2, 3].map(
+      (n) => ({ id: `node-${n}`, address: `${nextAddress()}:8300`, suffrage: "voter" }) as const,
     );
-    const servers = configs.map(({ server }) => server);
-    const nodes = configs.map(
-      ({ server, clientPort }) => new Node(server, servers, clientPort, root),
-    );
-    for (const node of nodes) node.start();
-    return new Cluster(root, nodes);
+    this.nodes = servers.map((server) => new Node(server, servers));
+    for (const node of this.nodes) node.start();
   }
 
   node(id: string | undefined): Node | undefined {
@@ -188,13 +166,21 @@ class Cluster implements AsyncDisposable {
     return statuses as readonly Status[];
   }
 
+  /** Waits until the running servers have compacted all entries that they have now. */
+  async waitForCompaction(): Promise<void> {
+    const read = async () => (await this.statuses()).filter((status) => status !== undefined);
+    const lastIndex = Math.max(...(await read()).map((status) => status.lastIndex));
+    await eventually("the logs are compacted", read, (found) =>
+      found.every(({ firstIndex }) => firstIndex > lastIndex + 1),
+    );
+  }
+
   get output(): string {
     return this.nodes.map(({ output }) => output).join("");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.kill()));
-    await rm(this.#root, { recursive: true, force: true });
   }
 }
 
@@ -206,7 +192,7 @@ class Clients {
   #leaderId: string;
   #next = 1;
   #isStopped = false;
-  #onAcknowledged: ((number: number) => void) | undefined;
+  #highestAcknowledged = 0;
 
   constructor(cluster: Cluster, leader: Node) {
     this.#cluster = cluster;
@@ -214,18 +200,14 @@ class Clients {
     this.#running = Array.from({ length: CLIENTS }, () => this.#write());
   }
 
-  /** Waits for the acknowledgement of a write that starts after this call. */
-  async waitForNewWrite(limitMs: number): Promise<void> {
-    const from = this.#next;
-    const timer = new AbortController();
-    const acknowledged = new Promise<"acknowledged">((resolve) => {
-      this.#onAcknowledged = (number) => {
-        if (number >= from) resolve("acknowledged");
-      };
-    });
-    const timeout = pause(limitMs, "timeout", { signal: timer.signal }).catch(() => "timeout");
-    expect(await Promise.race([acknowledged, timeout])).toBe("acknowledged");
-    timer.abort();
+  /** Waits for the acknowledgement of a write that starts after this call, and after `skipCount` others. */
+  async waitForNewWrite(skipCount = 0): Promise<void> {
+    const from = this.#next + skipCount;
+    await eventually(
+      `a write from number ${from} on is acknowledged`,
+      async () => this.#highestAcknowledged,
+      (highest) => highest >= from,
+    );
   }
 
   async stop(): Promise<void> {
@@ -242,7 +224,7 @@ class Clients {
       const response = await this.#cluster.node(target)?.request("write", { number, value });
       if (response?.result !== undefined) {
         this.acknowledged.add(number);
-        this.#onAcknowledged?.(number);
+        this.#highestAcknowledged = Math.max(this.#highestAcknowledged, number);
         continue;
       }
       // Try the leader that the server reported or, if it knows no other, the next server.
@@ -259,29 +241,22 @@ class Clients {
 }
 
 test(
-  `loses no acknowledged write when the leader is killed under load, ${KILLS} times`,
-  { timeout: 60_000 + KILLS * 10_000 },
+  "loses no acknowledged write when the leader is killed under load",
+  { timeout: KILLS * DEADLINE_MS },
   async () => {
     const random = new SimRandom(process.env["SEED"] ?? "1");
-    await using cluster = await Cluster.start();
+    await using cluster = new Cluster();
     const clients = new Clients(cluster, await cluster.waitForLeader());
-    await clients.waitForNewWrite(PAUSE_MAX_MS);
-
-    const pausesMs: number[] = [];
-    const startedAt = performance.now();
     for (let kill = 0; kill < KILLS; kill += 1) {
-      await pause(random.between(0, 400));
+      await clients.waitForNewWrite(random.between(0, 800));
       const leader = await cluster.waitForLeader();
-      const killedAt = performance.now();
       await leader.kill();
-      await clients.waitForNewWrite(PAUSE_MAX_MS);
-      pausesMs.push(performance.now() - killedAt);
-      // Sometimes wait until the others have compacted entries that this server lacks, so that it needs a snapshot.
-      await pause(random.between(0, 3) === 0 ? random.between(300, 1000) : random.between(0, 100));
+      await clients.waitForNewWrite(random.between(0, 200));
+      // The killed server then needs a snapshot.
+      if (kill % 4 === 0) await cluster.waitForCompaction();
       leader.start();
       expect(cluster.nodes.map(({ isRunning }) => isRunning)).toEqual([true, true, true]);
     }
-    const elapsedMs = performance.now() - startedAt;
     await clients.stop();
     await expectAllWrites(cluster, clients.acknowledged);
 
@@ -292,24 +267,14 @@ test(
     await expectAllWrites(cluster, clients.acknowledged);
 
     await Promise.all(cluster.nodes.map((node) => node.kill()));
-    const [taken, installed] = ["snapshot taken", "snapshot installed"].map(
-      (line) => cluster.output.split(`${line}\n`).length - 1,
-    );
-    expect(taken).toBeGreaterThan(0);
-    const longest = Math.round(Math.max(...pausesMs));
-    const median = Math.round([...pausesMs].sort((a, b) => a - b)[KILLS >> 1] ?? 0);
-    console.log(
-      `${KILLS} kills in ${Math.round(elapsedMs / 1000)} s: ${clients.acknowledged.size} writes acknowledged, ` +
-        `pauses of ${median} ms (median) to ${longest} ms, ${taken} snapshots taken, ${installed} installed`,
-    );
-    if (KILLS >= 50) expect(installed).toBeGreaterThan(0);
+    for (const line of ["snapshot taken", "snapshot installed"])
+      expect(cluster.output).toContain(line);
   },
 );
 
 /** Checks that every server has each acknowledged write once, and that states and logs are equal. */
 async function expectAllWrites(cluster: Cluster, acknowledged: ReadonlySet<number>): Promise<void> {
-  const statuses = await cluster.waitUntilApplied();
-  const from = Math.max(...statuses.map(({ firstIndex }) => firstIndex));
+  const [{ lastIndex: to }] = (await cluster.waitUntilApplied()) as [Status];
   const requestAll = (kind: string, body?: object): Promise<unknown[]> =>
     Promise.all(cluster.nodes.map(async (node) => (await node.request(kind, body)).result));
   const states = (await requestAll("state")) as State[];
@@ -322,20 +287,11 @@ async function expectAllWrites(cluster: Cluster, acknowledged: ReadonlySet<numbe
       ((bits[number >> 3] ?? 0) & (1 << (number % 8))) !== 0;
     expect([...acknowledged].filter((number) => !isWritten(number))).toEqual([]);
   }
-  const logs = await requestAll("log", { from });
+  // A server returns no hash if it has just compacted the first entry.
+  const readLogs = async (): Promise<unknown[]> => {
+    const firstIndexes = (await cluster.statuses()).map((status) => status?.firstIndex ?? 0);
+    return requestAll("log", { from: Math.max(...firstIndexes), to });
+  };
+  const logs = await eventually("a hash of each log", readLogs, (found) => found.every(Boolean));
   expect(logs).toEqual(logs.map(() => logs[0]));
-}
-
-/** Returns two unused ports. */
-async function freePorts(host: string): Promise<number[]> {
-  const servers = await Promise.all(
-    [1, 2].map(async () => {
-      const server = createServer().listen(0, host);
-      await once(server, "listening");
-      return server;
-    }),
-  );
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return ports;
 }

@@ -1,5 +1,5 @@
 /** Sends requests that every server must reject, to compare the error texts of servers. */
-import { http } from "../harness/testkit.ts";
+import { http } from "../harness/index.ts";
 
 interface InvalidRequest {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";

@@ -2,8 +2,8 @@
 import { X509Certificate } from "node:crypto";
 import { expect } from "vitest";
 import { isAtLeast } from "../../src/model/index.ts";
-import { LIMIT_MS, send } from "../consul-1.16/move-workload.ts";
-import { eventually } from "../harness/testkit.ts";
+import { send } from "../consul-1.16/move-workload.ts";
+import { eventually } from "../harness/index.ts";
 
 interface ReleaseRecord {
   /** The first release that stores it. Default: all. */
@@ -122,7 +122,6 @@ export const readWhenAvailable = <T>(address: string, path: string): Promise<T> 
     path,
     () => send<T>(address, "GET", path),
     () => true,
-    LIMIT_MS,
   );
 
 /** Returns the certificate of the mesh's active root, once the leader has created it. */
@@ -132,7 +131,7 @@ export async function readRoot(address: string): Promise<string> {
     const { Roots } = await send<Roots>(address, "GET", "/v1/connect/ca/roots");
     return Roots?.find(({ Active }) => Active)?.RootCert ?? "";
   };
-  return eventually("the root of the mesh", read, (root) => root !== "", LIMIT_MS);
+  return eventually("the root of the mesh", read, (root) => root !== "");
 }
 
 /** Proves that the cluster has the private key of this root. */
@@ -149,5 +148,5 @@ export async function waitForRaftSnapshot(address: string): Promise<void> {
   const index = Number((await read()).last_log_index);
   const hasAll = (raft: Self["Stats"]["raft"]): boolean =>
     Number(raft.last_snapshot_index) >= index;
-  await eventually(`a snapshot at index ${index}`, read, hasAll, LIMIT_MS);
+  await eventually(`a snapshot at index ${index}`, read, hasAll);
 }

@@ -1,51 +1,37 @@
-/** Restores snapshots of Consul in Rollcall and the other way round, by command and over HTTP, and compares all records. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+/**
+ * Restores snapshots of Consul in Rollcall and the other way round, by command and over HTTP, and compares all records.
+ * @module-tag consul-1_8
+ */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { readArchive } from "../../src/server/snapshot/index.ts";
 import { decodeSnapshot } from "../../src/server/state/index.ts";
 import {
-  eventually,
-  http,
-  LIKE_CONSUL_1_8,
-  Program,
+  createDirectory,
   ROLLCALL,
   run,
+  type AgentProcess,
   type CommandResult,
-} from "../harness/testkit.ts";
+} from "../harness/index.ts";
+import { startStableCluster } from "./stable-cluster.ts";
 
-const CONSUL = "127.0.33.11";
-const ROLLCALL_SERVER = "127.0.33.12";
 const BACKUP = new URL("../../src/server/snapshot/testdata/backup.snap", import.meta.url);
 
-const directory = mkdtempSync(join(tmpdir(), "rollcall-snapshots-"));
-const programs: Program[] = [];
+let consul: AgentProcess;
+let rollcall: AgentProcess;
+let directory: string;
 const fileOf = (name: string): string => join(directory, name);
 
 beforeAll(async () => {
-  const agent = (address: string, name: string): readonly string[] => [
-    "agent",
-    "-server",
-    "-bootstrap-expect=1",
-    `-node=${name}`,
-    `-bind=${address}`,
-    `-client=${address}`,
-    `-data-dir=${fileOf(name)}`,
-    "-log-level=warn",
-  ];
-  programs.push(new Program(["consul", ...agent(CONSUL, "consul")]));
-  programs.push(new Program([ROLLCALL, ...agent(ROLLCALL_SERVER, "rollcall"), LIKE_CONSUL_1_8]));
-  for (const address of [CONSUL, ROLLCALL_SERVER]) {
-    const leader = () => http(address, "/v1/catalog/node/consul").then(({ status }) => status);
-    await eventually(`${address} is the leader`, leader, (status) => status === 200, 30_000);
-    const put = () => http(address, "/v1/kv/ready", { method: "PUT" }).then(({ body }) => body);
-    await eventually(`${address} accepts writes`, put, (body) => body.trim() === "true", 30_000);
-  }
-}, 70_000);
-afterAll(async () => {
-  for (const program of programs) await program[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true, force: true });
+  directory = createDirectory();
+  const flags = ['-hcl=telemetry { prometheus_retention_time = "1h" disable_hostname = true }'];
+  const start = async (name: string, implementation: AgentProcess["implementation"]) =>
+    (await startStableCluster({ servers: [{ name, implementation }], flags })).agent(name);
+  [consul, rollcall] = await Promise.all([
+    start("consul", "consul-1.8"),
+    start("rollcall", "rollcall-1.8"),
+  ]);
 });
 
 type Tables = Awaited<ReturnType<typeof decodeSnapshot>>["tables"];
@@ -79,21 +65,21 @@ function recordsOf(tables: Tables): Record<string, unknown[]> {
   };
 }
 
-async function put(address: string, path: string, body: unknown): Promise<unknown> {
+async function put(server: AgentProcess, path: string, body: unknown): Promise<unknown> {
   const text = typeof body === "string" ? body : JSON.stringify(body);
-  const response = await http(address, path, { method: "PUT", body: text });
+  const response = await server.request(path, { method: "PUT", body: text });
   expect([path, response.status, response.body]).toEqual([path, 200, response.body]);
   return response.json();
 }
 
 /** Writes records of every kind that is possible without ACLs. */
-async function writeRecords(address: string): Promise<void> {
-  await put(address, "/v1/kv/text", "value");
-  await put(address, "/v1/kv/flags?flags=18446744073709551615", "x");
-  await put(address, "/v1/kv/empty", "");
-  await put(address, "/v1/kv/deleted", "x");
-  await http(address, "/v1/kv/deleted", { method: "DELETE" });
-  await put(address, "/v1/catalog/register", {
+async function writeRecords(server: AgentProcess): Promise<void> {
+  await put(server, "/v1/kv/text", "value");
+  await put(server, "/v1/kv/flags?flags=18446744073709551615", "x");
+  await put(server, "/v1/kv/empty", "");
+  await put(server, "/v1/kv/deleted", "x");
+  await server.request("/v1/kv/deleted", { method: "DELETE" });
+  await put(server, "/v1/catalog/register", {
     Node: "external",
     Address: "10.9.8.7",
     TaggedAddresses: { lan: "10.9.8.7", wan: "1.2.3.4" },
@@ -101,33 +87,33 @@ async function writeRecords(address: string): Promise<void> {
     Service: { Service: "db", ID: "db1", Tags: ["a", "b"], Port: 5432, Meta: { v: "1" } },
     Check: { Name: "alive", CheckID: "alive", Status: "passing", ServiceID: "db1" },
   });
-  const { ID } = (await put(address, "/v1/session/create", {
+  const { ID } = (await put(server, "/v1/session/create", {
     Name: "holder",
     Node: "external",
     NodeChecks: [],
     Behavior: "delete",
     LockDelay: "1s",
   })) as { ID: string };
-  await put(address, `/v1/kv/lock?acquire=${ID}`, "locked");
-  await http(address, "/v1/query", {
+  await put(server, `/v1/kv/lock?acquire=${ID}`, "locked");
+  await server.request("/v1/query", {
     method: "POST",
     body: JSON.stringify({ Name: "find-db", Service: { Service: "db", Tags: ["a"] } }),
   });
 }
 
 test("keeps all records when a Consul snapshot is restored in Rollcall, saved there, and restored in Consul", async () => {
-  await writeRecords(CONSUL);
-  const from = `-http-addr=${CONSUL}:8500`;
+  await writeRecords(consul);
+  const from = `-http-addr=${consul.address}:8500`;
   const saved = await run([ROLLCALL, "snapshot", "save", from, fileOf("consul.snap")]);
   expect(saved).toMatchObject({ code: 0, stderr: "" });
   expect(saved.stdout).toMatch(/^Saved and verified snapshot to index \d+\n$/);
 
-  for (const [program, address, from, to] of [
-    [ROLLCALL, ROLLCALL_SERVER, "consul.snap", "rollcall.snap"],
-    ["consul", ROLLCALL_SERVER, "rollcall.snap", "rollcall-2.snap"],
-    [ROLLCALL, CONSUL, "rollcall-2.snap", "consul-2.snap"],
+  for (const [program, server, from, to] of [
+    [ROLLCALL, rollcall, "consul.snap", "rollcall.snap"],
+    ["consul", rollcall, "rollcall.snap", "rollcall-2.snap"],
+    [ROLLCALL, consul, "rollcall-2.snap", "consul-2.snap"],
   ] as const) {
-    const at = `-http-addr=${address}:8500`;
+    const at = `-http-addr=${server.address}:8500`;
     const restored = await run([program, "snapshot", "restore", at, fileOf(from)]);
     expect([to, restored.stdout, restored.stderr]).toEqual([to, "Restored snapshot\n", ""]);
     const again = await run(["consul", "snapshot", "save", at, fileOf(to)]);
@@ -141,12 +127,12 @@ test("keeps all records when a Consul snapshot is restored in Rollcall, saved th
 test("Consul and Rollcall return the same HTTP responses after restoring the same snapshot", async () => {
   const body = readFileSync(fileOf("consul.snap"));
   const responses: unknown[] = [];
-  for (const address of [CONSUL, ROLLCALL_SERVER]) {
-    const restored = await http(address, "/v1/snapshot", { method: "PUT", body });
+  for (const server of [consul, rollcall]) {
+    const restored = await server.request("/v1/snapshot", { method: "PUT", body });
     expect([restored.status, restored.body]).toEqual([200, ""]);
     const paths = ["/v1/kv/?recurse", "/v1/kv/?keys", "/v1/query", "/v1/session/node/external"];
     const read = paths.map(async (path) => {
-      const response = await http(address, path);
+      const response = await server.request(path);
       return [path, response.status, response.headers["x-consul-index"], response.json()];
     });
     responses.push(await Promise.all(read));
@@ -155,18 +141,20 @@ test("Consul and Rollcall return the same HTTP responses after restoring the sam
 });
 
 test("a blocking query returns after a restore", async () => {
-  const { headers } = await http(ROLLCALL_SERVER, "/v1/kv/app/one");
-  const blockingQuery = http(
-    ROLLCALL_SERVER,
-    `/v1/kv/app/one?index=${String(headers["x-consul-index"])}&wait=60s`,
+  const { headers } = await rollcall.request("/v1/kv/app/one");
+  const blockingQuery = rollcall.request(
+    `/v1/kv/app/one?index=${String(headers["x-consul-index"])}&wait=10m`,
   );
-  const restored = await http(ROLLCALL_SERVER, "/v1/snapshot", {
+  const readMetrics = async () =>
+    (await rollcall.request("/v1/agent/metrics?format=prometheus")).body;
+  await expect.poll(readMetrics).toMatch(/^consul_rpc_queries_blocking [1-9]/m);
+  const restored = await rollcall.request("/v1/snapshot", {
     method: "PUT",
     body: readFileSync(BACKUP),
   });
   expect(restored.status).toBe(200);
   expect((await blockingQuery).status).toBe(200);
-}, 30_000);
+});
 
 test.each([
   ["an empty body", Buffer.alloc(0)],
@@ -175,8 +163,8 @@ test.each([
   ["text", Buffer.from("hello, world")],
 ])("Consul and Rollcall reject %s with the same error", async (_, body) => {
   const responses = [];
-  for (const address of [CONSUL, ROLLCALL_SERVER]) {
-    const response = await http(address, "/v1/snapshot", { method: "PUT", body });
+  for (const server of [consul, rollcall]) {
+    const response = await server.request("/v1/snapshot", { method: "PUT", body });
     responses.push([response.status, response.body, response.headers["content-type"]]);
   }
   expect(responses[1]).toEqual(responses[0]);
@@ -199,21 +187,7 @@ test("snapshot inspect prints the same as Consul's command, for valid, invalid a
 });
 
 test("a restored snapshot survives kill -9", async () => {
-  const [, rollcall] = programs;
-  await rollcall?.kill("SIGKILL");
-  const argv = [
-    ROLLCALL,
-    "agent",
-    "-server",
-    "-bootstrap-expect=1",
-    "-node=rollcall",
-    `-bind=${ROLLCALL_SERVER}`,
-  ];
-  programs[1] = new Program([
-    ...argv,
-    `-client=${ROLLCALL_SERVER}`,
-    `-data-dir=${fileOf("rollcall")}`,
-  ]);
-  const read = () => http(ROLLCALL_SERVER, "/v1/kv/app/one?raw").then(({ body }) => body);
-  await eventually("the restarted server returns the key", read, (body) => body === "hi", 30_000);
-}, 40_000);
+  await rollcall.kill("SIGKILL");
+  rollcall.start({ implementation: "rollcall" });
+  await expect.poll(async () => (await rollcall.request("/v1/kv/app/one?raw")).body).toBe("hi");
+});

@@ -5,14 +5,19 @@
  * `RECORD=1` adds the files of the current and the previous release if they are missing. It never replaces files.
  */
 import { X509Certificate } from "node:crypto";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync } from "node:fs";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { VERSION } from "../../src/model/index.ts";
 import { send, TOKEN } from "../consul-1.16/move-workload.ts";
+import {
+  AgentProcess,
+  createDirectory,
+  RECORDED_ADDRESSES,
+  ROLLCALL,
+  type AgentOptions,
+} from "../harness/index.ts";
 import { buildPreviousRelease, PREVIOUS_RELEASE, runOrThrow } from "./previous-release.ts";
 import {
   expectLeafOf,
@@ -21,34 +26,23 @@ import {
   ReleaseRecords,
   waitForRaftSnapshot,
 } from "./release-records.ts";
-import { Program, ROLLCALL } from "../harness/testkit.ts";
 
 const RELEASES = fileURLToPath(new URL("../testdata/releases", import.meta.url));
 /** The stored Raft configurations have this address. */
-const ADDRESS = "127.0.64.10";
+const ADDRESS = RECORDED_ADDRESSES.storedReleases;
 const GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const LOCAL = { Name: "local", Port: 80, Check: { TTL: "1h" } };
 const YEAR_MS = 365 * 86_400_000;
 const versions = readdirSync(RELEASES);
 
-let directory: string;
-beforeEach(() => void (directory = mkdtempSync(join(tmpdir(), "rollcall-release-"))));
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
+const FLAGS = [
+  "-bootstrap",
+  `-hcl=connect { enabled = true }
+    acl { enabled = true default_policy = "deny" enable_token_persistence = true tokens { master = "${TOKEN}" } }`,
+];
 
-const startServer = (command: string, name: string, ...flags: readonly string[]): Program =>
-  new Program([
-    command,
-    "agent",
-    "-server",
-    "-bootstrap",
-    `-node=${name}`,
-    `-bind=${ADDRESS}`,
-    `-client=${ADDRESS}`,
-    `-data-dir=${directory}/data`,
-    `-hcl=performance { raft_multiplier = 1 } connect { enabled = true }
-      acl { enabled = true default_policy = "deny" enable_token_persistence = true tokens { master = "${TOKEN}" } }`,
-    ...flags,
-  ]);
+const startServer = (options: AgentOptions): AgentProcess =>
+  new AgentProcess("server", { name: "s1", address: ADDRESS, ...options }, FLAGS);
 
 const snapshot = (command: string, ...[action, file]: readonly [string, string]): Promise<string> =>
   runOrThrow([command, "snapshot", action, `-http-addr=${ADDRESS}:8500`, `-token=${TOKEN}`, file]);
@@ -64,10 +58,10 @@ async function expectRoot(version: string): Promise<void> {
 
 describe.each(versions)("release %s", (version) => {
   test("a server starts on its data directory", async () => {
-    mkdirSync(`${directory}/data`);
+    const dataDirectory = createDirectory();
     const archive = join(RELEASES, version, "data-dir.tgz");
-    await runOrThrow(["tar", "-xzf", archive, "-C", `${directory}/data`]);
-    await using _server = startServer(ROLLCALL, "s1");
+    await runOrThrow(["tar", "-xzf", archive, "-C", dataDirectory]);
+    await using _server = startServer({ dataDirectory });
     for (const name of ["early", "late"]) await new ReleaseRecords(name, version).expectAt(ADDRESS);
     await expectRoot(version);
     expect(await send(ADDRESS, "GET", "/v1/agent/checks")).toHaveProperty(["service:local"]);
@@ -78,7 +72,7 @@ describe.each(versions)("release %s", (version) => {
   });
 
   test("a new server restores its snapshot", async () => {
-    await using _server = startServer(ROLLCALL, "s2");
+    await using _server = startServer({ name: "s2" });
     await readRoot(ADDRESS);
     await readWhenAvailable(ADDRESS, "/v1/acl/token/self");
     await snapshot(ROLLCALL, "restore", join(RELEASES, version, "snapshot.snap"));
@@ -88,10 +82,12 @@ describe.each(versions)("release %s", (version) => {
 });
 
 async function record(version: string, command: string): Promise<void> {
-  const files = join(directory, "files");
-  mkdirSync(files);
+  const files = createDirectory();
   const snapshotsAtOnce = '-hcl=raft_snapshot_threshold = 1 raft_snapshot_interval = "1s"';
-  await using first = startServer(command, "s1", `-encrypt=${GOSSIP_KEY}`, snapshotsAtOnce);
+  await using server = startServer({
+    command: [command],
+    flags: [`-encrypt=${GOSSIP_KEY}`, snapshotsAtOnce],
+  });
   writeFileSync(join(files, "root.pem"), await readRoot(ADDRESS));
   await readWhenAvailable(ADDRESS, "/v1/acl/token/self");
   await send(ADDRESS, "PUT", "/v1/agent/token/agent", { Token: TOKEN });
@@ -99,15 +95,15 @@ async function record(version: string, command: string): Promise<void> {
   await new ReleaseRecords("early", version).write(ADDRESS);
   await snapshot(command, "save", join(files, "snapshot.snap"));
   await waitForRaftSnapshot(ADDRESS);
-  await first.kill("SIGTERM");
-  await using second = startServer(command, "s1");
+  await server.kill("SIGTERM");
+  server.start({ flags: [] });
   await readRoot(ADDRESS);
   await new ReleaseRecords("late", version).write(ADDRESS);
-  await second.kill("SIGKILL");
+  await server.kill("SIGKILL");
   // With server_metadata.json, a server refuses to start after a week. The lock names this machine.
   const omitted = ["--exclude=server_metadata.json", "--exclude=*lock*"];
   const archive = join(files, "data-dir.tgz");
-  await runOrThrow(["tar", "-czf", archive, ...omitted, "-C", `${directory}/data`, "."]);
+  await runOrThrow(["tar", "-czf", archive, ...omitted, "-C", server.dataDirectory, "."]);
   cpSync(files, join(RELEASES, version), { recursive: true });
 }
 

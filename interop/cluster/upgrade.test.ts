@@ -3,13 +3,9 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { VERSION } from "../../src/model/index.ts";
-import { LIMIT_MS, request, send, TOKEN } from "../consul-1.16/move-workload.ts";
-import {
-  buildPreviousRelease,
-  hasPreviousRelease,
-  PREVIOUS_RELEASE,
-  runOrThrow,
-} from "./previous-release.ts";
+import { request, send, TOKEN } from "../consul-1.16/move-workload.ts";
+import { eventually, ROLLCALL, run } from "../harness/index.ts";
+import { buildPreviousRelease, PREVIOUS_RELEASE, runOrThrow } from "./previous-release.ts";
 import {
   expectLeafOf,
   readRoot,
@@ -17,8 +13,6 @@ import {
   ReleaseRecords,
   waitForRaftSnapshot,
 } from "./release-records.ts";
-import { waitForLeader } from "../harness/server-fleet.ts";
-import { eventually, ROLLCALL, run } from "../harness/testkit.ts";
 import {
   AGENTS,
   CLIENT,
@@ -28,12 +22,11 @@ import {
   UpgradingCluster,
 } from "./upgrading-cluster.ts";
 
-const { version, commit } = PREVIOUS_RELEASE;
+const { version } = PREVIOUS_RELEASE;
 const CONNECTION = [`-http-addr=${CLIENT}:8500`, `-token=${TOKEN}`];
-const skipReason = hasPreviousRelease ? "" : ` (skipped: the git history lacks ${commit})`;
 
 async function acquireLock(): Promise<string> {
-  const session = { Node: "database", NodeChecks: [], Checks: [], TTL: "10m" };
+  const session = { Node: "database", NodeChecks: [], Checks: [], TTL: "1h" };
   const { ID } = await send<{ ID: string }>(CLIENT, "PUT", "/v1/session/create", session);
   await send(CLIENT, "PUT", `/v1/kv/lock?acquire=${ID}`);
   return ID;
@@ -41,17 +34,12 @@ async function acquireLock(): Promise<string> {
 
 async function waitForSidecars(name: string): Promise<void> {
   const read = () => send<unknown[]>(CLIENT, "GET", `/v1/catalog/connect/${name}-app`);
-  await eventually(
-    `the sidecars of ${name}`,
-    read,
-    ({ length }) => length === AGENTS.length,
-    LIMIT_MS,
-  );
+  await eventually(`the sidecars of ${name}`, read, ({ length }) => length === AGENTS.length);
 }
 
-test.skipIf(!hasPreviousRelease)(
-  `an upgrade from ${version} loses no acknowledged write${skipReason}`,
-  { timeout: 600_000 },
+test(
+  `an upgrade from ${version} loses no acknowledged write`,
+  { tags: ["previous-release"] },
   async () => {
     const previous = await buildPreviousRelease();
     await using cluster = new UpgradingCluster();
@@ -70,7 +58,6 @@ test.skipIf(!hasPreviousRelease)(
     let stepCount = 0;
     const expectNoLoss = async (step: string): Promise<void> => {
       await load.waitForProgress();
-      console.log(`${new Date().toISOString()} ${step}`);
       expect(
         [...load.violations, ...(await findLostKeys(load.acknowledged, CLIENT))],
         step,
@@ -98,7 +85,7 @@ test.skipIf(!hasPreviousRelease)(
       for (const written of records) await written.expectAt(CLIENT);
     };
     const leaderLast = async (): Promise<readonly string[]> => {
-      const leader = await waitForLeader(AGENTS, LIMIT_MS);
+      const leader = await cluster.waitForLeader();
       return [...SERVERS.filter((address) => address !== leader), leader];
     };
 
@@ -132,11 +119,10 @@ test.skipIf(!hasPreviousRelease)(
     await expectRecords();
     // Exit code 1: a server could not be compared, which a repetition can change.
     const verify = () => run([ROLLCALL, "operator", "verify", ...CONNECTION]);
-    const verified = await eventually("a comparison", verify, ({ code }) => code !== 1, LIMIT_MS);
+    const verified = await eventually("a comparison", verify, ({ code }) => code !== 1);
     expect(verified.code, verified.stdout).toBe(0);
     await load[Symbol.asyncDispose]();
     expect([...load.violations, ...(await findLostKeys(load.acknowledged, CLIENT))]).toEqual([]);
-    console.log(`${load.acknowledged.length} writes were acknowledged, and none was lost`);
 
     // After the last server, the way back is the snapshot.
     await Promise.all(SERVERS.map((address) => cluster.stop(address, "SIGKILL")));

@@ -1,31 +1,29 @@
 /** Three servers and a client agent with the files of `secure init`, whose programs change, and the applications that use them. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { LIMIT_MS, request, send, TOKEN } from "../consul-1.16/move-workload.ts";
+import { request, send, TOKEN } from "../consul-1.16/move-workload.ts";
+import { createDirectory, eventually, nextAddress, Program } from "../harness/index.ts";
 import { runOrThrow } from "./previous-release.ts";
 import { readWhenAvailable } from "./release-records.ts";
-import { waitForLeader } from "../harness/server-fleet.ts";
-import { eventually, Program } from "../harness/testkit.ts";
 
-export const SERVERS = ["127.0.64.1", "127.0.64.2", "127.0.64.3"] as const;
-export const CLIENT = "127.0.64.4";
+export const SERVERS = [nextAddress(), nextAddress(), nextAddress()] as const;
+export const CLIENT = nextAddress();
 export const AGENTS = [...SERVERS, CLIENT];
 
 /** The times are generous, for a busy machine. With a short log, a restarted server receives a snapshot from the other release. */
 const SETTINGS = `
   raft_snapshot_threshold = 20 raft_snapshot_interval = "1s" raft_trailing_logs = 20
   connect { enabled = true }
-  performance { raft_multiplier = 2 leave_drain_time = "200ms" }
+  performance { raft_multiplier = 3 leave_drain_time = "200ms" }
   gossip_lan { probe_timeout = "900ms" suspicion_mult = 30 }
-  autopilot { server_stabilization_time = "1s" last_contact_threshold = "5s" }`;
+  autopilot { server_stabilization_time = "1s" last_contact_threshold = "10s" }`;
 
 /** Agents are named by their addresses. */
 export class UpgradingCluster implements AsyncDisposable {
   /** Every agent that has run. */
   readonly programs: Program[] = [];
-  readonly directory = mkdtempSync(join(tmpdir(), "rollcall-upgrade-"));
+  readonly directory = createDirectory();
   readonly #running = new Map<string, Program>();
 
   /** Writes the configuration with this program, and starts all agents with it. */
@@ -81,37 +79,48 @@ export class UpgradingCluster implements AsyncDisposable {
     await this.waitUntilHealthy();
   }
 
+  /** Waits until all agents report the same leader, and returns its address. */
+  async waitForLeader(): Promise<string> {
+    const [leader = ""] = await eventually(
+      "one leader for all agents",
+      () => Promise.all(AGENTS.map((address) => send<string>(address, "GET", "/v1/status/leader"))),
+      (seen) => seen.every((address) => address !== "" && address === seen[0]),
+    );
+    return leader.replace(/:\d+$/, "");
+  }
+
   async waitUntilHealthy(): Promise<void> {
-    await waitForLeader(AGENTS, LIMIT_MS);
+    await this.waitForLeader();
     await eventually(
       "autopilot tolerates a failure",
       () => send<{ FailureTolerance: number }>(CLIENT, "GET", "/v1/operator/autopilot/health"),
       ({ FailureTolerance }) => FailureTolerance === 1,
-      LIMIT_MS,
     );
   }
 
   async transferLeadership(to: string): Promise<void> {
+    if ((await this.waitForLeader()) === to) return;
     const { Servers } = await readWhenAvailable<{ Servers: { ID: string; Address: string }[] }>(
       to,
       "/v1/operator/raft/configuration",
     );
     const id = Servers.find(({ Address }) => Address === `${to}:8300`)?.ID;
-    const transfer = async (): Promise<string> => {
-      await request(to, "POST", `/v1/operator/raft/transfer-leader?id=${id}`);
-      return waitForLeader(AGENTS, LIMIT_MS);
-    };
-    await eventually(`${to} leads`, transfer, (leader) => leader === to, LIMIT_MS);
+    await send(to, "POST", `/v1/operator/raft/transfer-leader?id=${id}`);
+    await eventually(
+      `${to} leads`,
+      () => this.waitForLeader(),
+      (leader) => leader === to,
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(AGENTS.map((address) => this.stop(address, "SIGKILL")));
-    rmSync(this.directory, { recursive: true, force: true });
   }
 }
 
 const OPERATIONS = ["write", "default read", "consistent read"] as const;
-const PAUSE_MS = 40;
+const WRITE_PAUSE_MS = 40;
+const READ_PAUSE_MS = 100;
 const PROGRESS_COUNT = 5;
 
 /**
@@ -139,7 +148,7 @@ export class UpgradeLoad implements AsyncDisposable {
           ([name, count]) => count < (before.get(name) ?? 0) + PROGRESS_COUNT,
         ),
       );
-    await eventually("requests to all agents", findLate, (late) => late.length === 0, LIMIT_MS);
+    await eventually("requests to all agents", findLate, (late) => late.length === 0);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -151,8 +160,8 @@ export class UpgradeLoad implements AsyncDisposable {
     const name = `${operation} at ${address}`;
     this.#counts.set(name, 0);
     for (let number = 0; !this.#isStopped; number += 1) {
-      await sleep(PAUSE_MS);
       const isWrite = operation === "write";
+      await sleep(isWrite ? WRITE_PAUSE_MS : READ_PAUSE_MS);
       const key = isWrite ? `load/${address}/${number}` : this.acknowledged.at(-1);
       if (key === undefined) continue;
       const path = `/v1/kv/${key}${operation === "consistent read" ? "?consistent" : ""}`;

@@ -78,14 +78,17 @@ async function waitUntilSame<T>(
     states = await Promise.all(addresses.map(read));
     return new Set(states.map((state) => stringify(state))).size === 1;
   };
-  await eventually("the same state on all servers", areSame, (isSame) => isSame, 10_000).catch(
-    () => {},
+  const failure = await eventually("the same state on all servers", areSame, Boolean).then(
+    () => undefined,
+    (error: unknown) => error as Error,
   );
   const [first, ...others] = states as readonly Parts[];
   const differences = others.map((other, i) => [addresses[i + 1], findDifferences(first, other)]);
   expect(differences, `compared with ${addresses[0]}`).toEqual(
     others.map((_, i) => [addresses[i + 1], []]),
   );
+  // There are no differences if a server could not be read.
+  if (failure !== undefined) throw failure;
   return first as T;
 }
 

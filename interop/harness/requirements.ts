@@ -6,6 +6,8 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { ENVOY_VERSIONS } from "../../src/model/version.ts";
+import { hasPreviousRelease } from "../cluster/previous-release.ts";
+import { AGENT_NODE } from "./programs.ts";
 
 /** The path of Consul 1.16.4, which no package registry has. */
 export const CONSUL_1_16: string | undefined = process.env["CONSUL_1_16"] || undefined;
@@ -43,6 +45,10 @@ const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
   "consul-1_8": () =>
     process.platform === "linux" && outputOf("consul", "version")?.includes("1.8.7") === true,
   "consul-1_16": () => CONSUL_1_16 !== undefined,
+  /** The Node of the single executable, which scripts/install.sh downloads. */
+  "executable-node": () => AGENT_NODE.endsWith("/.cache/node/node"),
+  /** The git history with the commit of the previous release. */
+  "previous-release": hasPreviousRelease,
   /** For `Machines` and for containers. */
   "root-namespaces": () =>
     process.getuid?.() === 0 && outputOf("unshare", "--net", "--mount", "ip", "link") !== undefined,

@@ -32,16 +32,6 @@ async function reserveNetwork(): Promise<number> {
   throw new Error("all networks are in use; delete the links rollcall0 … of killed test runs");
 }
 
-/** @deprecated use the tag `root-namespaces` */
-export async function findNamespaceError(): Promise<string | undefined> {
-  try {
-    await ip([`netns add rc${process.pid}`, `netns delete rc${process.pid}`]);
-    return undefined;
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
-}
-
 export class Machines implements AsyncDisposable {
   /** The first three numbers of all addresses. No other test has them, also in other runs. */
   readonly network: string;
@@ -52,19 +42,16 @@ export class Machines implements AsyncDisposable {
   readonly #switch: string;
   #lastHost = 1;
 
-  private constructor(number: number, network = `10.79.${number}`) {
-    this.network = network;
-    this.hostAddress = `${network}.1`;
+  private constructor(number: number) {
+    this.network = `10.79.${number}`;
+    this.hostAddress = `${this.network}.1`;
     this.#number = number;
     this.#switch = this.#namespaceOf("switch");
   }
 
-  /**
-   * @param names each has at most 12 characters
-   * @param deprecatedNetwork omit it, and read `network` or `hostAddress`
-   */
-  static async create(names: readonly string[], deprecatedNetwork?: string): Promise<Machines> {
-    const machines = new Machines(await reserveNetwork(), deprecatedNetwork);
+  /** @param names each has at most 12 characters */
+  static async create(names: readonly string[]): Promise<Machines> {
+    const machines = new Machines(await reserveNetwork());
     await machines.#connect(names);
     return machines;
   }

@@ -357,3 +357,18 @@ test.each([
     expect(poolProfile(config, other)[field]).not.toBe(expected);
   },
 );
+
+test("a request for a datacenter whose server has stopped fails at once, before gossip reports it", async () => {
+  const platform = createPlatform();
+  await using a = await start("a", platform);
+  const b = await start("b", createSecondPlatform(platform), 'datacenter = "dc2"');
+  await b.send({ method: "PUT", path: `/v1/agent/join/${HOSTS.a}?wan=1` }, HOSTS.b);
+  await platform.clock.run(1000);
+  const read = async () =>
+    (await platform.clock.until(a.send({ path: "/v1/kv/a?dc=dc2" }, HOSTS.a))).status;
+  expect(await read()).toBe(404);
+  await b[Symbol.asyncDispose]();
+  const stoppedAt = platform.clock.now();
+  expect(await read()).toBe(500);
+  expect(platform.clock.now() - stoppedAt).toBeLessThan(100);
+});

@@ -32,7 +32,7 @@ let MinQueryIndex: number;
 const connect = (client: number, port: number) =>
   platform.network.connect(
     { host: AGENT, port },
-    { signal: new AbortController().signal, fromHost: SOURCES[client % SOURCES.length] as string },
+    { signal: new AbortController().signal, fromHost: SOURCES[client % SOURCES.length] },
   );
 
 /** In groups, so that the backlog of the listener does not overflow. */

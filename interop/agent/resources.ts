@@ -23,8 +23,10 @@ export async function expectNoMoreResources(baseline: Counts): Promise<void> {
   const { Timeout = 0 } = await eventually(
     "there are no more handles than before",
     async () => countResources(),
-    ({ Timeout: _, ...handles }) =>
-      Object.entries(handles).every(([name, count]) => count <= (baseline[name] ?? 0)),
+    (counts) =>
+      Object.entries(counts).every(
+        ([name, count]) => name === "Timeout" || count <= (baseline[name] ?? 0),
+      ),
   );
   expect(Timeout).toBeLessThanOrEqual(baseline["Timeout"] ?? 0);
 }

@@ -31,7 +31,7 @@ test("three servers that start together elect one leader", async () => {
 describe("every server", () => {
   test.each(NAMES)("%s lists the same three voters", async (name) => {
     const servers = await fetchRaftServers(cluster.agent(name));
-    expect(servers.map(({ Node, Voter }) => Voter && Node).toSorted()).toEqual(NAMES);
+    expect(servers.map(({ Node, Voter }) => (Voter ? Node : "")).toSorted()).toEqual(NAMES);
     expect(servers.filter(({ Leader }) => Leader)).toHaveLength(1);
   });
 

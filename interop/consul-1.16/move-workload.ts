@@ -7,7 +7,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { eventually, http, Program, PROGRAMS, type HttpResponse } from "../harness/index.ts";
 
 export const TOKEN = "11111111-2222-3333-4444-555555555555";
-export const LIMIT_MS = 180_000;
 const PAUSE_MS = 250;
 const DATABASES = ["db1", "db2", "db3"];
 const PORTS = { api: 9000, allowed: 9191, denied: 9192 } as const;

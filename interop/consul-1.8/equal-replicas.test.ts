@@ -107,14 +107,19 @@ test(
   },
 );
 
-// Later versions keep the node, and so does Rollcall: docs/differences.md. Deleting the node makes the states equal again.
-test.fails("a node whose name changes only in case leaves equal states", async () => {
+// Later versions keep the node, and so does Rollcall: docs/differences.md.
+test("the states differ after a node's name changes only in case, until the node is deleted", async () => {
   const node = { ID: "abcdef00-0000-4000-8000-0000000000aa", Address: "10.0.0.9" };
+  expect((await verify()).Servers).toMatchObject(EQUAL);
   await writes.send("PUT", "catalog/register", { ...node, Node: "n9", Service: { Service: "a" } });
   await writes.send("PUT", "catalog/register", { ...node, Node: "N9" });
   const { Servers } = await verify();
   await writes.send("PUT", "catalog/deregister", { Node: "n9" });
-  expect(Servers).toMatchObject(EQUAL);
+  expect(Servers).toMatchObject([
+    { Name: "consul", Status: "different" },
+    { Name: "rollcall", Status: "equal" },
+  ]);
+  expect((await verify()).Servers).toMatchObject(EQUAL);
 });
 
 test("the command finds a planted difference", async () => {

@@ -5,7 +5,7 @@
 import { beforeAll, describe, expect, test, vi } from "vitest";
 import { eventually, ROLLCALL, run, startCluster, type Cluster } from "../harness/index.ts";
 
-/** A command ends after this time without news from the nodes, or twice this time while a node runs it. */
+/** A command ends after this time without a message from the nodes, or twice this time while a node runs it. */
 const WAIT_S = 10;
 // All commands wait at the same time.
 vi.setConfig({ maxConcurrency: 100 });
@@ -61,7 +61,7 @@ const JOBS: readonly Job[] = [
   { title: "several chunks", args: ["seq 3000"], output: `${numbers}\n`, nodeExitCode: 0 },
 ];
 
-/** What a command printed about one node. */
+/** The output of a command for one node. */
 interface NodeResult {
   output: string;
   exitCode?: number;

@@ -25,7 +25,11 @@ beforeAll(async () => {
   server = cluster.agent("s1");
   await waitForAcls(server);
   client = cluster.addClient({ flags: [`-hcl=acl { tokens { default = "${MANAGEMENT}" } }`] });
-  await cluster.waitForLeader();
+  await eventually(
+    "the client has the check that a session needs",
+    () => send("/v1/health/node/c1"),
+    ({ body }) => body.includes('"Status":"passing"'),
+  );
 });
 
 test(

@@ -24,7 +24,7 @@ interface Cause {
   readonly settings: string;
   /** The certificate of the server. Default: `server`. */
   readonly server?: "expired";
-  /** What the server logs, and what the client logs: the cause and the advice. */
+  /** The log lines of the server and of the client, each with the cause and the advice. */
   readonly logs: readonly [server: RegExp, client: RegExp];
 }
 const REFUSED =

@@ -1,5 +1,5 @@
 /**
- * What the web UI shows if something is wrong: tokens, a lost quorum, a stopped agent; and its use behind a reverse proxy.
+ * The web UI with invalid tokens, a lost quorum or a stopped agent, and behind a reverse proxy.
  * @module-tag chromium
  */
 import { createServer, request } from "node:http";

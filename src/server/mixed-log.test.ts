@@ -27,11 +27,11 @@ async function replay(name: string): Promise<Recording["entries"]> {
   const fsm = createFsm({ store: new Store(), random });
   fsm.install(await decodeSnapshot([bytesOf(before)]));
   const expected = await clock.until(
-    hashState((await decodeSnapshot([bytesOf(after)])).tables, scheduler),
+    hashState((await decodeSnapshot([bytesOf(after)])).tables, scheduler, { hasNodeIndexes: true }),
   );
   const compare = () =>
     clock.until(
-      hashState(fsm.content().tables, scheduler).then((actual) =>
+      hashState(fsm.content().tables, scheduler, { hasNodeIndexes: true }).then((actual) =>
         firstDifference(expected, actual),
       ),
     );

@@ -9,8 +9,9 @@ import { firstDifference, hashState } from "./state-hashes.ts";
 import { StateRecording } from "./state-recording.ts";
 
 const { clock, scheduler } = simPlatform({ seed: 1 });
+const hashOfAll = (tables: Tables) => hashState(tables, scheduler, { hasNodeIndexes: true });
 const differenceOf = async (expected: Tables, actual: Tables) =>
-  firstDifference(await hashState(expected, scheduler), await hashState(actual, scheduler));
+  firstDifference(await hashOfAll(expected), await hashOfAll(actual));
 
 function applyAll(commands: readonly Command[], store = new Store()): Store {
   for (const command of commands) store.apply(store.lastIndex + 1, command);
@@ -87,6 +88,13 @@ test("finds a node with another index, which decides a check-and-set", async () 
     return store.snapshot();
   };
   expect(await differenceOf(registeredAt(1), registeredAt(2))).toMatchObject({ Record: "n" });
+});
+
+test("gives other servers the hashes of Rollcall 1.0.0", async () => {
+  const store = new Store();
+  store.apply(1, { type: "Register", body: registration("n") });
+  const { tables } = await hashState(store.snapshot(), scheduler);
+  expect(tables.find(({ Name }) => Name === "nodes")?.Pages).toEqual(["d24c64bf2f3c7c39"]);
 });
 
 test("names a token by its accessor, never by its secret", async () => {

@@ -5,6 +5,8 @@
  * So it leaves out what snapshots do not keep: the order of maps, empty fields, and the localities of nodes.
  * It also ignores the indexes for blocking queries, which Consul raises at other writes, and the case of the node of a check or
  * coordinate, which Consul keeps as it was written.
+ *
+ * Servers of different releases compare these hashes during an upgrade, so a change of them would report correct servers as different.
  */
 import { createHash } from "node:crypto";
 import { compareKeys } from "../../go/index.ts";
@@ -31,11 +33,11 @@ interface ComparedTable {
 
 /** Rows of the index table that decide the result of later commands. */
 const COUNTERS: ReadonlySet<string> = new Set([indexRow.aclBootstrap, indexRow.caSerial]);
+const NO_INDEXES = { CreateIndex: 0, ModifyIndex: 0 };
 const SHOWN_ID_CHARS = 8;
 const shortId = ([id]: Row): string => `${id.slice(0, SHOWN_ID_CHARS)}...`;
 
 const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> = {
-  nodes: { contentOf: ([, node]) => ({ ...(node as object), Locality: null }) },
   checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
   coordinates: { contentOf: ([key, coordinate]) => ({ ...(coordinate as object), Node: key }) },
   // A restore of Consul 1.16.4 changes the hash of `proxy-defaults`.
@@ -49,18 +51,28 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
   aclTokens: { nameOf: ([, token]) => (token as { AccessorID?: string }).AccessorID ?? "" },
 };
 
-function comparedTablesOf(tables: Tables): Map<string, ComparedTable> {
+export interface HashOptions {
+  /** Includes the indexes of nodes. Only for states that one server hashes itself: Rollcall 1.0.0 leaves them out. */
+  readonly hasNodeIndexes?: boolean;
+}
+
+function comparedTablesOf(tables: Tables, options: HashOptions): Map<string, ComparedTable> {
+  const ignored = { Locality: null, ...(!options.hasNodeIndexes && NO_INDEXES) };
+  const special: typeof SPECIAL_TABLES = {
+    ...SPECIAL_TABLES,
+    nodes: { contentOf: ([, node]) => ({ ...(node as object), ...ignored }) },
+  };
   const { opaque, indexes, imported, ...typed } = tables;
   const maps = Object.entries({ ...typed, ...opaque, indexes: { rows: indexes } });
   const compared = new Map<string, ComparedTable>(
     maps.map(([name, { rows }]) => [
       name,
-      { rowsFrom: (key) => rows.entriesFrom(key), ...SPECIAL_TABLES[name] },
+      { rowsFrom: (key) => rows.entriesFrom(key), ...special[name] },
     ]),
   );
   for (const [peer, catalog] of imported) {
     if (catalog.nodes.size === 0) continue;
-    for (const [name, table] of comparedTablesOf(catalog)) {
+    for (const [name, table] of comparedTablesOf(catalog, options)) {
       if (CATALOG_TABLES.includes(name)) compared.set(`${name} of peer ${peer}`, table);
     }
   }
@@ -118,8 +130,12 @@ const SHOWN_KEY_CHARS = 512;
 const shownKey = ([key]: Row): string => key.slice(0, SHOWN_KEY_CHARS).replaceAll("\0", "/");
 
 /** Hashes tables that do not change, and yields to the scheduler. */
-export async function hashState(state: Tables, scheduler: Scheduler): Promise<HashedState> {
-  const compared = comparedTablesOf(state);
+export async function hashState(
+  state: Tables,
+  scheduler: Scheduler,
+  options: HashOptions = {},
+): Promise<HashedState> {
+  const compared = comparedTablesOf(state, options);
   const tables: TableHashes[] = [];
   const firstKeys = new Map<string, string[]>();
   for (const [Name, table] of compared) {

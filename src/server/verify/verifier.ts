@@ -237,11 +237,12 @@ export class Verifier implements Disposable {
           if (attempt < SNAPSHOT_ATTEMPTS) continue;
           throw refused(`it has applied only index ${index}`);
         }
-        const state = await hashState(await recording.stateAt(index), scheduler);
+        const options = { hasNodeIndexes: true };
+        const state = await hashState(await recording.stateAt(index), scheduler, options);
         const { content } = await decodeArchive(archive, (slices) =>
           decodeSnapshot(slices, { scheduler }),
         );
-        const actual = await hashState(content.tables, scheduler);
+        const actual = await hashState(content.tables, scheduler, options);
         return await compare(server, actual, index, { server: self, state });
       } finally {
         await archive.return();

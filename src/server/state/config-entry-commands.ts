@@ -21,6 +21,7 @@ const intentionRequest = commandBuilder(
   struct("IntentionRequest", { Datacenter: text(), Op: text(), Mutation: IntentionMutation }),
 );
 
+/** `Datacenter` only distinguishes the command from those of Rollcall 1.0.0: see `applyIntention`. */
 export const intentionCommand = (
   Op: "create" | "update" | "upsert" | "delete",
   Mutation: IntentionMutation,

@@ -9,8 +9,7 @@ import {
   type TombstoneRequest,
 } from "../../model/index.ts";
 import { KEPT_FIELDS } from "../../msgpack/index.ts";
-import { commonLengthOf } from "./keys.ts";
-import { foldCase } from "./keys.ts";
+import { commonLengthOf, foldCase } from "./keys.ts";
 import { indexRow, type TombstoneRecord } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 

@@ -68,6 +68,7 @@ const FULL_DEREGISTER = msgpackCodec(
     { Token: text() },
   ),
 );
+/** The first byte of a short request: a MessagePack map with five fields. */
 const MAP_OF_FIVE = 0x85;
 
 /** Keeps an empty `PeerName`. Only Consul 1.8 and Rollcall 1.0.0 omit it, and their commands follow another rule (`deregister`). */

@@ -155,12 +155,12 @@ export class RandomMeshEntries {
     };
   }
 
-  /** `Config` can be a block, as tools write it. Consul 1.16.4 then refuses inner lists with one item: see docs/differences.md. */
+  /** `Config` can be a block, as tools write it. Consul 1.16.4 then refuses inner lists with one item. */
   #authorization(): object {
     const isBlock = this.#shapes.chance(0.3);
     const block = (fields: object): object => (isBlock ? [fields] : fields);
     const some = (items: readonly object[]) =>
-      this.#maybe(0.3, isBlock || this.#shapes.chance(0.5) ? items : items.slice(0, 1));
+      this.#maybe(0.3, this.#shapes.chance(0.5) ? items : items.slice(0, 1));
     const URI = this.#mostly(
       this.#oneOf("127.0.0.1:1", "localhost:2", ":3", "http://::1:4"),
       "a:1",

@@ -2,11 +2,13 @@
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
+  fieldKind,
   oncePer,
   requireLocalScope,
   struct,
   text,
   type EnvoyExtension,
+  type FieldSchema,
   type Static,
   type TSchema,
 } from "../../model/index.ts";
@@ -60,6 +62,44 @@ function withoutSingleLists(value: unknown): unknown {
   return Object.fromEntries(
     Object.entries(value).map(([key, inner]) => [key, withoutSingleLists(inner)]),
   );
+}
+
+const KIND_NAMES: Readonly<Record<string, string>> = {
+  struct: "an object",
+  list: "a list",
+  text: "a string",
+  bool: "a boolean",
+  int: "a number",
+};
+
+function kindOf(value: unknown): string {
+  if (Array.isArray(value)) return "list";
+  if (typeof value === "string") return "text";
+  if (typeof value === "boolean") return "bool";
+  return typeof value === "object" ? "struct" : "int";
+}
+
+/**
+ * Refuses the forms that `decodeArguments` converts, and Consul does not: values of another type, and names in snake case.
+ * @throws {RollcallError} `request/refused`
+ */
+export function requireExactForm(schema: FieldSchema, value: unknown, path: string): void {
+  if (value === null || value === undefined) return;
+  const [expected, given] = [fieldKind(schema), kindOf(value)];
+  if (given !== expected) {
+    throw refused(`${path} must be ${KIND_NAMES[expected]}, not ${KIND_NAMES[given]}`);
+  }
+  if (Array.isArray(value)) {
+    for (const [at, item] of value.entries())
+      requireExactForm(schema.items ?? {}, item, `${path}[${at}]`);
+  } else if (typeof value === "object") {
+    const fields = Object.entries(schema.properties ?? {});
+    for (const [key, inner] of Object.entries(value)) {
+      const field = fields.find(([name]) => name.toLowerCase() === key.toLowerCase());
+      if (field === undefined) throw refused(`write ${path}.${key} in CamelCase`);
+      requireExactForm(field[1], inner, `${path}.${key}`);
+    }
+  }
 }
 
 /** @throws {RollcallError} `request/refused` */

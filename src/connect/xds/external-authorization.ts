@@ -11,6 +11,7 @@ import {
   text,
   type EnvoyExtension,
   type Static,
+  type TSchema,
 } from "../../model/index.ts";
 import { validateHeaderChanges } from "../config-entries/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
@@ -22,6 +23,7 @@ import {
   insertFilter,
   InsertOptions,
   nameOfService,
+  requireExactForm,
   requireOneOf,
   ServiceArgument,
   type Extension,
@@ -149,6 +151,18 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
         : undefined;
     },
   };
+}
+
+/**
+ * Refuses valid extensions whose arguments Consul cannot decode: its proxies would skip the authorization. Only for new entries, so
+ * that stored ones keep working.
+ * @throws {RollcallError} `request/refused`
+ */
+export function requireAuthorizationForConsul(extensions: readonly EnvoyExtension[]): void {
+  for (const [index, { Name, Arguments: given }] of extensions.entries()) {
+    if (Name === "builtin/ext-authz")
+      requireExactForm(Arguments as TSchema, given, `EnvoyExtensions[${index}].Arguments`);
+  }
 }
 
 const filterOf = (layer: string, typed_config: TypedMessage): Message => ({

@@ -16,6 +16,7 @@ export {
   isMissingRestriction,
   requireValidExtensions,
 } from "./envoy-extensions.ts";
+export { requireAuthorizationForConsul } from "./external-authorization.ts";
 export { apiGatewayResources } from "./api-gateway.ts";
 export { ingressResources } from "./ingress-gateway.ts";
 export {

@@ -192,3 +192,28 @@ test("refuses a global protocol that is not a text, as Consul's state machine do
     "must be a string",
   );
 });
+
+const Target = { URI: "127.0.0.1:9191" };
+const InitialMetadata = [{ Key: "a", Value: "1" }];
+const withAuthorization = (Config: object) => ({
+  ...DEFAULTS,
+  EnvoyExtensions: [{ Name: "builtin/ext-authz", Arguments: { Config } }],
+});
+
+test.each([
+  [{ GrpcService: [{ Target }] }, "Config.GrpcService must be an object, not a list"],
+  [{ GrpcService: { Target, InitialMetadata: InitialMetadata[0] } }, "must be a list"],
+  [[{ GrpcService: { Target, InitialMetadata } }], "must be a list, not an object"],
+  [{ GrpcService: { Target }, StatusOnError: "403" }, "must be a number, not a string"],
+  [{ GrpcService: { Target, InitialMetadata: [{ Key: "a", Value: 1 }] } }, "[0].Value must be"],
+  [{ grpc_service: { Target } }, "Config.grpc_service in CamelCase"],
+])("refuses the authorization %j, which Consul's proxies would skip", async (config, text) => {
+  await expect(put(server(), withAuthorization(config))).rejects.toThrow(text);
+});
+
+test.each([
+  [{ grpcservice: { Target, InitialMetadata }, StatusOnError: 403, HttpService: null }],
+  [[{ GrpcService: [{ Target: [Target] }] }]],
+])("accepts the authorization %j", async (config) => {
+  expect(await put(server(), withAuthorization(config))).toBe(true);
+});

@@ -61,7 +61,9 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     const extensions = isDeleted ? [] : extensionsOfEntry(entry);
     if (extensions.length > 0) {
       // It needs the definitions of Envoy's messages, which are large.
-      (await import("../../connect/xds/index.ts")).requireValidExtensions(extensions);
+      const xds = await import("../../connect/xds/index.ts");
+      xds.requireValidExtensions(extensions);
+      xds.requireAuthorizationForConsul(extensions);
     }
     const { configEntries } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);

@@ -1,6 +1,6 @@
 /**
  * Rollcall and Consul 1.16 have the same state after random writes, by `operator verify`, with each of them as the leader. `SEED` selects
- * the writes, and `SEQUENCES` their number. `RECORD=1` rewrites the recordings that `src/server/mixed-log.test.ts` replays.
+ * the writes, and `SEQUENCES` their least number. `RECORD=1` rewrites the recordings that `src/server/mixed-log.test.ts` replays.
  * @module-tag consul-1_16
  */
 import { describe, expect, test } from "vitest";
@@ -13,6 +13,7 @@ import { RandomWrites } from "./random-writes.ts";
 
 const SEED = process.env["SEED"] ?? "1";
 const SEQUENCES = Number(process.env["SEQUENCES"] ?? 200);
+const EXTRA_SEQUENCES_MAX = 1000;
 const WRITES_PER_SEQUENCE = 10;
 const SETTINGS = `-hcl=acl { enabled = true, default_policy = "deny", tokens { initial_management = "${TOKEN}", agent = "${TOKEN}" } }
   limits { kv_max_value_size = 1000000 } performance { raft_multiplier = 5 } autopilot { server_stabilization_time = "1s" }`;
@@ -57,15 +58,16 @@ describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
     const recording = process.env["RECORD"] === "1" ? new MoveRecording() : undefined;
     await recording?.addSnapshot(consul.address);
     const writes = new RandomWrites(new SimRandom(SEED), leader.address, TOKEN, "1.16");
-    for (let sequence = 0; sequence < SEQUENCES; sequence += 1) {
+    const neverSucceeded = () => [...writes.counts].filter(([, { succeeded }]) => succeeded === 0);
+    // Updates of records need many attempts, because most of the known IDs are deleted. So some seeds need further sequences.
+    const limit = () => SEQUENCES + (neverSucceeded().length > 0 ? EXTRA_SEQUENCES_MAX : 0);
+    for (let sequence = 0; sequence < limit(); sequence += 1) {
       for (let count = 0; count < WRITES_PER_SEQUENCE; count += 1) await writes.next();
       const description = [`sequence ${sequence}`, ...writes.takeRequests()].join("\n");
       expect(await verify(cluster), description).toMatchObject(EQUAL);
     }
     expect(await cluster.waitForLeader()).toBe(leader);
-    // Updates of records need many attempts, because most of the known IDs are deleted.
-    const frequent = [...writes.counts].filter(([, { failed }]) => failed >= 50);
-    expect(frequent.filter(([, { succeeded }]) => succeeded === 0)).toEqual([]);
+    expect(neverSucceeded()).toEqual([]);
     if (recording === undefined) return;
     await recording.addSnapshot(consul.address);
     await send(leader, "PUT", "kv/ended");

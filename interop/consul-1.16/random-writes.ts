@@ -302,10 +302,7 @@ export class RandomWrites {
     const legacy = { ID: Name, Name, Type: "client", Rules: this.#oneOf("", 'operator = "read"') };
     const Vec = this.#list(8, 8, () => this.#random.float() / 10);
     const coordinate = { Node: this.#nodeName(), Coord: { Vec, Error: 1, Height: 0.001 } };
-    const ca = {
-      Provider: "consul",
-      Config: { IntermediateCertTTL: "8760h0m0s", LeafCertTTL: this.#oneOf("72h", "48h") },
-    };
+    const ca = { Provider: "consul", Config: { LeafCertTTL: this.#oneOf("72h", "48h") } };
     return this.#oneOf<() => Promise<unknown>>(
       () => this.send("PUT", "acl/auth-method", method),
       () => this.send("PUT", "acl/auth-method", method),

@@ -33,6 +33,7 @@ stage() {
 test_stage() {
   local name=$1
   shift
+  : >"$results/$name.json"
   stage "$name" vitest --reporter=default --reporter=json --outputFile.json="$results/$name.json" "$@"
 }
 
@@ -41,6 +42,9 @@ beside() {
   "$1" >"$results/log" 2>&1 &
   "$2"
   wait $!
+  local code=$?
+  # After a signal, the first function may not have recorded its stages.
+  if [ $code -gt 128 ]; then echo "$1 $code 0" >>"$results/stages"; fi
   cat "$results/log"
 }
 

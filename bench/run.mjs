@@ -171,7 +171,7 @@ async function measure() {
   if (selected.some((name) => !names.includes(name)))
     exitWith(`The workloads are: ${names.join(", ")}.`);
   for (const tool of ["wrk", "dnsperf"]) {
-    if (spawnSync(tool, ["-h"]).error) exitWith(`Install ${tool}: scripts/tools.sh wrk dnsperf`);
+    if (spawnSync(tool, ["-h"]).error) exitWith(`Install ${tool}: apt-get install wrk dnsperf`);
   }
   const products = findProducts();
   const run = {

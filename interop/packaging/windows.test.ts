@@ -1,6 +1,5 @@
 /**
  * The executable for Windows, under Wine. It contains Node 20 here, because Node 24 crashes in Debian's Wine 8.
- * `scripts/tools.sh wine` installs Wine.
  * @module-tag wine
  * @module-tag root-namespaces
  */

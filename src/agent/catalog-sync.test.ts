@@ -1,6 +1,7 @@
 /** One client cannot stop the synchronization of an agent's other services with the catalog. */
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { startTestAgent, type TestAgent } from "./testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
@@ -111,6 +112,7 @@ test(
   { tags: "slow" },
   async () => {
     await using agent = await startAttackedAgent();
+    const cpuSeconds = startCpuTimer();
     const Checks = Array.from({ length: 10_000 }, (_, i) => ({ CheckID: `my${i}`, TTL: "1h" }));
     const Tags = Array.from({ length: 1000 }, (_, i) => `tag${i}`);
     const countInCatalog = async (): Promise<number> => {
@@ -130,6 +132,7 @@ test(
     await agent.put("/v1/agent/service/deregister/my", LOW);
     await agent.run(1000);
     expect(await agent.namesInCatalog()).toEqual(["consul", "victim"]);
+    expect(cpuSeconds()).toBeLessThan(30);
   },
 );
 

@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { SimRandom } from "../platform/sim/index.ts";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { parseHcl } from "./parse-hcl.ts";
 import { parseJson } from "./parse-json.ts";
 import { NESTING_MAX, plainMap, toPlain, type Plain, type PlainMap } from "./value.ts";
@@ -63,9 +64,11 @@ test("rejects integers with a million digits at once", () => {
   }
 });
 
-test("parses repeated blocks in linear time", () => {
+test("parses repeated blocks in linear time", { tags: "slow" }, () => {
+  const cpuSeconds = startCpuTimer();
   const blocks = parseHcl("a { b = 1 }\n".repeat(100_000)).entries.get("a");
   expect(blocks?.kind === "list" ? blocks.items.length : 0).toBe(100_000);
+  expect(cpuSeconds()).toBeLessThan(10);
 });
 
 const text = fc.string({ unit: "grapheme", maxLength: 12 });

@@ -4,6 +4,7 @@ import { expect, test, vi } from "vitest";
 import { HOUR, MINUTE, SECOND } from "../../go/index.ts";
 import { noLogger, pause } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import {
   check,
   CHECKS,
@@ -185,7 +186,9 @@ test(
     const before = await startRegistrations(machine);
     await machine.clock.until(before.services.registerService(service({ Name: "a", Checks }), API));
     await before.stop();
+    const cpuSeconds = startCpuTimer();
     const after = await machine.clock.until(startRegistrations(machine));
+    expect(cpuSeconds()).toBeLessThan(15);
     expect(after.state.checks.size).toBe(count);
     await after.stop();
   },

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { connect, type AddressInfo } from "node:net";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import { PLAIN_MAX_BYTES, PlainRequestParser, type PlainRequest } from "./plain-request.ts";
 import { escapeTarget } from "../target.ts";
 
@@ -57,12 +58,14 @@ test.each([
   expect(read(text)).toBe("not plain");
 });
 
-test("reads headers with many spaces in linear time", () => {
+test("reads headers with many spaces in linear time", { tags: "slow" }, () => {
   const head = (value: string) => `GET / HTTP/1.1\r\n${HOST}A:${value}\r\n\r\n`;
   const blanks = " \t".repeat(2000);
   expect(readPlain(head(`${blanks}\xa0b c\xa0${blanks}`)).headers["a"]).toBe("\xa0b c\xa0");
+  const cpuSeconds = startCpuTimer();
   // Each took 30 ms when the time was quadratic.
   for (let i = 0; i < 2000; i++) expect(read(head(`${blanks}${blanks}\x01`))).toBe("not plain");
+  expect(cpuSeconds()).toBeLessThan(10);
 });
 
 test("recognizes every incomplete plain request", () => {

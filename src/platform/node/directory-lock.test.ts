@@ -43,7 +43,7 @@ test("a process on another machine that runs keeps the directory", async () => {
 });
 
 test("a process on another machine that does not respond loses the directory, and is told", async () => {
-  // The holder does not look at its file, as if it were paused.
+  // The holder does not read its file, as if it were paused.
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
   onTestFinished(() => void vi.useRealTimers());
   let onLost = (_message: string): void => {};

@@ -9,7 +9,7 @@ const programs: Programs = {
   printEnv: (name) => ["sh", "-c", 'eval printf %s "\\"\\$$0\\""', name],
   echoStdin: ["cat"],
   ignoreStdin: ["sh", "-c", "exit 0"],
-  printAndHang: (text) => ["sh", "-c", 'printf %s "$0"; sleep 60; exit 1', text],
+  printAndHang: (text) => ["sh", "-c", 'printf %s "$0"; sleep 3600; exit 1', text],
 };
 
 platformConformance("real", async () => {

@@ -84,13 +84,13 @@ test.runIf(process.platform === "linux")(
   async () => {
     const controller = new AbortController();
     const running = run(
-      ["setsid", "sh", "-c", 'echo $$; touch "$0"; exec sleep 60', at("started")],
+      ["setsid", "sh", "-c", 'echo $$; touch "$0"; exec sleep 3600', at("started")],
       {
         signal: controller.signal,
       },
     );
     const escaped = run(
-      shell('setsid sh -c \'echo $$; touch "$0"; exec sleep 60\' "$0" & wait', at("2")),
+      shell('setsid sh -c \'echo $$; touch "$0"; exec sleep 3600\' "$0" & wait', at("2")),
       {
         signal: controller.signal,
       },

@@ -27,10 +27,11 @@ for (const implementation of ["rollcall", "consul-1.8"] as const)
       expect(await next(watch)).toEqual([]);
 
       const Check = { CheckID: "web-1-up", Name: "up", TTL: "1h", Status: "passing" };
+      const beganMs = systemRuntime.nowMs();
       await client.agent.register({ ID: "web-1", Name: "web", Port: 8080, Tags: ["v1"], Check });
       const [instance] = await next(watch);
       expect(instance?.Service).toMatchObject({ ID: "web-1", Port: 8080, Tags: ["v1"] });
-      expect(watch.staleMs).toBeLessThan(Infinity);
+      expect(watch.staleMs).toBeLessThanOrEqual(systemRuntime.nowMs() - beganMs);
       expect(await client.resolve("web")).toMatchObject({ host, port: 8080 });
       expect(await client.resolve("web", { tag: "v2" })).toBeUndefined();
       expect(await client.catalog.services()).toEqual({ consul: [], web: ["v1"] });

@@ -1,20 +1,26 @@
 /** Agents that a program starts in its own process. */
 import { expect, test } from "vitest";
 import { startAgent } from "../../src/index.ts";
+import { startCpuTimer } from "../../src/platform/testkit.ts";
 import { expectNoMoreResources, waitForBaseline } from "./resources.ts";
 
 const ROUNDS = 10;
 
-test("releases all resources on close", async () => {
+test("starts within 150 ms of CPU time, and releases all resources on close", async () => {
   const first = await startAgent();
   await first.client.kv.put("a", "b");
   await first.close();
   const baseline = await waitForBaseline();
+  const startSeconds: number[] = [];
   for (let round = 0; round < ROUNDS; round += 1) {
+    const cpuSeconds = startCpuTimer();
     const agent = await startAgent();
+    startSeconds.push(cpuSeconds());
     expect(await agent.client.catalog.services()).toEqual({ consul: [] });
     await agent.close();
   }
+  // Some starts include a garbage collection or a compilation.
+  expect(Math.min(...startSeconds)).toBeLessThan(0.15);
   await expectNoMoreResources(baseline);
 });
 

@@ -19,7 +19,7 @@ beforeAll(async () => {
   await startDevAgent({ address: ADDRESS });
 });
 
-/** Returns what `go tool pprof -top` prints for a file. */
+/** Returns the output of `go tool pprof -top` for a file. */
 async function top(file: string): Promise<string> {
   const { code, stdout, stderr } = await run(["go", "tool", "pprof", "-top", file]);
   expect(code, stderr).toBe(0);

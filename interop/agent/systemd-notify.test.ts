@@ -24,7 +24,7 @@ while True:
     text, control, *_ = listener.recvmsg(99, s.CMSG_SPACE(12))
     print(text.decode(), "from", struct.unpack("3i", control[0][2])[0], flush=True)`;
 
-/** Starts a server that has nobody to join, on a machine with only this program. */
+/** Starts a server that joins no other agent, on a machine with only this program. */
 async function startAgent(address: string, program: string): Promise<AgentProcess> {
   // Python's command can be a script that needs PATH.
   const path =

@@ -23,9 +23,9 @@ interface Instance {
   readonly Node: { readonly Node: string; readonly Address: string };
 }
 
-/** Waits until each running agent returns exactly this address for `web`, over HTTP and DNS. @param expected "" for none */
-async function waitForWeb(expected: string): Promise<void> {
-  for (const agent of cluster.agents.filter(({ isRunning }) => isRunning)) {
+/** Waits until each agent returns exactly this address for `web`, over HTTP and DNS. @param expected "" for none */
+async function waitForWeb(expected: string, agents = cluster.agents): Promise<void> {
+  for (const agent of agents) {
     const readByHttp = async (): Promise<string> => {
       const response = await agent.request("/v1/health/service/web?passing");
       return (response.json() as Instance[]).map(({ Node }) => Node.Address).join();
@@ -108,7 +108,10 @@ test("a killed agent's services are removed and its lock is released after the l
   const first = await createSession(owner, { LockDelay: "1s" });
   expect((await put(owner, `/v1/kv/lock?acquire=${first}`, "mine")).body.trim()).toBe("true");
   await owner.kill("SIGKILL");
-  await waitForWeb("");
+  await waitForWeb(
+    "",
+    cluster.agents.filter((agent) => agent !== owner),
+  );
   const second = await createSession(peer, {});
   await eventually(
     "another session acquires the lock",

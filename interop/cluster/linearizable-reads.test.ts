@@ -143,7 +143,7 @@ test("followers and read replicas answer linearizable reads under partitions and
       // The others have acknowledged writes that this agent cannot have.
       if (fault === "partition") await clients.waitForAnswers([agent], ["stale"]);
     }
-    // After a consistent read, a replaced leader knows its successor.
+    // After a consistent read, a replaced leader has stepped down.
     await clients.waitForAnswers([agent], ["consistent"]);
     clients.replacedLeader = "";
     await clients.waitForAnswers(AGENTS);

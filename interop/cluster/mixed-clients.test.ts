@@ -16,6 +16,15 @@ const DATACENTERS = [
   ["rollcall-1.8", "consul-1.8"],
 ] as const;
 
+const WEB = {
+  Name: "web",
+  ID: "web1",
+  Port: 8080,
+  Tags: ["v1"],
+  Meta: { a: "b" },
+  Check: { CheckID: "web-ttl", TTL: "1h", Status: "passing" },
+};
+
 /** Returns the check statuses of a service as this agent reports them; "" without an instance. */
 async function fetchStatus(at: AgentProcess, service: string): Promise<string> {
   const { body } = await at.request(`/v1/health/checks/${service}`);
@@ -131,16 +140,7 @@ describe.each(DATACENTERS)(
       "all agents return its service over HTTP and DNS while the check passes",
       { tags: ["dig"] },
       async () => {
-        const Check = { CheckID: "web-ttl", TTL: "1h", Status: "passing" };
-        const service = {
-          Name: "web",
-          ID: "web1",
-          Port: 8080,
-          Tags: ["v1"],
-          Meta: { a: "b" },
-          Check,
-        };
-        expect((await put(client, "/v1/agent/service/register", service)).status).toBe(200);
+        expect((await put(client, "/v1/agent/service/register", WEB)).status).toBe(200);
         for (const [verb, status, address] of [
           ["pass", "passing", client.address],
           ["warn", "warning", client.address],
@@ -267,6 +267,10 @@ describe.each(DATACENTERS)(
     });
 
     test("is removed from the catalog when it leaves, and is back with its services after a restart", async () => {
+      expect((await put(client, "/v1/agent/service/register", WEB)).status).toBe(200);
+      // Consul stores the status of a TTL check only after an update.
+      expect((await put(client, "/v1/agent/check/pass/web-ttl")).status).toBe(200);
+      await waitForClientChecks("serfHealth", "web-ttl");
       await put(client, "/v1/agent/leave");
       await eventually(
         "its node is removed",

@@ -36,8 +36,8 @@ const idOf = async ({ name }: AgentProcess): Promise<string> =>
 const write = async (server: AgentProcess, key: string): Promise<string> =>
   (await put(server, `/v1/kv/${key}`, key)).body.trim();
 
-async function waitForKeys(keys: readonly string[]): Promise<void> {
-  for (const server of cluster.runningServers) {
+async function waitForKeys(keys: readonly string[], servers = cluster.servers): Promise<void> {
+  for (const server of servers) {
     const read = async () => (await server.request("/v1/kv/k/?keys&stale")).json();
     await expect.poll(read, { message: server.name }).toEqual(keys);
   }
@@ -172,6 +172,6 @@ test("recovers one server with all data through peers.json after the loss of the
   await expect.poll(() => s1.output).toContain("deleted peers.json file after successful recovery");
   expect(s1.output).toContain("found peers.json file, recovering Raft configuration...");
   expect(existsSync(peers)).toBe(false);
-  await waitForKeys(["k/after", ...KEYS]);
+  await waitForKeys(["k/after", ...KEYS], [s1]);
   expect(await write(s1, "k/again")).toBe("true");
 });

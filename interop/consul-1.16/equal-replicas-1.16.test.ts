@@ -3,7 +3,7 @@
  * the writes, and `SEQUENCES` their least number. `RECORD=1` rewrites the recordings that `src/server/mixed-log.test.ts` replays.
  * @module-tag consul-1_16
  */
-import { describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import type { Verification } from "../../src/model/index.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
 import { eventually, startCluster, type AgentProcess, type Cluster } from "../harness/index.ts";
@@ -128,17 +128,27 @@ describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
 
 // Consul keeps the earlier spelling in a table that its snapshots omit, so that its own servers differ after a restore.
 // docs/differences.md lists this, and a Rollcall leader refuses the second write.
-test.fails("a terminating gateway that a Consul leader renames only in case leaves equal states", async () => {
-  await using cluster = await startServers("consul");
-  for (const [Name, linked] of [
-    ["exit", "a"],
-    ["Exit", "a"],
-    ["Exit", "b"],
-  ]) {
-    const entry = { Kind: "terminating-gateway", Name, Services: [{ Name: linked }] };
-    await send(cluster.agent("consul"), "PUT", "config", entry);
-  }
-  expect(await verify(cluster)).toMatchObject(EQUAL);
+describe("a terminating gateway that a Consul leader renames only in case", () => {
+  let servers: Verification["Servers"];
+  // An error in a hook is no expected failure.
+  beforeAll(async () => {
+    await using cluster = await startServers("consul");
+    for (const [Name, linked] of [
+      ["exit", "a"],
+      ["Exit", "a"],
+      ["Exit", "b"],
+    ]) {
+      const entry = { Kind: "terminating-gateway", Name, Services: [{ Name: linked }] };
+      const { status, body } = await send(cluster.agent("consul"), "PUT", "config", entry);
+      expect(status, body).toBe(200);
+    }
+    servers = await verify(cluster);
+    expect(servers).toMatchObject([{ Error: "" }, { Error: "" }]);
+  });
+
+  test.fails("leaves equal states", () => {
+    expect(servers).toMatchObject(EQUAL);
+  });
 });
 
 test.each(["accepts", "dials"])(

@@ -1,4 +1,4 @@
-/** Random writes of all kinds for the HTTP API. They use few names, so that they meet each other, and many of them fail. Names and IDs have two spellings. */
+/** Random writes of all kinds for the HTTP API. They use few names, each in two spellings, so that they conflict and many of them fail. */
 import { generateKeyPairSync } from "node:crypto";
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import { RandomConfigEntries, SERVICES, type RandomEntry } from "../mesh/random-config-entries.ts";

@@ -21,10 +21,10 @@ const COMMAND_DEADLINE_MS = 3 * DEADLINE_MS;
 
 /** Writes that a page shows. They must succeed as soon as the cluster receives them. */
 const WRITE =
-  /^(curl .*-X PUT|\S+ (kv (put|delete)|config write|services (register|export)|intention create|acl \w+ create|backup restore))/;
+  /^(curl .*-X PUT|\S+ (kv (put|delete)|config write|services (register|export)|intention create|acl \w+ create|backup restore)\b)/;
 /** Errors of an agent that a page has started in the background, and that is not ready yet. */
 const NOT_READY =
-  /connection refused|Failed to connect|No cluster leader|No path to datacenter|ACL not found/;
+  /connection refused|Failed to connect|No known Consul servers|No cluster leader|No path to datacenter|Remote DC has no server|ACL not found/;
 
 const NAMESPACES = ["unshare", "--net", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const UNSHARE = process.getuid?.() === 0 ? NAMESPACES : [...NAMESPACES, "--map-root-user"];
@@ -32,7 +32,7 @@ const UNSHARE = process.getuid?.() === 0 ? NAMESPACES : [...NAMESPACES, "--map-r
 const LOOPBACK_UP = `socket(S, 2, 2, 0) && ioctl(S, 0x8914, $_ = pack("a16s", "lo", 1)) or die $!`;
 
 /** The tags of a test with a shell: its namespaces, and the programs that most pages use without installing them. */
-export const SHELL_TAGS = ["user-namespaces", "perl", "curl", "dig", "jq", "openssl"];
+export const SHELL_TAGS = ["user-namespaces", "perl", "curl", "dig", "jq", "openssl", "pkill"];
 
 type Command = Extract<Block, { kind: "command" }>;
 

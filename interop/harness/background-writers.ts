@@ -10,13 +10,10 @@ export class BackgroundWriters {
   readonly acknowledged = new Map<string, string>();
   /** Errors of the writes that were not acknowledged. */
   failures: string[] = [];
-  /** Longest time between two acknowledged writes of any client. */
-  longestPauseMs = 0;
   readonly #addresses: () => readonly string[];
   readonly #prefix: string;
   readonly #running: Promise<void>[];
   #isStopped = false;
-  #lastAt = performance.now();
 
   constructor(addresses: () => readonly string[], count: number, prefix = "w") {
     this.#addresses = addresses;
@@ -46,20 +43,13 @@ export class BackgroundWriters {
       const key = `${this.#prefix}/${writer}/${number}`;
       try {
         const { status, body } = await http(address, `/v1/kv/${key}`, { method: "PUT", body: key });
-        if (status === 200 && body.trim() === "true") this.#acknowledge(key);
+        if (status === 200 && body.trim() === "true") this.acknowledged.set(key, key);
         else this.failures.push(body);
       } catch (error) {
         this.failures.push(String(error));
         await new Promise((resolve) => setTimeout(resolve, 5));
       }
     }
-  }
-
-  #acknowledge(key: string): void {
-    const now = performance.now();
-    this.longestPauseMs = Math.max(this.longestPauseMs, now - this.#lastAt);
-    this.#lastAt = now;
-    this.acknowledged.set(key, key);
   }
 
   /** Returns the acknowledged keys that this agent does not have. */

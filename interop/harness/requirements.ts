@@ -33,8 +33,8 @@ function outputOf(command: string, ...args: readonly string[]): string | undefin
 /** Tags that need the program of their name in `PATH`. */
 const COMMANDS = `
   apt-get chromium cni-plugins curl debootstrap dig dnsmasq docker-compose dpkg-deb etcd go haproxy helm ip iptables jq
-  kube-apiserver mvn node-consul nomad openssl patroni perl prometheus promtool python-consul python3 rpmbuild runc serf
-  systemd-notify tofu traefik umoci vault wine`
+  kube-apiserver mvn node-consul nomad openssl patroni perl pkill prometheus promtool python-consul python3 rpmbuild runc
+  serf systemd-notify tofu traefik umoci vault wine`
   .trim()
   .split(/\s+/);
 

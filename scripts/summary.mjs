@@ -43,7 +43,7 @@ function countTest(stage, file, { status, tags = [], fullName, failureMessages }
       `${file}: ${fullName}\n  skipped, but REQUIRE_PROGRAMS is set; tags: ${tags.join(" ")}`,
     );
   } else {
-    const needs = tags.length > 0 ? `need ${tags.toSorted().join(", ")}` : `in ${file}`;
+    const needs = tags.length > 0 ? `need ${tags.join(", ")}` : `in ${file}`;
     const reason = needsFullSize ? "need FULL_SIZE=1" : needs;
     skipCounts.set(reason, (skipCounts.get(reason) ?? 0) + 1);
   }

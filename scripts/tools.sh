@@ -8,10 +8,10 @@ for row in chromium curl debootstrap dig:bind9-dnsutils ip:iproute2 iptables jq 
   rpmbuild:rpm runc umoci unshare:util-linux wine; do
   command -v "${row%:*}" >/dev/null || missing+=("${row#*:}")
 done
-if [ ${#missing[@]} -eq 0 ]; then exit 0; fi
 if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-  echo "not installed: ${missing[*]}; the tests that need them are skipped" >&2
+  [ ${#missing[@]} -eq 0 ] || echo "not installed: ${missing[*]}; the tests that need them are skipped" >&2
   exit 0
 fi
+# The tests of the image also need current lists.
 apt-get update -qq
-DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+[ ${#missing[@]} -eq 0 ] || DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null

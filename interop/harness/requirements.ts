@@ -34,7 +34,7 @@ function outputOf(command: string, ...args: readonly string[]): string | undefin
 const COMMANDS = `
   apt-get chromium cni-plugins curl debootstrap dig dnsmasq docker-compose dpkg-deb etcd go haproxy helm ip iptables jq
   kube-apiserver mvn node-consul nomad openssl patroni perl pkill prometheus promtool python-consul python3 rpmbuild runc
-  serf systemd-notify tofu traefik umoci vault wine`
+  serf systemd-notify tofu traefik umoci vault`
   .trim()
   .split(/\s+/);
 
@@ -44,6 +44,7 @@ const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
   linux: () => process.platform === "linux",
   "consul-1_8": () =>
     process.platform === "linux" && outputOf("consul", "version")?.includes("1.8.7") === true,
+  wine: () => process.arch === "x64" && findProgram("wine") !== undefined,
   "consul-1_16": () => CONSUL_1_16 !== undefined,
   /** The Node of the single executable, which scripts/install.sh downloads. */
   "executable-node": () => AGENT_NODE.endsWith("/.cache/node/node"),

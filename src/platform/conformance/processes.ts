@@ -1,5 +1,4 @@
 /** Tests that a platform starts and ends child processes as `Processes` defines. */
-import { isDeepStrictEqual } from "node:util";
 import { describe, expect, test } from "vitest";
 import type { Argv, Subject } from "./subject.ts";
 import type { ProcessRequest, ProcessResult } from "../platform.ts";
@@ -69,17 +68,17 @@ export function processesConformance(subject: () => Subject): void {
 
     test("abort kills the process and keeps its output", async () => {
       const { programs, elapse } = subject();
-      const afterMs = async (delayMs: number): Promise<unknown> => {
-        const controller = new AbortController();
-        const running = run(programs.printAndHang("so far"), { signal: controller.signal });
-        await elapse(delayMs);
-        controller.abort();
-        return withTextOutput(await running);
-      };
-      const whole = { kind: "killed", output: "so far", totalBytes: 6 };
-      // The time until the program has printed is unknown, and longer on a busy machine.
-      const early = await afterMs(100);
-      expect(isDeepStrictEqual(early, whole) ? early : await afterMs(5000)).toEqual(whole);
+      const controller = new AbortController();
+      const running = run(programs.printAndHang("so far"), {
+        signal: controller.signal,
+        onOutput: async () => controller.abort(),
+      });
+      await elapse(1);
+      expect(withTextOutput(await running)).toEqual({
+        kind: "killed",
+        output: "so far",
+        totalBytes: 6,
+      });
     });
 
     test("does not start a process if the signal is already aborted", async () => {

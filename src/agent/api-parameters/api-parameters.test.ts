@@ -329,21 +329,26 @@ describe("in a cluster", { shuffle: false }, () => {
     expect(describeFailure(probe, without, changed)).toEqual([]);
   });
 
-  test("an isolated leader fails only consistent reads", async () => {
-    const { cluster, leader } = fixture;
-    // Fills the cache for the next test.
-    const cached = EFFECTS.filter(({ name }) => name === "cached");
-    await until(
-      Promise.all(cached.map((one) => fixture.send(one.operation, { query: "cached&leader" }))),
-    );
-    const others = cluster.agents.filter((agent) => agent !== leader).map(({ host }) => host);
-    cluster.world.network.links.partition([leader.host], others);
-    expect(await probeAll(COMMON.isolated)).toEqual([]);
-  });
+  describe("after a partition", () => {
+    beforeAll(async () => {
+      const { cluster, leader } = fixture;
+      // Fills the cache for the test without a leader.
+      const cached = EFFECTS.filter(({ name }) => name === "cached");
+      await until(
+        Promise.all(cached.map((one) => fixture.send(one.operation, { query: "cached&leader" }))),
+      );
+      const others = cluster.agents.filter((agent) => agent !== leader).map(({ host }) => host);
+      cluster.world.network.links.partition([leader.host], others);
+    });
 
-  test("without a leader, only stale and cached reads succeed", { tags: "slow" }, async () => {
-    // The queries that refresh the cache have ended by then.
-    await fixture.cluster.world.clock.run(11 * 60_000);
-    expect(await probeAll(COMMON.leaderless)).toEqual([]);
+    test("an isolated leader fails only consistent reads", async () => {
+      expect(await probeAll(COMMON.isolated)).toEqual([]);
+    });
+
+    test("without a leader, only stale and cached reads succeed", { tags: "slow" }, async () => {
+      // The queries that refresh the cache have ended by then.
+      await fixture.cluster.world.clock.run(11 * 60_000);
+      expect(await probeAll(COMMON.leaderless)).toEqual([]);
+    });
   });
 });

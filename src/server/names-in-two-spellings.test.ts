@@ -2,9 +2,12 @@
 import { describe, expect, test } from "vitest";
 import { decodeConfigEntry, normalizeConfigEntry } from "../connect/config-entries/index.ts";
 import {
+  AclPolicy,
+  AclRole,
   DEFAULT_SERVICE,
   SYSTEM_METADATA,
   ZERO_SOURCE_INTENTION,
+  zeroValue,
   type Command,
   type OpaqueRecord,
   type TxnOp,
@@ -12,6 +15,7 @@ import {
 import { caContextOf } from "./ca/testkit.ts";
 import { endpointsUnderTest, kvs, registration, session } from "./endpoints/testkit.ts";
 import {
+  aclCommand,
   configEntryCommand,
   decodeCommand,
   encodeCommand,
@@ -159,4 +163,17 @@ test("the ID of a session ignores case", () => {
     effects: { destroyedSessions: [ID] },
   });
   expect(store.view().key("k")?.Session).toBe("");
+});
+
+test.each([
+  [
+    "policy",
+    (ID: string, Name: string) => aclCommand.setPolicy({ ...zeroValue(AclPolicy), ID, Name }),
+  ],
+  ["role", (ID: string, Name: string) => aclCommand.setRole({ ...zeroValue(AclRole), ID, Name })],
+])("a %s whose ID has another spelling cannot keep its name", (_, set) => {
+  const { apply } = startServer();
+  const ID = "abcdef00-0000-4000-8000-000000000000";
+  const commands = [set(ID, "a"), set(ID.toUpperCase(), "a"), set(ID.toUpperCase(), "b")];
+  expect(commands.map((command) => apply(command).kind)).toEqual(["done", "refused", "done"]);
 });

@@ -284,7 +284,8 @@ function requireIdAndName(
   if (getText(record, "Name") === "") throw refused(`Missing ACL ${noun} Name`);
   const table = tx.tables.opaque[name];
   const namesake = table.index("secondary").get(foldCase(getText(record, "Name")));
-  if (namesake !== undefined && table.keyOf(namesake) !== table.keyOf(record)) {
+  // Consul compares the spelling of the IDs here, although its lookups ignore case.
+  if (namesake !== undefined && getText(namesake, "ID") !== getText(record, "ID")) {
     const quoted = goQuote(getText(record, "Name"));
     throw refused(`A ${noun.toLowerCase()} with name ${quoted} already exists`);
   }

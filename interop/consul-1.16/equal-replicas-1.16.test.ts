@@ -76,6 +76,20 @@ describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
     recording.save(`${name}-leader-log.json.gz`, await readLog(rollcall.dataDirectory));
   });
 
+  test("a terminating gateway with an instance that drops a service leaves equal states", async () => {
+    await using cluster = await startServers(name);
+    const entry = { Kind: "terminating-gateway", Name: "exit" };
+    const Service = { Kind: "terminating-gateway", Service: "exit", Port: 1 };
+    for (const [path, body] of [
+      ["config", { ...entry, Services: [{ Name: "a" }] }],
+      ["catalog/register", { Node: "x", Address: "10.0.0.1", Service }],
+      ["config", { ...entry, Services: [{ Name: "b" }] }],
+    ] as const) {
+      expect(await send(cluster.agent(name), "PUT", path, body)).toMatchObject({ status: 200 });
+    }
+    expect(await verify(cluster)).toMatchObject(EQUAL);
+  });
+
   test("names and IDs in two spellings leave equal states", async () => {
     await using cluster = await startServers(name);
     /** Returns the status, after it has compared the servers. */

@@ -49,7 +49,8 @@ export function configEntryCommand(
   const Entry =
     op === "delete" ? { Kind, Name } : { ...recordOfEntry(entry), ...protocolField(entry) };
   const Datacenter = isValidated ? "" : "local";
-  return { type: "ConfigEntry", body: { Datacenter, Entry, Op: op, Token: "" } };
+  // A `Token` would mark the command as one of Rollcall 1.0.0: see `applyConfigEntry`.
+  return { type: "ConfigEntry", body: { Datacenter, Entry, Op: op } };
 }
 
 /** Replaces the status of an entry, unless the entry has changed meanwhile. It keeps its hash, and the fields of later versions. */

@@ -61,6 +61,8 @@ export function applyConfigEntry(
   putConfigEntry(
     tx,
     keepsStatus ? { ...entry, Status: known?.["Status"] ?? { Conditions: null } } : entry,
+    // Only leaders of Rollcall 1.0.0 wrote a token without a datacenter. Their commands keep their effect when a log is replayed.
+    { isOfRelease1: request["Datacenter"] === "" && request["Token"] !== undefined },
   );
   return true;
 }
@@ -95,9 +97,13 @@ function overStored(tx: WriteTx, entry: OpaqueRecord): OpaqueRecord {
 }
 
 /** Stores an entry, and updates what follows from it. Does not validate it. */
-export function putConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
+export function putConfigEntry(
+  tx: WriteTx,
+  entry: OpaqueRecord,
+  { isOfRelease1 = false } = {},
+): void {
   if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
-  const addresses = assignVirtualIpsOfEntry(tx, entry);
+  const addresses = assignVirtualIpsOfEntry(tx, entry, isOfRelease1);
   if (addresses !== undefined) setGatewayAddresses(tx, getText(entry, "Name"), addresses);
   tx.putOpaque("configEntries", withProtocol(overStored(tx, entry)));
 }

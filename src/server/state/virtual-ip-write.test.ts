@@ -102,6 +102,22 @@ test("the instances of a terminating gateway follow its entry", () => {
   expect(tagsOf("g")).toEqual({ "consul-virtual:a": { Address: "240.0.0.1", Port: 0 } });
   link("b");
   expect(tagsOf("g")).toEqual({ "consul-virtual:b": { Address: "240.0.0.2", Port: 0 } });
+  expect(addressOf("a")).toBe("240.0.0.1");
+});
+
+test("frees the address of a service that a terminating gateway without instances no longer links", () => {
+  const { link, addressOf } = catalog();
+  link("a");
+  link("b");
+  expect(addressOf("a")).toBeUndefined();
+});
+
+test("frees that address in spite of instances, for a command of Rollcall 1.0.0", () => {
+  const { apply, register, link, addressOf } = catalog();
+  link("a");
+  register("g", { Kind: "terminating-gateway" });
+  const Entry = { Kind: "terminating-gateway", Name: "g" };
+  apply({ type: "ConfigEntry", body: { Datacenter: "", Op: "upsert", Entry, Token: "" } });
   expect(addressOf("a")).toBeUndefined();
 });
 

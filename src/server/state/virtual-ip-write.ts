@@ -146,11 +146,13 @@ const linksOf = (gateway: OpaqueRecord): string =>
 /**
  * Assigns and frees the addresses that follow from a config entry, before it is stored.
  *
+ * @param ignoresGatewayInstances selects the rule of Rollcall 1.0.0
  * @returns the tagged addresses that the instances of a terminating gateway get; undefined if they stay the same
  */
 export function assignVirtualIpsOfEntry(
   tx: WriteTx,
   entry: OpaqueRecord,
+  ignoresGatewayInstances: boolean,
 ): Readonly<Record<string, ServiceAddress>> | undefined {
   const service = serviceOfEntry(entry);
   if (service !== undefined && isEnabled(tx, SYSTEM_METADATA.virtualIps)) {
@@ -163,6 +165,10 @@ export function assignVirtualIpsOfEntry(
   if (replaced === undefined) return linkedAddresses(tx, entry);
   if (linksOf(replaced) === linksOf(entry)) return undefined;
   const addresses = linkedAddresses(tx, entry);
+  // Consul counts the instances of the gateway as instances of its earlier services.
+  const gatewayKey = joinKey(foldCase(getText(entry, "Name")), "");
+  if (!ignoresGatewayInstances && tx.tables.services.index("byName").hasPrefix(gatewayKey))
+    return addresses;
   for (const name of linkedNamesOf(replaced)) {
     const isInMesh = tx.tables.services.index("byMesh").hasPrefix(joinKey(foldCase(name), ""));
     if (!Object.hasOwn(addresses, gatewayVirtualIpTag(name)) && !isInMesh) {

@@ -112,11 +112,11 @@ test("frees the address of a service that a terminating gateway without instance
   expect(addressOf("a")).toBeUndefined();
 });
 
-test("frees that address in spite of instances, for a command of Rollcall 1.0.0", () => {
+test("frees that address in spite of instances and another spelling, for a command of Rollcall 1.0.0", () => {
   const { apply, register, link, addressOf } = catalog();
   link("a");
   register("g", { Kind: "terminating-gateway" });
-  const Entry = { Kind: "terminating-gateway", Name: "g" };
+  const Entry = { Kind: "terminating-gateway", Name: "G" };
   apply({ type: "ConfigEntry", body: { Datacenter: "", Op: "upsert", Entry, Token: "" } });
   expect(addressOf("a")).toBeUndefined();
 });

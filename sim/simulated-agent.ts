@@ -2,6 +2,7 @@
 import { loadServer, startAgent, type Agent } from "../src/agent/index.ts";
 import { loadConfig, type ReceivedSettings } from "../src/config/index.ts";
 import { messageOf } from "../src/errors/index.ts";
+import type { Command } from "../src/model/index.ts";
 import { noLogger, type Clock, type Logger } from "../src/platform/index.ts";
 import {
   ProcessLifetime,
@@ -10,6 +11,8 @@ import {
   type SimPlatform,
 } from "../src/platform/sim/index.ts";
 import type { ServerRules } from "../src/server/index.ts";
+import { SERVER_RULES } from "../src/server/server-rules.ts";
+import type { Store } from "../src/server/state/index.ts";
 
 // Loads the module now, because loading takes real time, which a simulation does not wait for.
 await loadServer();
@@ -51,6 +54,9 @@ export class SimAgent {
   exitMessage: string | undefined;
   /** By member: when this process last considered it failed; Infinity while it does. */
   readonly failedUntilMs = new Map<string, number>();
+  /** The state store of a server, since its last start. */
+  store: Store | undefined;
+  readonly #applyFaults = new Set<(index: number, command: Command) => boolean>();
   #lifetime = new ProcessLifetime();
   #agent: Agent | undefined;
   #isStarting = false;
@@ -124,13 +130,60 @@ export class SimAgent {
         readConfig,
         onLeave: () => {},
         onFailure: (message) => this.#exited(lifetime, message),
-        serverRules: isServer ? rulesOf(this, lifetime) : undefined,
+        serverRules: isServer ? this.#withApplyFaults(rulesOf(this, lifetime)) : undefined,
       });
       if (lifetime.isOver) await agent[Symbol.asyncDispose]();
       else this.#agent = agent;
     } catch (error) {
       this.#exited(lifetime, messageOf(error));
     }
+  }
+
+  #withApplyFaults(rules: Partial<ServerRules>): Partial<ServerRules> {
+    const newStore: ServerRules["newStore"] = (...options) => {
+      const store = (rules.newStore ?? SERVER_RULES.newStore)(...options);
+      const apply = store.apply.bind(store);
+      store.apply = (index, command) => {
+        for (const fails of this.#applyFaults) {
+          if (fails(index, command)) throw new RangeError("Array buffer allocation failed");
+        }
+        return apply(index, command);
+      };
+      this.store = store;
+      return store;
+    };
+    return { ...rules, newStore };
+  }
+
+  /**
+   * Throws an exception in `apply` of the next command that `selects` accepts.
+   * @param how "always": again whenever this server applies that index, also after a restart, until disposed
+   */
+  failApply(
+    how: "once" | "always",
+    selects: (command: Command) => boolean = () => true,
+  ): Disposable {
+    let failedIndex: number | undefined;
+    const fails = (index: number, command: Command): boolean => {
+      if (failedIndex !== undefined) return how === "always" && index === failedIndex;
+      if (selects(command)) failedIndex = index;
+      return failedIndex !== undefined;
+    };
+    this.#applyFaults.add(fails);
+    return { [Symbol.dispose]: () => this.#applyFaults.delete(fails) };
+  }
+
+  /** Fills the heap until disposed. The agent notices that within a second. */
+  fillHeap(): Disposable {
+    const { host } = this.machine;
+    const addedBytes = host.memoryLimitBytes;
+    host.usedBytes += addedBytes;
+    return { [Symbol.dispose]: () => (host.usedBytes -= addedBytes) };
+  }
+
+  /** Pauses the process like SIGSTOP, until disposed. */
+  pause(): Disposable {
+    return this.machine.network.links.pause(this.host);
   }
 
   /** Simulates a power failure: unsynced writes may be lost. */

@@ -90,6 +90,16 @@ export class DiskContent {
     this.#buffer[offset] = (this.#buffer[offset] ?? 0) ^ (1 << bit);
   }
 
+  zero(offset: number, count: number): void {
+    this.#buffer.fill(0, offset, offset + count);
+  }
+
+  /** Unlike `truncate`, this is damage: a crash does not undo it. */
+  cutOff(sizeBytes: number): void {
+    this.#unsynced = [];
+    this.#resize(Math.min(sizeBytes, this.#sizeBytes));
+  }
+
   #change(change: Change): void {
     this.#unsynced.push(change);
     this.#resize(change.sizeAfter);

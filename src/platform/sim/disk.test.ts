@@ -36,6 +36,36 @@ function model(before: readonly number[], act: Action): readonly number[] {
   });
 }
 
+describe("damage", () => {
+  test.each([
+    [{ kind: "flipped bit", offset: 1, bit: 0 }, "accd"],
+    [{ kind: "zeroed block", offset: 2, sizeBytes: 512 }, "ab\0\0"],
+    [{ kind: "truncation", sizeBytes: 1 }, "a"],
+    [{ kind: "loss" }, undefined],
+  ] as const)("%o hits an open file, and survives a crash", async (damage, expected) => {
+    const disk = diskOf(1);
+    const file = await disk.open("/f");
+    await file.write(0, Buffer.from("abcd"));
+    await file.sync();
+    disk.damage("/f", damage);
+    expect(Buffer.from(await file.read(0, 4)).toString()).toBe(expected ?? "abcd");
+    disk.crash();
+    expect(await textOf(disk, "/f")).toBe(expected);
+  });
+
+  test("a hung call takes effect after its release, and others do not wait", async () => {
+    const disk = diskOf(1);
+    const file = await disk.open("/f");
+    const hang = disk.hang((operation) => operation === "write");
+    const writing = file.write(0, Buffer.from("a"));
+    await new SimClock().settle();
+    expect(await textOf(disk, "/f")).toBe("");
+    hang[Symbol.dispose]();
+    await writing;
+    expect(await textOf(disk, "/f")).toBe("a");
+  });
+});
+
 describe("power loss", () => {
   test("synced data survives", async () => {
     await fc.assert(

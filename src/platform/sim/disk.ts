@@ -3,7 +3,7 @@
  *
  * `crash()` simulates a power loss: open files become invalid, and the seed determines which writes since the last sync
  * survive (disk-content.ts), and whether pending replacements take effect. Further faults: `capacityBytes` limits the space,
- * `failSyncs` makes syncs fail, `pace` delays all calls, `flipBit` corrupts a bit.
+ * `failSyncs` makes syncs fail, `pace` delays all calls, `hang` blocks them, and `damage` changes or removes a file.
  */
 import { dirname, resolve } from "node:path/posix";
 import { RollcallError } from "../../errors/index.ts";
@@ -16,6 +16,16 @@ interface Replacement {
   readonly path: string;
   readonly bytes: Uint8Array;
 }
+
+/** Damage to one file. Offsets and sizes are in bytes. */
+export type Damage =
+  | Readonly<{ kind: "flipped bit"; offset: number; bit: number }>
+  | Readonly<{ kind: "zeroed block"; offset: number; sizeBytes: number }>
+  | Readonly<{ kind: "truncation"; sizeBytes: number }>
+  | Readonly<{ kind: "loss" }>;
+
+/** @param operation "open" (also of `list` and `replace`), "read", "write", "sync", "truncate", "rename", "mkdir" or "remove" */
+type CallFilter = (operation: string, path: string) => boolean;
 
 export class SimDisk implements Disk {
   /** Maximum total size of all files. */
@@ -30,6 +40,7 @@ export class SimDisk implements Disk {
   readonly #directories = new Set(["/"]);
   readonly #replacements = new Set<Replacement>();
   readonly #locked = new Set<string>();
+  readonly #hangs = new Set<Readonly<{ blocks: CallFilter; released: Promise<void> }>>();
   #crashCount = 0;
 
   constructor(random: SimRandom) {
@@ -158,6 +169,58 @@ export class SimDisk implements Disk {
     content.flipBit(offset, bit);
   }
 
+  /** Returns the sizes of all files below a directory, by path. Takes no time. */
+  filesBelow(directory: string): Map<string, number> {
+    const prefix = resolve("/", directory).replace(/\/?$/, "/");
+    const files = [...this.#files].filter(([path]) => path.startsWith(prefix));
+    return new Map(files.map(([path, { sizeBytes }]) => [path, sizeBytes]));
+  }
+
+  /** Returns a copy of a file's content. Takes no time. @throws {Error} if there is no such file */
+  peek(path: string): Uint8Array {
+    const content = this.#contentOf(path);
+    return content.read(0, content.sizeBytes);
+  }
+
+  /**
+   * Damages a file, also an open one. A process can still use a lost file that it has opened before, as on Linux.
+   * @throws {Error} if there is no such file
+   */
+  damage(path: string, damage: Damage): void {
+    const content = this.#contentOf(path);
+    switch (damage.kind) {
+      case "flipped bit":
+        return this.flipBit(path, damage.offset, damage.bit);
+      case "zeroed block":
+        return content.zero(damage.offset, damage.sizeBytes);
+      case "truncation":
+        return content.cutOff(damage.sizeBytes);
+      case "loss":
+        this.#files.delete(resolve("/", path));
+    }
+  }
+
+  /** Blocks new calls until disposed: all, or those that `blocks` selects. Then they take effect. */
+  hang(blocks: CallFilter = () => true): Disposable {
+    let release = (): void => {};
+    const hang = { blocks, released: new Promise<void>((resolved) => (release = resolved)) };
+    this.#hangs.add(hang);
+    return {
+      [Symbol.dispose]: () => {
+        this.#hangs.delete(hang);
+        release();
+      },
+    };
+  }
+
+  /** Resolves when a call may take effect. */
+  delay(operation: string, path: string): Promise<void> {
+    for (const { blocks, released } of this.#hangs) {
+      if (blocks(operation, path)) return released.then(() => this.delay(operation, path));
+    }
+    return this.pace();
+  }
+
   async freeBytes(): Promise<number> {
     return this.unusedBytes;
   }
@@ -168,10 +231,16 @@ export class SimDisk implements Disk {
     return Math.max(0, this.capacityBytes - used);
   }
 
-  /** Waits for `pace`. The disk can crash meanwhile. */
+  #contentOf(path: string): DiskContent {
+    const content = this.#files.get(resolve("/", path));
+    if (content === undefined) throw new Error(`no such file: ${path}`);
+    return content;
+  }
+
+  /** Waits for `delay`. The disk can crash meanwhile. */
   async #access(operation: string, path: string): Promise<void> {
     const crashCount = this.#crashCount;
-    await this.pace();
+    await this.delay(operation, path);
     if (crashCount !== this.#crashCount) throw diskError(operation, path, errnoError("EIO"));
   }
 
@@ -245,7 +314,7 @@ class SimDiskFile implements DiskFile {
   }
 
   async #access(operation: string): Promise<void> {
-    await this.#disk.pace();
+    await this.#disk.delay(operation, this.#path);
     if (this.#isInvalid()) throw diskError(operation, this.#path, errnoError("EIO"));
     if (this.#isClosed) throw diskError(operation, this.#path, errnoError("EBADF"));
   }

@@ -1,5 +1,6 @@
 export type { SimClock } from "./clock.ts";
-export type { SimDisk } from "./disk.ts";
+export { DAMAGE_KINDS, drawDamage } from "./damage.ts";
+export type { Damage, SimDisk } from "./disk.ts";
 export {
   HostClock,
   ProcessClock,

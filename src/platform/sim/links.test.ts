@@ -45,6 +45,21 @@ test("by default, packets arrive immediately, in order and with their source add
   expect(w.received).toEqual(["1", "2", "3"].map((text) => `b ${text} from ${A} at 0`));
 });
 
+test("the cut of a port blocks its streams, but no datagrams and no other ports", async () => {
+  const w = await world();
+  const { arrived, dial } = await streamTo(w);
+  const stream = await dial();
+  w.links.partition([A], [B], PORT + 1);
+  const cut = w.links.cut([A], [B], PORT);
+  stream.write("segment");
+  w.send("datagram");
+  await w.clock.run(100);
+  expect([arrived, w.texts()]).toEqual([[], ["datagram"]]);
+  cut[Symbol.dispose]();
+  await w.clock.settle();
+  expect(arrived).toEqual(["segment at 100"]);
+});
+
 describe("datagrams", () => {
   test("have the latency of their direction", async () => {
     const w = await world();

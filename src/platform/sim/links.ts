@@ -30,6 +30,8 @@ export interface Packet {
   readonly from: string;
   readonly to: string;
   readonly bytes: number;
+  /** Of a stream: the port of its listener, in both directions. */
+  readonly port?: number | undefined;
 }
 /** Called for each packet, newest fault first. The first result other than "pass" applies. */
 export type Fault = (packet: Packet) => "pass" | "drop" | Readonly<{ delayMs: number }>;
@@ -56,7 +58,7 @@ export class SimLinks {
   #everywhere: readonly LinkConditions[] = [];
   readonly #byLink = new Map<string, readonly LinkConditions[]>();
   readonly #faults: Fault[] = [];
-  readonly #cuts = new Set<Readonly<{ from: Hosts; to: Hosts }>>();
+  readonly #cuts = new Set<Readonly<{ from: Hosts; to: Hosts; port: number | undefined }>>();
   readonly #paused = new Map<string, number>();
   readonly #slow = new Map<string, number>();
   readonly #wallOffsetsMs = new Map<string, number>();
@@ -92,9 +94,12 @@ export class SimLinks {
     });
   }
 
-  /** Blocks one direction until disposed: datagrams are lost, streams wait. */
-  cut(from: Hosts, to: Hosts): Disposable {
-    const cut = { from, to };
+  /**
+   * Blocks one direction until disposed: datagrams are lost, streams wait.
+   * @param port blocks only the streams of this TCP port, whichever side listens
+   */
+  cut(from: Hosts, to: Hosts, port?: number): Disposable {
+    const cut = { from, to, port };
     this.#cuts.add(cut);
     return disposable(() => {
       this.#cuts.delete(cut);
@@ -103,8 +108,8 @@ export class SimLinks {
   }
 
   /** Blocks both directions until disposed. */
-  partition(one: Hosts, other: Hosts): Disposable {
-    const cuts = [this.cut(one, other), this.cut(other, one)];
+  partition(one: Hosts, other: Hosts, port?: number): Disposable {
+    const cuts = [this.cut(one, other, port), this.cut(other, one, port)];
     return disposable(() => {
       for (const cut of cuts) cut[Symbol.dispose]();
     });
@@ -180,7 +185,7 @@ export class SimLinks {
   }
 
   /** Returns the function that sends the bytes of one direction of a stream. They arrive in order. */
-  transmitter(from: string, to: string): Transmit {
+  transmitter(from: string, to: string, port?: number): Transmit {
     let lastAtMs = 0;
     /** Segments with a pending timer. */
     let inFlight = 0;
@@ -211,7 +216,7 @@ export class SimLinks {
       };
       this.#arriveIn(lastAtMs - nowMs, packet, arrive, isImmediate);
     };
-    return (bytes, deliver) => send({ kind: "stream", from, to, bytes }, deliver);
+    return (bytes, deliver) => send({ kind: "stream", from, to, bytes, port }, deliver);
   }
 
   #deliverDatagram(packet: Packet, deliver: () => void): void {
@@ -257,9 +262,11 @@ export class SimLinks {
     return own ?? this.#everywhere[0] ?? {};
   }
 
-  #isCut({ from, to }: Packet): boolean {
+  #isCut({ from, to, port }: Packet): boolean {
     if (from === to || this.#cuts.size === 0) return false;
-    return [...this.#cuts].some((cut) => cut.from.includes(from) && cut.to.includes(to));
+    return [...this.#cuts].some(
+      (cut) => cut.from.includes(from) && cut.to.includes(to) && (cut.port ?? port) === port,
+    );
   }
 
   /** @returns "drop" or an additional delay in milliseconds */

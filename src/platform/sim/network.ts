@@ -129,8 +129,8 @@ export class SimNetwork implements Network {
     const target = { host: this.#resolve(remote.host), port: remote.port };
     if (unresponsive.has(target.host)) await aborted(signal);
     const host = this.#sourceOf({ host: "0.0.0.0", port: 0 }, target);
-    const outbound = this.links.transmitter(host, target.host);
-    const inbound = this.links.transmitter(target.host, host);
+    const outbound = this.links.transmitter(host, target.host, target.port);
+    const inbound = this.links.transmitter(target.host, host, target.port);
     if (host !== target.host) {
       await transmitEmpty(outbound, signal);
       await transmitEmpty(inbound, signal);

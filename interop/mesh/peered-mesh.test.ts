@@ -82,7 +82,14 @@ class PeeredCluster implements AsyncDisposable {
     const HTTP = { SanitizeXForwardedClientCert: this.hasExtras };
     const mesh = { HTTP, Peering: { PeerThroughMeshGateways: true } };
     await this.write("mesh", "", mesh);
-    await this.write("service-defaults", "api", { Protocol: "http" });
+    // The script must see the client in the peer, not the mesh gateway.
+    const Script = `function envoy_on_request(h)
+      local caller = h:streamInfo():dynamicMetadata():get("consul") or {}
+      if caller.service ~= "web" or caller.datacenter ~= "${Peer}" then h:respond({[":status"] = "401"}, "") end
+    end`;
+    const Arguments = { ProxyType: "connect-proxy", Listener: "inbound", Script };
+    const EnvoyExtensions = [{ Name: "builtin/lua", Arguments }];
+    await this.write("service-defaults", "api", { Protocol: "http", EnvoyExtensions });
     const Failover = { "*": { Targets: [{ Service: "db", Peer }] } };
     await this.write("service-resolver", "store", { Failover });
     await this.export(Peer, "db", "api");

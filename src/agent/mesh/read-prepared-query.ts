@@ -1,5 +1,5 @@
 /** Reads the instances of an upstream that is a prepared query. It has no discovery chain: config entries do not apply. */
-import type { UpstreamSnapshot } from "../../connect/xds/index.ts";
+import { protocolIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { memoryUpTo } from "../../limits/index.ts";
 import type { DiscoveryTarget } from "../../model/index.ts";
@@ -10,12 +10,7 @@ import {
   type PreparedQueryResult,
 } from "../../rpc/index.ts";
 import { repeat, type SourceOptions } from "./proxy-sources.ts";
-import {
-  protocolIn,
-  readPeeredTarget,
-  upstreamWith,
-  type SnapshotContext,
-} from "./read-upstream.ts";
+import { readPeeredTarget, upstreamWith, type SnapshotContext } from "./read-upstream.ts";
 import { ONLY_TARGET, singleTargetChain } from "./single-target-chain.ts";
 import type { Dependencies, Source } from "./shared-sources.ts";
 

@@ -1,6 +1,6 @@
 /** Reads how proxies reach a service: its discovery chain, and the instances of all targets. */
 import type { RuntimeConfig } from "../../config/index.ts";
-import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
+import { numberIn, protocolIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { MILLISECOND } from "../../go/index.ts";
 import type { LimitError } from "../../limits/index.ts";
 import {
@@ -161,12 +161,6 @@ export function readPeeredTarget(
     if (!isLocal) return valid;
     return hasHealthy(valid) ? withoutWanAddresses(gateways) : [];
   });
-}
-
-/** Returns the protocol in the settings of an upstream; "" if they have none. */
-export function protocolIn(config: Upstream["Config"]): string {
-  const protocol = config?.["protocol"];
-  return typeof protocol === "string" ? protocol : "";
 }
 
 type ChainQuery = Methods["DiscoveryChain.Get"]["args"];

@@ -1,6 +1,11 @@
 /** Reads the settings of a service that its proxy must know before it accepts connections, and the JWT providers of its intentions. */
 import { isDeepStrictEqual } from "node:util";
-import { numberIn, type DialedDestination, type ProxySnapshot } from "../../connect/xds/index.ts";
+import {
+  protocolIn,
+  numberIn,
+  type DialedDestination,
+  type ProxySnapshot,
+} from "../../connect/xds/index.ts";
 import {
   isBuiltExtension,
   oncePer,
@@ -13,7 +18,7 @@ import {
 } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { querySource, readQuery, readRequiredQuery } from "./proxy-sources.ts";
-import { protocolIn, type Read, type SnapshotContext } from "./read-upstream.ts";
+import { type Read, type SnapshotContext } from "./read-upstream.ts";
 
 /** The part of `ServiceConfig` that the merged registration of a proxy does not provide. The rest can be large, and is not kept. */
 export interface ServiceSettings {

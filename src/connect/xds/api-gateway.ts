@@ -10,6 +10,7 @@ import { boundHosts } from "./gateway-addresses.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER, tcpProxy } from "./listeners.ts";
 import { typed, type Message, type TypedMessage, type ResourceMessages } from "./messages.ts";
+import { protectChain } from "./protect-chain.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration } from "./routes.ts";
 import { otherSecret, publicTls, SECRET, secretConfig, secretsOf } from "./tls-sockets.ts";
@@ -61,14 +62,15 @@ function listenersOf(
   const { Port: port, Protocol: protocol } = listener;
   const filter =
     protocol === "tcp" ? tcpFilter(proxy, listener, find) : httpFilter(proxy, listener);
+  // Without filters, Envoy closes the connection.
+  const chain = { ...tlsOf(proxy, listener), filters: filter === undefined ? [] : [filter] };
   return boundHosts(proxy).map((address) =>
     typed(LISTENER, {
       name: `${protocol}:${hostPort({ host: address, port })}`,
       address: socketAddress(address, port),
       traffic_direction: "OUTBOUND",
       ...listenerLog(proxy),
-      // Without filters, Envoy closes the connection.
-      filter_chains: [{ ...tlsOf(proxy, listener), filters: filter === undefined ? [] : [filter] }],
+      filter_chains: [protectChain(proxy, { kind: "public" }, chain)],
     }),
   );
 }
@@ -92,7 +94,6 @@ function httpFilter(proxy: ProxySnapshot, listener: ApiListener): Message {
     statPrefix: `ingress_upstream_${Port}`,
     protocol,
     routes: String(Port),
-    isNormalized: true,
     proxy:
       MaxRequestHeadersKB === null ? proxy : { ...proxy, maxRequestHeadersKb: MaxRequestHeadersKB },
     log: accessLog(proxy),

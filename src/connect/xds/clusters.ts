@@ -14,6 +14,7 @@ import {
   isHttp2,
   milliseconds,
   numberIn,
+  protocolIn,
   textIn,
 } from "./proxy-settings.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
@@ -169,7 +170,7 @@ export function localCluster({ service }: ProxySnapshot): TypedMessage {
     ...(maxConnections === 0
       ? {}
       : { circuit_breakers: { thresholds: [{ max_connections: maxConnections }] } }),
-    ...protocolOptions(textIn(Proxy.Config, "protocol")),
+    ...protocolOptions(protocolIn(Proxy.Config)),
   });
 }
 

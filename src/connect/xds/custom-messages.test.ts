@@ -22,7 +22,7 @@ test("a custom listener authorizes connections, and a custom cluster encrypts th
   const resources = sidecarResources(mesh.snapshot(proxy));
   const tls = { name: "envoy.transport_sockets.tls" };
   const secured = {
-    transportSocket: tls,
+    transport_socket: tls,
     filters: [{ name: "authorization-tcp" }, { name: "envoy.filters.network.echo" }],
   };
   expect(resources.listener[0]).toMatchObject({ name: "public", filterChains: [secured, secured] });

@@ -10,9 +10,10 @@ import { headerFieldsForPeers } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
 import { tcpProxy } from "./listeners.ts";
 import type { Message, ResourceMessages } from "./messages.ts";
+import { protectChain } from "./protect-chain.ts";
 import type { ExportedService, GatewayDestination, ProxySnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
-import { secretsOf, serverTls, trustSecret } from "./tls-sockets.ts";
+import { secretsOf, trustSecret } from "./tls-sockets.ts";
 
 /** Returns the name that the proxies of a peer request in their TLS handshake. */
 export const exportedName = (service: string, peer: string, trustDomain: string): string =>
@@ -66,18 +67,9 @@ function chainOf(gateway: ProxySnapshot, service: ExportedService, peer: string)
     const cluster = targetClusters(service.upstream)[0]?.name ?? "";
     return { filter_chain_match, filters: [tcpProxy(statPrefix, cluster, log)] };
   }
-  return {
-    filter_chain_match,
-    transport_socket: serverTls(gateway, secretNameOf(peer)),
-    filters: [
-      httpConnections({
-        statPrefix,
-        protocol,
-        routes: ServiceName,
-        isFromPeer: true,
-        proxy: gateway,
-        log,
-      }),
-    ],
-  };
+  const filters = [
+    httpConnections({ statPrefix, protocol, routes: ServiceName, proxy: gateway, log }),
+  ];
+  const clients = { kind: "peer", roots: secretNameOf(peer) } as const;
+  return protectChain(gateway, clients, { filter_chain_match, filters });
 }

@@ -14,7 +14,8 @@ import {
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
-import { isHttp2, textIn } from "./proxy-settings.ts";
+import { protectChain } from "./protect-chain.ts";
+import { isHttp2, protocolIn, textIn } from "./proxy-settings.ts";
 import type { ExposedPath, ProxySnapshot } from "./proxy-snapshot.ts";
 
 interface ExposedPaths {
@@ -22,7 +23,8 @@ interface ExposedPaths {
   readonly listeners: readonly TypedMessage[];
 }
 
-export function exposedPaths({ service, checks }: ProxySnapshot): ExposedPaths {
+export function exposedPaths(proxy: ProxySnapshot): ExposedPaths {
+  const { service, checks } = proxy;
   const { Config, Expose, LocalServiceAddress, LocalServicePort } = service.Proxy;
   const paths = [...(Expose.Paths ?? []), ...(checks?.paths ?? [])].filter(
     ({ ListenerPort }) => ListenerPort > 0,
@@ -31,8 +33,7 @@ export function exposedPaths({ service, checks }: ProxySnapshot): ExposedPaths {
   const clusters = new Map<string, TypedMessage>();
   const clusterOf = ({ LocalPathPort, Protocol }: ExposedPath): string => {
     const port = LocalPathPort > 0 ? LocalPathPort : LocalServicePort;
-    const hasSameProtocol =
-      Protocol === "" || isHttp2(Protocol) === isHttp2(textIn(Config, "protocol"));
+    const hasSameProtocol = Protocol === "" || isHttp2(Protocol) === isHttp2(protocolIn(Config));
     if (port === LocalServicePort && (hasSameProtocol || port === 0)) return LOCAL_APP;
     const name = `exposed_cluster_${port}${isHttp2(Protocol) ? "_http2" : ""}`;
     clusters.set(
@@ -56,22 +57,21 @@ export function exposedPaths({ service, checks }: ProxySnapshot): ExposedPaths {
       match: { path: path.Path },
       route: { cluster: clusterOf(path) },
     }));
+    const chain = {
+      ...(ofPort.every((path) => checks?.paths.includes(path)) ? onlyAgent() : {}),
+      filters: [
+        httpConnections({
+          statPrefix: name,
+          protocol: ofPort[0]?.Protocol ?? "",
+          routes: { name, virtual_hosts: [{ name, domains: ["*"], routes }] },
+        }),
+      ],
+    };
     return typed(LISTENER, {
       name: `exposed_path_${label}:${hostPort({ host: address, port })}`,
       address: socketAddress(address, port),
       traffic_direction: "INBOUND",
-      filter_chains: [
-        {
-          ...(ofPort.every((path) => checks?.paths.includes(path)) ? onlyAgent() : {}),
-          filters: [
-            httpConnections({
-              statPrefix: name,
-              protocol: ofPort[0]?.Protocol ?? "",
-              routes: { name, virtual_hosts: [{ name, domains: ["*"], routes }] },
-            }),
-          ],
-        },
-      ],
+      filter_chains: [protectChain(proxy, { kind: "public" }, chain)],
     });
   });
   return { clusters: [...clusters.values()], listeners };

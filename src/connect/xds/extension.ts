@@ -13,6 +13,7 @@ import {
   type TSchema,
 } from "../../model/index.ts";
 import { decodeRecord } from "../config-entries/index.ts";
+import { CALLER_IDENTITY } from "./caller-identity.ts";
 import type { Message, TypedMessage, ResourceMessages } from "./messages.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
 
@@ -119,11 +120,11 @@ function changeField<M extends Message, T>(message: M, field: string, change: (v
   return message[key] === undefined ? message : { ...message, [key]: change(message[key] as T) };
 }
 
-type Filters = readonly Message[];
+export type Filters = readonly Message[];
 
 function isHttpFilter(filter: Message): boolean {
-  const config = filter[keyIn(filter, "typed_config")] as TypedMessage | undefined;
-  return config?.["@type"].endsWith(".HttpConnectionManager") === true;
+  const config = filter[keyIn(filter, "typed_config")] as Partial<TypedMessage> | undefined;
+  return config?.["@type"]?.endsWith(".HttpConnectionManager") === true;
 }
 
 /** Changes the settings of the filter that speaks HTTP; returns undefined if there is none. */
@@ -135,15 +136,28 @@ export const changeHttp = (
     ? filters.map((one) => (isHttpFilter(one) ? changeField(one, "typed_config", change) : one))
     : undefined;
 
+/** Changes the HTTP filters in these settings. An upgrade, such as to WebSocket, can have its own ones. */
+export const changeHttpFilters = (settings: Message, change: (all: Filters) => Filters): Message =>
+  changeField(changeField(settings, "http_filters", change), "upgrade_configs", (all: Filters) =>
+    all.map((upgrade) => changeField(upgrade, "filters", change)),
+  );
+
+/** Changes each chain of a listener, also the default one. */
+export function changeChains(
+  listener: TypedMessage,
+  change: (chain: Message) => Message,
+): TypedMessage {
+  const changed = changeField(listener, "filter_chains", (all: Filters) => all.map(change));
+  return changeField(changed, "default_filter_chain", change);
+}
+
 /** Changes the filters of each chain. Chains that share their filters continue to share them. */
 export function changeFilters(
   listener: TypedMessage,
   change: (filters: Filters) => Filters,
 ): TypedMessage {
   const changeOnce = oncePer(change);
-  const changeChain = (chain: Message): Message => changeField(chain, "filters", changeOnce);
-  const changed = changeField(listener, "filter_chains", (all: Filters) => all.map(changeChain));
-  return changeField(changed, "default_filter_chain", changeChain);
+  return changeChains(listener, (chain) => changeField(chain, "filters", changeOnce));
 }
 
 /** The listeners of exposed paths have neither direction. */
@@ -172,7 +186,7 @@ export function insertFilter(
       ? filters
       : filters.toSpliced(placeIn(filters, options), 0, filter);
   const change = (filters: Filters): Filters =>
-    changeHttp(filters, (settings) => changeField(settings, "http_filters", insert(http))) ??
+    changeHttp(filters, (settings) => changeHttpFilters(settings, insert(http))) ??
     insert(network)(filters);
   return listeners.map((one, index) =>
     directionOfListener(one, index) === direction ? changeFilters(one, change) : one,
@@ -201,8 +215,9 @@ function placeIn(filters: Filters, options: Insertion["options"]): number {
   return Math.min(Location.startsWith("After") ? at + 1 : at, last);
 }
 
-/** The names that Consul gives the filters of intentions. */
+/** The names that Consul gives the filters with the same tasks. */
 const CONSUL_NAMES: ReadonlyMap<string, string> = new Map([
   ["authorization-http", "envoy.filters.http.rbac"],
   ["authorization-tcp", "envoy.filters.network.rbac"],
+  [CALLER_IDENTITY, "envoy.filters.http.header_to_metadata"],
 ]);

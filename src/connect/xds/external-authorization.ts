@@ -30,7 +30,7 @@ import {
 } from "./extension.ts";
 import { regexMatcher } from "./matchers.ts";
 import { encodeMessage, typed, type Message, type TypedMessage } from "./messages.ts";
-import { milliseconds, textIn } from "./proxy-settings.ts";
+import { milliseconds, protocolIn } from "./proxy-settings.ts";
 import { allUpstreams, type ProxySnapshot, type UpstreamSnapshot } from "./proxy-snapshot.ts";
 
 const Target = struct("Target", { Service: ServiceArgument, URI: text(), Timeout: text() });
@@ -145,7 +145,7 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
     },
     faultOf: (proxy) => {
       if (clusterIn(proxy) === undefined) return `${service} is no upstream of the proxy`;
-      const protocol = textIn(proxy.service.Proxy.Config, "protocol");
+      const protocol = protocolIn(proxy.service.Proxy.Config);
       return grpc === null && direction === "inbound" && !isHttpLike(protocol)
         ? "only a GrpcService can authorize TCP connections"
         : undefined;

@@ -31,7 +31,7 @@ export {
 } from "./proxy-resources.ts";
 export type { Steps } from "./encode-in-steps.ts";
 export { namedHosts } from "./endpoints.ts";
-export { numberIn } from "./proxy-settings.ts";
+export { numberIn, protocolIn } from "./proxy-settings.ts";
 export { faultOfEntry, faultsOfSettings, withSharedSettings } from "./shared-settings.ts";
 export { terminatingResources } from "./terminating-gateway.ts";
 export { meshGatewayResources } from "./mesh-gateway.ts";

@@ -9,6 +9,7 @@ import { headerFields } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER, tcpProxy, TLS_INSPECTOR } from "./listeners.ts";
 import { typed, type Message, type TypedMessage, type ResourceMessages } from "./messages.ts";
+import { protectChain } from "./protect-chain.ts";
 import type { IngressListener, IngressService, ProxySnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { publicTls, secretsOf } from "./tls-sockets.ts";
@@ -82,7 +83,7 @@ function listenerOf(
       address: socketAddress(address, port),
       traffic_direction: "OUTBOUND",
       ...(groups[0]?.serverNames && { listener_filters: [TLS_INSPECTOR] }),
-      filter_chains: groups.map(chainOf),
+      filter_chains: groups.map((group) => protectChain(proxy, { kind: "public" }, chainOf(group))),
     }),
   ];
 }

@@ -3,8 +3,8 @@ import { oncePer } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { accessLog } from "./access-logs.ts";
-import { authorizationFilter, hasPermissions } from "./authorization.ts";
 import { clusterName, isDefaultChain, LOCAL_APP, socketAddress } from "./clusters.ts";
+import { changeChains } from "./extension.ts";
 import { httpConnections } from "./http-connections.ts";
 import {
   ORIGINAL_DESTINATION_FILTER,
@@ -13,9 +13,9 @@ import {
   type Message,
   type TypedMessage,
 } from "./messages.ts";
-import { milliseconds, numberIn, textIn } from "./proxy-settings.ts";
+import { protectChain } from "./protect-chain.ts";
+import { milliseconds, numberIn, protocolIn, textIn } from "./proxy-settings.ts";
 import type { ProxySnapshot, Upstream, UpstreamSnapshot } from "./proxy-snapshot.ts";
-import { serverTls } from "./tls-sockets.ts";
 
 export const LISTENER = "envoy.config.listener.v3.Listener";
 const ANY_ADDRESS = "0.0.0.0";
@@ -24,35 +24,29 @@ const ANY_ADDRESS = "0.0.0.0";
 export function publicListener(proxy: ProxySnapshot): TypedMessage {
   const { Proxy, Address, Port } = proxy.service;
   const custom = textIn(Proxy.Config, "envoy_public_listener_json");
-  if (custom !== "") return customPublicListener(proxy, custom);
+  const protocol = protocolIn(Proxy.Config);
+  const protect = (chain: Message): Message =>
+    protectChain(proxy, { kind: "mesh", protocol, isCustom: custom !== "" }, chain);
+  if (custom !== "") return changeChains(parseTyped(LISTENER, custom), protect);
   const address = textIn(Proxy.Config, "bind_address") || Address || ANY_ADDRESS;
   const port = numberIn(Proxy.Config, "bind_port") ?? Port;
-  const protocol = textIn(Proxy.Config, "protocol");
-  const filters = isHttpLike(protocol)
-    ? [
-        httpConnections({
-          statPrefix: "public_listener",
-          protocol,
-          proxy,
-          isFromMesh: true,
-          hasPermissions: hasPermissions(proxy),
-          hidesClientCertificate: proxy.mesh?.HTTP?.SanitizeXForwardedClientCert ?? false,
-          routes: localRoutes("public_listener", proxy),
-          tracing: tracingOf(proxy.service),
-          log: accessLog(proxy),
-        }),
-      ]
-    : [authorizationFilter("tcp"), tcpProxy("public_listener", LOCAL_APP, accessLog(proxy))];
+  const filter = isHttpLike(protocol)
+    ? httpConnections({
+        statPrefix: "public_listener",
+        protocol,
+        proxy,
+        routes: localRoutes("public_listener", proxy),
+        tracing: tracingOf(proxy.service),
+        log: accessLog(proxy),
+      })
+    : tcpProxy("public_listener", LOCAL_APP, accessLog(proxy));
   const plain = plainChains(proxy, port);
   return typed(LISTENER, {
     name: `public_listener:${hostPort({ host: address, port })}`,
     address: socketAddress(address, port),
     traffic_direction: "INBOUND",
     ...balancingOf(textIn(Proxy.Config, "balance_inbound_connections")),
-    filter_chains: [
-      { name: proxy.generation, transport_socket: serverTls(proxy), filters },
-      ...plain,
-    ],
+    filter_chains: [protect({ filters: [filter] }), ...plain],
     ...(plain.length === 0 ? {} : { listener_filters: [ORIGINAL_DESTINATION] }),
   });
 }
@@ -82,21 +76,6 @@ function plainChains(proxy: ProxySnapshot, listenerPort: number): readonly Messa
 /** Returns how a listener distributes its connections over the threads of Envoy. */
 const balancingOf = (setting: string): Message =>
   setting === "exact_balance" ? { connection_balance_config: { exact_balance: {} } } : {};
-
-/** Connections are authorized and encrypted, whatever the setting contains. */
-function customPublicListener(proxy: ProxySnapshot, json: string): TypedMessage {
-  const listener = parseTyped(LISTENER, json);
-  const chains = (listener["filterChains"] ?? []) as readonly Message[];
-  return {
-    ...listener,
-    filterChains: chains.map((chain, index) => ({
-      ...chain,
-      name: `${proxy.generation}-${index}`,
-      transportSocket: serverTls(proxy),
-      filters: [authorizationFilter("tcp"), ...((chain["filters"] ?? []) as readonly Message[])],
-    })),
-  };
-}
 
 function localRoutes(name: string, { service }: ProxySnapshot): Message {
   const timeoutMs = numberIn(service.Proxy.Config, "local_request_timeout_ms");

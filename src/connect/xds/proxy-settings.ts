@@ -42,6 +42,9 @@ export function textIn(config: Config, key: string): string {
   return typeof value === "string" ? value : "";
 }
 
+/** Returns "" if the settings name no protocol. */
+export const protocolIn = (config: Config): string => textIn(config, "protocol").toLowerCase();
+
 export function flagIn(config: Config, key: string): boolean {
   const value = valueIn(config, key);
   return typeof value === "string" ? /^(1|t|true)$/i.test(value) : value === true || value === 1;

@@ -6,7 +6,7 @@ import { faultsOfDestinations } from "./destinations.ts";
 import { applyExtensions, faultOfExtension, faultsOfExtensions } from "./envoy-extensions.ts";
 import { faultOfProvider, keySetClusters } from "./jwt-filter.ts";
 import type { Translate } from "./proxy-resources.ts";
-import { textIn } from "./proxy-settings.ts";
+import { protocolIn } from "./proxy-settings.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
 
 export const withSharedSettings =
@@ -35,8 +35,7 @@ export const faultOfEntry = (entry: ConfigEntry): string | undefined =>
 /** Returns the settings that the proxy cannot apply, with the reason for each. */
 export function faultsOfSettings(proxy: ProxySnapshot): readonly string[] {
   const { service, intentions, identities = [] } = proxy;
-  const isTcp =
-    service.Kind === "connect-proxy" && !isHttpLike(textIn(service.Proxy.Config, "protocol"));
+  const isTcp = service.Kind === "connect-proxy" && !isHttpLike(protocolIn(service.Proxy.Config));
   return [
     ...new Set([proxy, ...identities].flatMap(faultsOfExtensions)),
     ...providersOf(proxy).flatMap((one) => {

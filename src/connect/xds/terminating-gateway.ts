@@ -13,7 +13,7 @@ import {
 } from "../../model/index.ts";
 import { hashableKeyOf } from "../../platform/index.ts";
 import { accessLog } from "./access-logs.ts";
-import { authorizationConfig, authorizationFilter, hasPermissions } from "./authorization.ts";
+import { authorizationConfig } from "./authorization.ts";
 import { CLUSTER, protocolOptions } from "./clusters.ts";
 import { addressesOf } from "./destinations.ts";
 import { endpointOf } from "./endpoints.ts";
@@ -23,9 +23,10 @@ import { httpConnections } from "./http-connections.ts";
 import { tcpProxy } from "./listeners.ts";
 import { balancing, hashing } from "./load-balancing.ts";
 import { typed, type Message, type TypedMessage, type ResourceMessages } from "./messages.ts";
+import { protectChain } from "./protect-chain.ts";
 import { milliseconds, textIn } from "./proxy-settings.ts";
 import type { LinkedService, ProxySnapshot } from "./proxy-snapshot.ts";
-import { ADS, externalTls, secretsOf, serverTls } from "./tls-sockets.ts";
+import { ADS, externalTls, secretsOf } from "./tls-sockets.ts";
 
 const DNS_REFRESH = "10s";
 
@@ -103,29 +104,13 @@ function filterChainOf({ proxy, chain, target, resolver, settings }: Linked): Me
     },
   };
   const routes = { virtual_hosts: [{ name: identity, domains: ["*"], routes: [route] }] };
-  return {
-    name: `${target.Name}-${proxy.generation}`,
-    filter_chain_match: { server_names: [target.SNI, ...namesForPeers({ proxy, chain, target })] },
-    transport_socket: serverTls(proxy),
-    filters:
-      layerOf(chain) === "http"
-        ? [
-            httpConnections({
-              statPrefix,
-              protocol: chain.Protocol,
-              proxy,
-              isFromMesh: true,
-              hasPermissions: hasPermissions(proxy),
-              identity,
-              routes,
-              log: accessLog(proxy),
-            }),
-          ]
-        : [
-            authorizationFilter("tcp", identity),
-            tcpProxy(statPrefix, target.Name, accessLog(proxy)),
-          ],
-  };
+  const [protocol, log] = [chain.Protocol, accessLog(proxy)];
+  const filter = isHttpLike(protocol)
+    ? httpConnections({ statPrefix, protocol, proxy, routes, log })
+    : tcpProxy(statPrefix, target.Name, log);
+  const server_names = [target.SNI, ...namesForPeers({ proxy, chain, target })];
+  const unprotected = { filter_chain_match: { server_names }, filters: [filter] };
+  return protectChain(proxy, { kind: "mesh", protocol }, unprotected);
 }
 
 /** Mesh gateways pass the TCP connections of peers on with the name under which the service is exported. */

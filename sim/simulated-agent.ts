@@ -13,6 +13,7 @@ import {
 import type { ServerRules } from "../src/server/index.ts";
 import { SERVER_RULES } from "../src/server/server-rules.ts";
 import type { Store } from "../src/server/state/index.ts";
+import { assertIndexesMatch } from "./index-check.ts";
 
 // Loads the module now, because loading takes real time, which a simulation does not wait for.
 await loadServer();
@@ -186,7 +187,10 @@ export class SimAgent {
     return this.machine.network.links.pause(this.host);
   }
 
-  /** Simulates a power failure: unsynced writes may be lost. */
+  /**
+   * Simulates a power failure: unsynced writes may be lost. Every simulation ends so, which is why this checks the indexes.
+   * @throws {Violation}
+   */
   crash(): void {
     const agent = this.#agent;
     this.#agent = undefined;
@@ -194,7 +198,9 @@ export class SimAgent {
     this.#lifetime.end();
     this.machine.disk.crash();
     // Frees resources only: a crashed process has no more effects.
-    if (agent !== undefined) void disposeCrashed(agent);
+    if (agent === undefined) return;
+    void disposeCrashed(agent);
+    if (this.store !== undefined) assertIndexesMatch(this.name, this.store.snapshot());
   }
 
   /** Leaves the cluster gracefully and stops. */

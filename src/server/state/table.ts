@@ -2,6 +2,7 @@
  * A table of the state store: records by primary key, with secondary indexes over the same records, and the numbers of records
  * with equal properties. Each write updates all of them. Keys and properties are pure functions of the record.
  */
+import { isDeepStrictEqual } from "node:util";
 import { joinKey } from "./keys.ts";
 import { OrderedMap, OrderedSet, type Compare, type KeyOrder } from "./ordered-map.ts";
 import { sizeOfKey, sizeOfRecord } from "./record-size.ts";
@@ -161,6 +162,26 @@ export class Table<R, I extends string = never> {
   /** Returns the keys of a record in a secondary index, whether or not the table has the record. */
   indexKeysOf(index: I, record: R): readonly string[] {
     return this.#schema.indexes[index](record);
+  }
+
+  /** Builds the table again from its records, and returns the name of the first part that differs. For simulations. */
+  findMismatch(): string | undefined {
+    const rebuilt = new Table(this.#schema);
+    for (const record of this.#primary.values()) rebuilt.put(record);
+    const expected = rebuilt.#parts();
+    return Object.entries(this.#parts()).find(
+      ([name, part]) => !isDeepStrictEqual(part, expected[name]),
+    )?.[0];
+  }
+
+  #parts(): Readonly<Record<string, unknown>> {
+    return {
+      keys: [...this.#primary.entries()],
+      ...Object.fromEntries(this.#indexes.map(({ name, map }) => [name, [...map.entries()]])),
+      counts: [...this.#counts.entries()],
+      queue: [...this.#queue],
+      size: this.#sizeBytes,
+    };
   }
 
   #count(previous: R | undefined, record: R | undefined): void {

@@ -13,6 +13,7 @@ import {
 import type { ServerRules } from "../src/server/index.ts";
 import { SERVER_RULES } from "../src/server/server-rules.ts";
 import type { Store } from "../src/server/state/index.ts";
+import { ApplyFaults, type ApplyFault, type Repetition } from "./apply-faults.ts";
 import { assertIndexesMatch } from "./index-check.ts";
 
 // Loads the module now, because loading takes real time, which a simulation does not wait for.
@@ -57,7 +58,7 @@ export class SimAgent {
   readonly failedUntilMs = new Map<string, number>();
   /** The state store of a server, since its last start. */
   store: Store | undefined;
-  readonly #applyFaults = new Set<(index: number, command: Command) => boolean>();
+  readonly #applyFaults = new ApplyFaults<Command>();
   #lifetime = new ProcessLifetime();
   #agent: Agent | undefined;
   #isStarting = false;
@@ -145,9 +146,7 @@ export class SimAgent {
       const store = (rules.newStore ?? SERVER_RULES.newStore)(...options);
       const apply = store.apply.bind(store);
       store.apply = (index, command) => {
-        for (const fails of this.#applyFaults) {
-          if (fails(index, command)) throw new RangeError("Array buffer allocation failed");
-        }
+        this.#applyFaults.check(index, command);
         return apply(index, command);
       };
       this.store = store;
@@ -156,22 +155,9 @@ export class SimAgent {
     return { ...rules, newStore };
   }
 
-  /**
-   * Throws an exception in `apply` of the next command that `selects` accepts.
-   * @param how "always": again whenever this server applies that index, also after a restart, until disposed
-   */
-  failApply(
-    how: "once" | "always",
-    selects: (command: Command) => boolean = () => true,
-  ): Disposable {
-    let failedIndex: number | undefined;
-    const fails = (index: number, command: Command): boolean => {
-      if (failedIndex !== undefined) return how === "always" && index === failedIndex;
-      if (selects(command)) failedIndex = index;
-      return failedIndex !== undefined;
-    };
-    this.#applyFaults.add(fails);
-    return { [Symbol.dispose]: () => this.#applyFaults.delete(fails) };
+  /** Throws an exception in `apply` of the next command that `selects` accepts, until disposed. */
+  failApply(how: Repetition, selects?: (command: Command) => boolean): ApplyFault {
+    return this.#applyFaults.add(how, selects);
   }
 
   /** Fills the heap until disposed. The agent notices that within a second. */

@@ -339,7 +339,8 @@ export class SimServer {
     raft.subscribe((event) => {
       if (lifetime.isOver) return;
       if (event.kind === "failed") this.#onFailed(event.error);
-      else if (event.role === "leader") {
+      else if (event.kind === "restart") this.#options.onExit();
+      else if (event.kind === "status" && event.role === "leader") {
         const snapshotIndex = snapshots.newest?.index ?? 0;
         const termAt = (index: number) => wal.term(index);
         invariants.elected(this.name, event.term, {
@@ -381,6 +382,10 @@ export class SimServer {
         return result;
       },
       snapshot: () => sliced(Buffer.concat([Buffer.from(`${index}\n`), registers.save()])),
+      reset: () => {
+        index = 0;
+        registers.restore(new Uint8Array(0));
+      },
       restore: async (slices) => {
         const parts: Uint8Array[] = [];
         for await (const slice of slices) parts.push(slice);

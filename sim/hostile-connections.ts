@@ -188,6 +188,7 @@ export class HostileConnections {
               PrevLogTerm: last.LastLogTerm,
               Entries: random.chance(0.3) ? null : entries,
               LeaderCommitIndex: this.#index(),
+              ReadIndex: 0,
             },
           },
           {

@@ -38,6 +38,7 @@ export function monitorHeap({ clock, host, logger, memory }: HeapMonitorOptions)
     const wasFull = memory.isHeapFull;
     memory.isHeapFull = isFull();
     if (memory.isHeapFull === wasFull) return;
+    for (const listener of memory.heapListeners) listener();
     const fields = { used_bytes: host.heapBytes(), limit_bytes: host.memoryLimitBytes };
     if (wasFull) logger.info("Memory is available again; accepting requests", fields);
     else

@@ -58,6 +58,8 @@ export interface Account extends Disposable {
 export class MemoryBudget {
   /** Set by the heap monitor. New work must then be refused, unless it frees memory or the cluster depends on it. */
   isHeapFull = false;
+  /** The heap monitor calls these after each change of `isHeapFull`. */
+  readonly heapListeners = new Set<() => void>();
   readonly #totalBytes: number;
   readonly #pools: Readonly<Record<Pool, MemoryPool>>;
   readonly #clears: (() => void)[] = [];

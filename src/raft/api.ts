@@ -1,5 +1,6 @@
 /** Public interfaces of Raft: the server, its options, what its caller provides, and its errors. */
 import type { Clock, Disk, Logger, Random, Scheduler } from "../platform/index.ts";
+import type { Condition } from "./condition.ts";
 import type { Change, Configuration, ServerId } from "./configuration.ts";
 import type { CoreOptions } from "./core-state.ts";
 import type { RaftStatus, ReadSafety, RefusalReason } from "./effects.ts";
@@ -22,7 +23,7 @@ export interface RaftOptions<Result> extends Omit<
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
-  /** Stores `lost.json` and `last-contact.json` next to `wal` and `snapshots`, which the caller has opened. */
+  /** Stores small files, such as the mark of a damaged server, next to `wal` and `snapshots`, which the caller has opened. */
   readonly disk: Disk;
   readonly directory: string;
   readonly wal: Wal;
@@ -31,6 +32,8 @@ export interface RaftOptions<Result> extends Omit<
   readonly stateMachine: StateMachine<Result>;
   readonly snapshotIntervalMs: number;
   readonly snapshotThreshold: number;
+  /** Time between two passes that read all stored files. Default: a day. */
+  readonly verifyIntervalMs?: number;
   /** Whether a server supports pre-votes: hashicorp/raft does since 1.7. Defaults to true. */
   readonly supportsPreVote?: (id: ServerId) => boolean;
   /** Returns the current address of a server, which can be newer than the one in the configuration. */
@@ -53,6 +56,10 @@ export interface ReadIndexRequest {
 
 export type RaftEvent =
   | Readonly<{ kind: "status" } & RaftStatus>
+  /** The `kind` or `hasState` of the condition has changed. */
+  | Readonly<{ kind: "condition"; condition: Condition }>
+  /** The server has stopped for a repair. Call `startRaft` again with the same options. */
+  | Readonly<{ kind: "restart" }>
   /** The server has stopped after an internal error. */
   | Readonly<{ kind: "failed"; error: Error }>;
 
@@ -70,13 +77,18 @@ export interface Raft<Result> extends AsyncDisposable {
   readonly applied: Position;
   /** Milliseconds since the last contact with a leader: 0 on the leader, undefined if there was none. */
   readonly lastContactMs: number | undefined;
-  /** Whether the state machine has reached a leader's commit index, and has not stopped applying since. Stale reads need this. */
-  readonly isCaughtUp: boolean;
+  /** Milliseconds since the state machine was last known to have all committed entries; undefined if never. */
+  readonly stateAgeMs: number | undefined;
+  readonly condition: Condition;
   readonly lastTerm: Term;
   leader(): Peer | undefined;
   /** Returns the milliseconds since a follower's last response to this leader; Infinity if there was none. */
   lastResponseMs(id: ServerId): number;
   subscribe(listener: (event: RaftEvent) => void): Disposable;
+  /** Reports that a majority has another state. Takes effect at once, and resolves once it is durable. */
+  markDamaged(reason: string): Promise<void>;
+  /** Reports a cause of a stall outside of Raft, or its end. */
+  setStall(reason: string | undefined): void;
 
   /**
    * Resolves with the result of the local state machine once the command is committed and applied.
@@ -115,13 +127,16 @@ export interface Raft<Result> extends AsyncDisposable {
 }
 
 export interface StateMachine<Result> {
-  /** Applies a command. Called in log order on every server; must be deterministic and must not throw. */
+  /** Applies a command. Called in log order on every server; must be deterministic. An exception makes this server damaged. */
   apply(entry: Entry): Result;
   /** Returns why a command from another server must not be stored, or undefined. Called for every entry: must be fast. */
   faultOf?(entry: Entry): string | undefined;
   /** Returns the current state in slices that are each produced quickly. Later changes must not affect them. */
   snapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  /** Changes nothing if it throws. */
   restore(slices: AsyncIterable<Uint8Array>): Promise<void>;
+  /** Returns to the state before the first entry. */
+  reset(): void;
   /**
    * Decodes a snapshot from another server before it is stored. Without this function it is not checked.
    * @returns a function that replaces the state by it
@@ -142,9 +157,15 @@ export interface SnapshotSink {
 }
 export interface SnapshotStore {
   readonly newest: StoredSnapshot | undefined;
+  /** Newest first. */
+  readonly all: readonly StoredSnapshot[];
   create(meta: SnapshotMeta): Promise<SnapshotSink>;
   remove(snapshot: StoredSnapshot): Promise<void>;
-  /** @throws {RollcallError} `disk/failed`, also if the checksum does not match */
+  /** Like `remove`, but keeps the files for an operator if it can. */
+  setAside(snapshot: StoredSnapshot): Promise<void>;
+  /** Reads the snapshot, and sets it aside if it is damaged. @returns whether it is still stored */
+  verify(snapshot: StoredSnapshot): Promise<boolean>;
+  /** @throws {RollcallError} `disk/failed`; if the checksum does not match, before the last slice */
   read(snapshot: StoredSnapshot): AsyncIterable<Uint8Array>;
 }
 
@@ -185,6 +206,7 @@ const TEXTS: Readonly<Record<RaftErrorReason, string>> = {
   transferring: "leadership transfer in progress",
   timeout: "leadership transfer timeout",
   noTarget: "cannot find peer",
+  impairedTarget: "the server is stalled or damaged, and cannot lead",
   busy: "timed out enqueuing operation",
   configurationChanged: "configuration changed since prevIndex",
   invalidConfiguration: "need at least one voter in configuration",

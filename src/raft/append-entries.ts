@@ -3,7 +3,7 @@ import { strict as assert } from "node:assert";
 import type { CoreState } from "./core-state.ts";
 import type { RpcId } from "./effects.ts";
 import { acceptLeader } from "./election.ts";
-import type { Entry, Index } from "./entry.ts";
+import { UNKNOWN_INDEX, type Entry, type Index } from "./entry.ts";
 import { isHeartbeat, type AppendEntriesRequest, type Conflict } from "./messages.ts";
 
 export function onAppendEntries(core: CoreState, rpc: RpcId, request: AppendEntriesRequest): void {
@@ -17,7 +17,12 @@ export function onAppendEntries(core: CoreState, rpc: RpcId, request: AppendEntr
   const { lastIndex } = core.log;
   if (isHeartbeat(request)) {
     const response = { kind: "appendEntries", term: core.term, success: true, lastIndex } as const;
-    core.emitWhenTermIsDurable({ kind: "reply", rpc, response });
+    const isImpaired = core.impairment !== undefined || core.lacksLostEntries;
+    core.emitWhenTermIsDurable({
+      kind: "reply",
+      rpc,
+      response: isImpaired ? { ...response, isImpaired } : response,
+    });
     return;
   }
   const conflict = findConflict(core, request);
@@ -29,7 +34,19 @@ export function onAppendEntries(core: CoreState, rpc: RpcId, request: AppendEntr
   const lastVerified = request.previousIndex + request.entries.length;
   const { followerCommit } = core.options.rules;
   core.commitThrough(followerCommit(request.commitIndex, lastVerified, core.log.lastIndex));
+  if (core.lost.index === UNKNOWN_INDEX) boundLoss(core, request, lastVerified);
   reply(core, rpc, { success: true, lastIndex });
+}
+
+/**
+ * Replaces an unknown loss by a position, once the log has all that this leader can have committed with the help of this server: an entry
+ * of its term, and all up to its commit index. A leader can limit that index to the entries of a request, so an equal one proves nothing,
+ * unless there was no entry left to send.
+ */
+function boundLoss(core: CoreState, request: AppendEntriesRequest, lastVerified: Index): void {
+  const { term, commitIndex, entries } = request;
+  const hasAll = commitIndex < lastVerified + (entries.length === 0 ? 1 : 0);
+  if (hasAll && core.log.termAt(lastVerified) === term) core.lost = { index: lastVerified, term };
 }
 
 interface Outcome {

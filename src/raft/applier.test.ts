@@ -19,7 +19,7 @@ test.each([
     applied.push(index);
     scheduler.spend(entryMs);
   };
-  const options = { scheduler, wal, stateMachine: { apply } };
+  const options = { scheduler, wal, stateMachine: { apply }, skipped: new Set() };
   const applier = new Applier(options as never, { index: 0, term: 0 });
   applier.commit(40);
   await clock.settle();

@@ -3,10 +3,23 @@
  *
  * Yields to the scheduler, so that a long backlog does not delay heartbeats. Snapshots are
  * restored in order with the entries.
+ *
+ * An entry that throws may have changed a part of the state. The applier rebuilds the state from the newest snapshot and the log, and tries
+ * again. After a second exception it rebuilds the state before that entry, and applies nothing further.
  */
-import { paced, type Scheduler } from "../platform/index.ts";
+import { strict as assert } from "node:assert";
+import { messageOf, RollcallError } from "../errors/index.ts";
+import { paced, type Logger, type Scheduler } from "../platform/index.ts";
 import { RaftError, type SnapshotStore, type StateMachine, type StoredSnapshot } from "./api.ts";
-import { fromWalEntry, type Entry, type Index, type Position, type Term } from "./entry.ts";
+import {
+  BEFORE_FIRST,
+  fromWalEntry,
+  type Entry,
+  type Index,
+  type Position,
+  type Term,
+} from "./entry.ts";
+import { restoreNewestSnapshot } from "./snapshot-stream.ts";
 import type { Wal } from "./wal/index.ts";
 
 /** Entries that a server reads from the log at once. */
@@ -17,8 +30,21 @@ export interface ApplierOptions<Result> {
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
   readonly stateMachine: StateMachine<Result>;
+  readonly logger: Logger;
+  /** Entries that the operator has excluded. */
+  readonly skipped: ReadonlySet<Index>;
+  /** Resolves once no snapshot is being taken, since that would compact the log. */
+  readonly beforeRebuild: () => Promise<void>;
+  /** Called when `failure` or `hasState` has changed. */
+  readonly onChange: () => void;
   /** The log or a snapshot is unreadable: the server must stop. */
   readonly onFailure: (error: Error) => void;
+}
+
+/** An entry that has thrown. */
+export interface ApplyFailure {
+  readonly index: Index;
+  readonly isRepeated: boolean;
 }
 
 interface PendingResult<Result> {
@@ -44,7 +70,10 @@ export class Applier<Result> {
   #applied: Position;
   #commitIndex: Index;
   #snapshot: PendingSnapshot | undefined;
+  #failure: ApplyFailure | undefined;
+  #needsRebuild = false;
   #isRunning = false;
+  #idle: Promise<void> = Promise.resolve();
   #stopReason: Error | undefined;
 
   constructor(options: ApplierOptions<Result>, applied: Position) {
@@ -55,6 +84,25 @@ export class Applier<Result> {
 
   get applied(): Position {
     return this.#applied;
+  }
+
+  /** After `stop`: resolves once the state machine is no longer changed. */
+  get idle(): Promise<void> {
+    return this.#idle;
+  }
+
+  /** Ends when the entry is applied, or a snapshot replaces it. */
+  get failure(): ApplyFailure | undefined {
+    return this.#failure;
+  }
+
+  /** False from an exception until the state before its entry is rebuilt. */
+  get hasState(): boolean {
+    return !this.#needsRebuild && this.#applied.index + 1 >= (this.#failure?.index ?? 0);
+  }
+
+  get #lastToApply(): Index {
+    return this.#failure?.isRepeated === true ? this.#failure.index - 1 : this.#commitIndex;
   }
 
   /** Resolves with the result of the entry; undefined if it is not a command. */
@@ -101,7 +149,7 @@ export class Applier<Result> {
   #run(): void {
     if (this.#isRunning || this.#stopReason !== undefined) return;
     this.#isRunning = true;
-    this.#loop().catch((error: unknown) => {
+    this.#idle = this.#loop().catch((error: unknown) => {
       if (this.#stopReason === undefined) this.#options.onFailure(error as Error);
     });
   }
@@ -109,7 +157,8 @@ export class Applier<Result> {
   async #loop(): Promise<void> {
     while (this.#stopReason === undefined) {
       if (this.#snapshot !== undefined) await this.#restoreSnapshot(this.#snapshot);
-      else if (this.#applied.index < this.#commitIndex) await this.#applyBatch();
+      else if (this.#needsRebuild) await this.#rebuild();
+      else if (this.#applied.index < this.#lastToApply) await this.#applyBatch();
       else {
         // There is no await before the return, so a later commit starts a new run.
         this.#isRunning = false;
@@ -123,36 +172,78 @@ export class Applier<Result> {
     if (snapshot.index > this.#applied.index) {
       if (snapshot.install !== undefined) snapshot.install();
       else await stateMachine.restore(paced(snapshots.read(snapshot), scheduler, "snapshots"));
+      this.#needsRebuild = false;
       this.#advanceTo(snapshot);
     }
     if (this.#snapshot === snapshot) this.#snapshot = undefined;
   }
 
+  async #rebuild(): Promise<void> {
+    const { wal, stateMachine, beforeRebuild } = this.#options;
+    await beforeRebuild();
+    const snapshot = await restoreNewestSnapshot(this.#options);
+    if (snapshot === undefined) stateMachine.reset();
+    const { index, term } = snapshot ?? BEFORE_FIRST;
+    if (wal.firstIndex > index + 1 && this.#snapshot === undefined) {
+      throw new RollcallError("disk/failed", `the log does not continue after entry ${index}`);
+    }
+    this.#needsRebuild = false;
+    this.#applied = BEFORE_FIRST;
+    this.#advanceTo({ index, term });
+  }
+
   async #applyBatch(): Promise<void> {
     const { scheduler, wal } = this.#options;
     const from = this.#applied.index + 1;
-    const stored = await wal.read(from, this.#commitIndex, READ_BYTES_MAX);
+    const stored = await wal.read(from, this.#lastToApply, READ_BYTES_MAX);
     for (const entry of stored) {
       const turn = scheduler.yield("liveness", "log");
       if (turn !== undefined) await turn;
       // A snapshot may have arrived in the meantime.
       if (this.#stopReason !== undefined || this.#snapshot !== undefined) return;
       this.#applyOne(fromWalEntry(entry));
+      if (this.#needsRebuild) return;
     }
   }
 
   #applyOne(entry: Entry): void {
     const { index, term } = entry;
-    const result = entry.type === "command" ? this.#options.stateMachine.apply(entry) : undefined;
+    const { stateMachine, skipped, logger } = this.#options;
+    assert(index === this.#applied.index + 1, "entries are applied in order");
+    assert(index <= this.#commitIndex, "only committed entries are applied");
+    const isSkipped = skipped.size > 0 && skipped.has(index);
+    if (isSkipped) logger.warn("skipped a log entry that raft/skipped-entries names", { index });
+    let result: Result | undefined;
+    try {
+      if (entry.type === "command" && !isSkipped) result = stateMachine.apply(entry);
+    } catch (error) {
+      return this.#onException(index, error);
+    }
     const pending = this.#results.get(index);
     this.#results.delete(index);
-    if (pending?.term === term) pending.resolve(result);
+    if (pending?.term === term && !isSkipped) pending.resolve(result);
     else pending?.reject(new RaftError("leadershipLost"));
     this.#advanceTo(entry);
   }
 
+  #onException(index: Index, error: unknown): void {
+    const { logger, onChange } = this.#options;
+    const isRepeated = this.#failure !== undefined;
+    this.#failure = { index, isRepeated };
+    this.#needsRebuild = true;
+    const next = isRepeated ? "applying no further entries" : "rebuilding the state";
+    const stack = error instanceof Error ? error.stack : messageOf(error);
+    logger.error(`failed to apply a log entry; ${next}`, { index, error: stack });
+    onChange();
+  }
+
   #advanceTo({ index, term }: Position): void {
+    assert(index >= this.#applied.index, "only a rebuild lowers the applied index");
     this.#applied = { index, term };
+    if (this.#failure !== undefined && this.hasState) {
+      if (index >= this.#failure.index) this.#failure = undefined;
+      this.#options.onChange();
+    }
     if (this.#waiters.length > 0) {
       const due = this.#waiters.filter((waiter) => waiter.index <= index);
       this.#waiters = this.#waiters.filter((waiter) => waiter.index > index);

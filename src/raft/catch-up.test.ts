@@ -61,5 +61,5 @@ test.each<
 ])("a server that %s", (_, reports, applied, expected, earlier) => {
   const catchUp = new CatchUp(1000, earlier);
   for (const [commit, before, atMs] of reports) catchUp.report(commit, before, atMs as Instant);
-  expect(catchUp.isCaughtUp(applied)).toBe(expected);
+  expect(catchUp.hasCaughtUp(applied) && catchUp.isApplying(applied)).toBe(expected);
 });

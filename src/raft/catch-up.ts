@@ -1,20 +1,29 @@
 /**
- * Decides whether a server's state machine follows the log of its leader, so that it may answer stale reads. Contact with a leader does
- * not show this: heartbeats also reach a server that cannot store or decode the entries.
+ * Follows how far a server's state machine is behind its leader: whether it may answer stale reads, and their age. Contact with a leader
+ * does not show this: heartbeats also reach a server that cannot store or decode the entries.
  */
 import type { Instant } from "../platform/index.ts";
 import type { Index } from "./entry.ts";
 
+/** Reports that wait to be applied. Further ones replace the last, which overstates the age. */
+const PENDING_MAX = 64;
+/** Messages that arrive in this time after a silence may have waited in a buffer, and do not show the present state of the leader. */
+const BUFFERED_MS = 100;
+
 export class CatchUp {
   readonly #stallMs: number;
   readonly #earlierCommit: Index;
-  /** The lowest and the latest commit index that leaders have reported since the start. */
+  /** The lowest and the latest index that leaders have reported since the start. */
   #firstCommit: Index | undefined;
   #latestCommit: Index = 0;
   /** The applied index at the last report. */
   #applied: Index = 0;
   #progressAt = 0;
-  #reportAt = 0;
+  #reportAt: Instant | undefined;
+  #bufferedUntil = Number.NEGATIVE_INFINITY;
+  /** Ascending: a state with `index` has all entries that were committed before `at`. */
+  readonly #pending: { readonly index: Index; readonly at: number }[] = [];
+  #currentAt: number | undefined;
 
   /**
    * @param stallMs a server that applies none of its missing entries for this time, while it has a leader, has stopped applying
@@ -25,7 +34,16 @@ export class CatchUp {
     this.#earlierCommit = earlierCommit;
   }
 
-  /** Notes a message of the leader. @param commit its commit index; 0 in a heartbeat */
+  /** Notes a message of the leader. @param commit its read index or commit index; 0 in a heartbeat of Consul */
+  receive(commit: Index, applied: Index, now: Instant): void {
+    if (now - (this.#reportAt ?? now) > this.#stallMs / 2) {
+      this.#bufferedUntil = now + Math.min(BUFFERED_MS, this.#stallMs / 10);
+    }
+    this.report(commit, applied, now);
+    if (commit > 0 && now >= this.#bufferedUntil) this.confirm(commit, now, applied);
+  }
+
+  /** Notes a commit index of a leader, which can be this server. */
   report(commit: Index, applied: Index, now: Instant): void {
     if (this.#hasProgress(applied)) this.#progressAt = now;
     this.#applied = applied;
@@ -35,10 +53,32 @@ export class CatchUp {
     this.#latestCommit = commit;
   }
 
-  /** The result does not change while no leader reports, so stale reads continue without a quorum. */
-  isCaughtUp(applied: Index): boolean {
-    if (applied < (this.#firstCommit ?? this.#earlierCommit)) return false;
-    return this.#hasProgress(applied) || this.#reportAt - this.#progressAt < this.#stallMs;
+  /** Notes that a state with `index` has all entries that were committed before `at`. */
+  confirm(index: Index, at: number, applied: Index): void {
+    const pending = this.#pending;
+    this.currentAt(applied);
+    while ((pending.at(-1)?.index ?? -1) >= index || pending.length >= PENDING_MAX) pending.pop();
+    pending.push({ index, at });
+  }
+
+  /** Returns the last time at which this state is known to have had all committed entries; undefined if never since the start. */
+  currentAt(applied: Index): number | undefined {
+    const pending = this.#pending;
+    for (let [first] = pending; first !== undefined && first.index <= applied; [first] = pending) {
+      this.#currentAt = Math.max(this.#currentAt ?? first.at, first.at);
+      pending.shift();
+    }
+    return this.#currentAt;
+  }
+
+  /** Whether the state has reached a leader's commit index, now or before the start. */
+  hasCaughtUp(applied: Index): boolean {
+    return applied >= (this.#firstCommit ?? this.#earlierCommit);
+  }
+
+  /** The result does not change while no leader reports. */
+  isApplying(applied: Index): boolean {
+    return this.#hasProgress(applied) || (this.#reportAt ?? 0) - this.#progressAt < this.#stallMs;
   }
 
   #hasProgress(applied: Index): boolean {

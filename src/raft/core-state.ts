@@ -22,6 +22,7 @@ import type {
   CallId,
   Effect,
   HardState,
+  Impairment,
   RefusalReason,
   Role,
   SentRequest,
@@ -104,6 +105,9 @@ export interface Progress {
   retryAt: number;
   /** Index of the entry that removed it. Replication ends once the server knows that. */
   removedBy: Index | undefined;
+  /** Whether its last response to a heartbeat said that it is stalled or damaged, and when one last did. */
+  isImpaired: boolean;
+  impairedAt: number;
 }
 
 export interface PendingRead {
@@ -140,6 +144,8 @@ export interface Leadership {
   restoring: PendingRestore | undefined;
   /** The target of a transfer received TimeoutNow, and can campaign at any time. */
   hasSentTimeoutNow: boolean;
+  /** A stalled leader starts no transfer before this time. */
+  handOverAt: number;
   heartbeatAt: number;
   commitAt: number;
   /** From this time on, the next commit index is sent at once. */
@@ -177,7 +183,7 @@ export interface CoreStart {
   readonly log: StoredLog | RaftLog;
   /**
    * The last entry that this server may have acknowledged and then lost. Until it is replicated again, the server
-   * votes as if it had it, and does not campaign.
+   * votes as if it had it, and does not campaign. The index is `UNKNOWN_INDEX` if the end of the log is lost.
    */
   readonly lost: Position;
   /** Index up to which entries were committed before this start, if known. */
@@ -224,6 +230,9 @@ export class CoreState {
   refuseVotesUntil: number;
   /** Last contact with a leader, for status reports. */
   lastContactAt: Instant | undefined;
+  /** When a majority last accepted this server, in its last leadership that committed an entry. */
+  ledUntil = Number.NEGATIVE_INFINITY;
+  impairment: Impairment | undefined;
   refusedLeader: RefusedLeader | undefined;
   electionAt: number;
   votes = new Map<ServerId, boolean>();
@@ -387,6 +396,20 @@ export class CoreState {
       deciders.map(({ id }) => value(id)),
       majority,
     );
+  }
+
+  /** Leader: the send time of the latest request that a majority has accepted. */
+  get acceptedAt(): number {
+    const progress = this.leadership?.progress;
+    return this.quorumValue((id) =>
+      id === this.options.id
+        ? this.now
+        : (progress?.get(id)?.acceptedAt ?? Number.NEGATIVE_INFINITY),
+    );
+  }
+
+  get lacksLostEntries(): boolean {
+    return this.lost.index > 0 && !this.options.rules.isUpToDate(this.log.last, this.lost);
   }
 
   /** Why proposals are refused now, if they are. */

@@ -10,6 +10,7 @@
  *
  * Read effects.ts and core-state.ts first. The safety rules are in rules.ts.
  */
+import { strict as assert } from "node:assert";
 import { unreachable } from "../errors/index.ts";
 import type { Instant } from "../platform/index.ts";
 import { onAppendEntries } from "./append-entries.ts";
@@ -30,6 +31,7 @@ import {
   sendTimeoutNow,
 } from "./election.ts";
 import type { Entry, Index, Term } from "./entry.ts";
+import { handOver, onImpairment } from "./hand-over.ts";
 import {
   onInstallSnapshot,
   onRestore,
@@ -111,7 +113,8 @@ export class RaftCore {
 
   get hasRecoveredLostEntries(): boolean {
     const { options, log, lost, durableIndex } = this.#state;
-    return options.rules.isUpToDate(log.last, lost) && durableIndex >= log.lastIndex;
+    const durable = { index: durableIndex, term: log.termAt(durableIndex) ?? 0 };
+    return options.rules.isUpToDate(durable, lost);
   }
 
   get state(): Readonly<CoreState> {
@@ -169,6 +172,8 @@ export class RaftCore {
         return onFollowerRead(core, input);
       case "transfer":
         return onTransfer(core, input.call, input.to);
+      case "impairment":
+        return onImpairment(core, input.impairment);
       case "persisted":
         core.persisted(input.ticket);
         core.log.trimRecent(core.durableIndex, core.options.recentBytesMax);
@@ -210,6 +215,7 @@ export class RaftCore {
     checkQuorum(core);
     checkTransfer(core);
     if (core.leadership !== leadership) return;
+    handOver(core);
     if (now >= leadership.heartbeatAt) {
       const { heartbeatTimeoutMs, contactMs = Number.POSITIVE_INFINITY, random } = core.options;
       const intervalMs = Math.min(contactMs, heartbeatTimeoutMs / HEARTBEATS_PER_TIMEOUT);
@@ -301,7 +307,10 @@ export class RaftCore {
   }
 
   #announce(): void {
-    const { commitIndex: index } = this.#state;
+    const { commitIndex: index, log } = this.#state;
+    assert(index >= this.#announcedCommit, "the commit index never decreases");
+    assert(index <= log.lastIndex, "committed entries are in the log");
+    assert(this.#state.term >= this.#announced.term, "the term never decreases");
     if (index > this.#announcedCommit) this.#state.emit({ kind: "commit", index });
     this.#announcedCommit = index;
     const status = this.#status();

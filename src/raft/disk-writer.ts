@@ -19,6 +19,11 @@ export class DiskWriter {
     this.#options = options;
   }
 
+  /** Resolves once all writes so far are durable. */
+  get idle(): Promise<void> {
+    return this.#last;
+  }
+
   persist({ ticket, hardState, truncateFrom, entries }: EffectOf<"persist">): void {
     const { wal } = this.#options;
     // The log performs the calls in order. Reads return their result immediately.

@@ -13,8 +13,13 @@ export interface RaftStatus {
   readonly leader: ServerId | undefined;
 }
 
-/** Correlation ID of a local call; never 0. */
+/** The conditions (condition.ts) in which a server should not lead. */
+export type Impairment = "stalled" | "damaged";
+
+/** Correlation ID of a local call, from 1. */
 export type CallId = number;
+/** For work that the core starts itself. */
+export const NO_CALL: CallId = 0;
 /** Correlation ID of a request from another server. */
 export type RpcId = number;
 /** Sequence number of a write, from 1. */
@@ -72,6 +77,7 @@ export type Input =
       safety: ReadSafety;
     }>
   | Readonly<{ kind: "transfer"; call: CallId; to: ServerId | undefined }>
+  | Readonly<{ kind: "impairment"; impairment: Impairment | undefined }>
   | Readonly<{ kind: "persisted"; ticket: Ticket }>
   /** Answers "load". Empty if the entries no longer exist. */
   | Readonly<{ kind: "loaded"; to: ServerId; entries: readonly Entry[] }>
@@ -99,6 +105,7 @@ export type RefusalReason =
   | "configurationChanged"
   | "invalidConfiguration"
   | "noTarget"
+  | "impairedTarget"
   | "timeout";
 
 export type Effect =

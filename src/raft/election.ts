@@ -14,6 +14,7 @@ import {
   TIMEOUT_SPREAD,
   type CoreState,
   type Leadership,
+  type Progress,
 } from "./core-state.ts";
 import type { CallId, RpcId, SentRequest } from "./effects.ts";
 import { NO_DATA, type Term } from "./entry.ts";
@@ -128,8 +129,8 @@ function isVoteSplit(core: CoreState): boolean {
 }
 
 function canCampaign(core: CoreState): boolean {
-  const hasAllBack = core.options.rules.isUpToDate(core.log.last, core.lost);
-  return core.isElectable && hasAllBack && core.installing === 0;
+  const isDamaged = core.impairment === "damaged" || core.lacksLostEntries;
+  return core.isElectable && !isDamaged && core.installing === 0;
 }
 
 function becomeCandidate(core: CoreState, reason: VoteRequest["reason"]): void {
@@ -178,6 +179,7 @@ function becomeLeader(core: CoreState): void {
     transfer: undefined,
     restoring: undefined,
     hasSentTimeoutNow: false,
+    handOverAt: core.now,
     heartbeatAt: core.now,
     commitAt: Number.POSITIVE_INFINITY,
     followerReadAt: Number.NEGATIVE_INFINITY,
@@ -281,6 +283,7 @@ export function shortenElectionTimeout(core: CoreState, timeouts: number): void 
 function endLeadership(core: CoreState): void {
   const { leadership } = core;
   if (leadership === undefined) return;
+  if (core.commitIndex >= leadership.firstIndex) core.ledUntil = core.acceptedAt;
   core.leadership = undefined;
   // As in hashicorp/raft: until now, the state of this server was the leader's.
   core.lastContactAt = core.now;
@@ -309,6 +312,10 @@ export function onTransfer(core: CoreState, call: CallId, wanted: ServerId | und
     core.emit({ kind: "refused", call, reason: "noTarget" });
     return;
   }
+  if (leadership.progress.get(to)?.isImpaired === true) {
+    core.emit({ kind: "refused", call, reason: "impairedTarget" });
+    return;
+  }
   const deadline = core.now + core.options.electionTimeoutMs;
   leadership.transfer = { call, to, deadline, isTargetNotified: false };
   replicateTo(core, to);
@@ -319,12 +326,17 @@ export function sendTimeoutNow(core: CoreState): void {
   const { leadership } = core;
   const transfer = leadership?.transfer;
   if (leadership === undefined || transfer === undefined || transfer.isTargetNotified) return;
-  if (leadership.progress.get(transfer.to)?.matchIndex !== core.log.lastIndex) return;
+  const target = leadership.progress.get(transfer.to);
+  if (target?.matchIndex !== core.log.lastIndex || target.isImpaired) return;
   transfer.isTargetNotified = true;
   leadership.hasSentTimeoutNow = true;
+  requestCampaign(core, transfer.to);
+}
+
+export function requestCampaign(core: CoreState, to: ServerId): void {
   const sent = core.sentRequest("timeoutNow");
   const request = { kind: "timeoutNow", term: core.term, leader: core.options.id } as const;
-  core.emit({ kind: "send", to: transfer.to, request, sent });
+  core.emit({ kind: "send", to, request, sent });
 }
 
 export function checkTransfer(core: CoreState): void {
@@ -335,12 +347,17 @@ export function checkTransfer(core: CoreState): void {
   core.emit({ kind: "refused", call: transfer.call, reason: "timeout" });
 }
 
-function mostUpToDateVoter(core: CoreState, { progress }: Leadership): ServerId | undefined {
+/** Returns the follower with the longest log among the voters that are not impaired. */
+export function mostUpToDateVoter(
+  core: CoreState,
+  { progress }: Leadership,
+  isFit: (peer: Progress) => boolean = () => true,
+): ServerId | undefined {
   let best: ServerId | undefined;
   for (const { id } of votersOf(core.log.configuration)) {
-    if (id === core.options.id) continue;
-    const match = progress.get(id)?.matchIndex ?? -1;
-    if (best === undefined || match > (progress.get(best)?.matchIndex ?? -1)) best = id;
+    const peer = progress.get(id);
+    if (peer === undefined || peer.isImpaired || !isFit(peer)) continue;
+    if (best === undefined || peer.matchIndex > (progress.get(best)?.matchIndex ?? -1)) best = id;
   }
   return best;
 }

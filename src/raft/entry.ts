@@ -28,6 +28,10 @@ export function isMoreUpToDate(a: Position, b: Position): boolean {
   return a.term > b.term || (a.term === b.term && a.index > b.index);
 }
 
+export const latestOf = (a: Position, b: Position): Position => (isMoreUpToDate(b, a) ? b : a);
+
+/** The end of a log whose last entries are lost: it is above every real index. */
+export const UNKNOWN_INDEX: Index = Number.MAX_SAFE_INTEGER;
 export const BEFORE_FIRST: Position = { index: 0, term: 0 };
 export const NO_DATA = new Uint8Array(0);
 

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { RaftOptions, ReadIndexRequest } from "./api.ts";
+import { CURRENT } from "./condition.ts";
 import { FollowerReads } from "./follower-reads.ts";
 
 const ROUND_TRIP_MS = 1;
@@ -22,7 +23,7 @@ function follower() {
       }),
   };
   const status = { role: "follower", term: 2, leader: "a" } as const;
-  const server = { status, leader: () => ({ id: "a", address: "a:8300" }) };
+  const server = { status, condition: CURRENT, leader: () => ({ id: "a", address: "a:8300" }) };
   const reads = new FollowerReads(options as RaftOptions<unknown>, server, applier);
   return { clock, requests, applier, reads };
 }

@@ -34,7 +34,7 @@ class Batch {
 
 export class FollowerReads {
   readonly #options: RaftOptions<unknown>;
-  readonly #server: Pick<Raft<unknown>, "status" | "leader">;
+  readonly #server: Pick<Raft<unknown>, "status" | "leader" | "condition">;
   readonly #applier: Pick<Applier<unknown>, "applied" | "waitForIndex">;
   /** The batch that new reads join. */
   #next: Batch | undefined;
@@ -49,7 +49,7 @@ export class FollowerReads {
 
   constructor(
     options: RaftOptions<unknown>,
-    server: Pick<Raft<unknown>, "status" | "leader">,
+    server: Pick<Raft<unknown>, "status" | "leader" | "condition">,
     applier: Pick<Applier<unknown>, "applied" | "waitForIndex">,
   ) {
     this.#options = options;
@@ -121,7 +121,9 @@ export class FollowerReads {
 
   #settleWhenApplied(batch: Batch, index: Index, term: Term): void {
     const { clock, heartbeatTimeoutMs, rules = RULES } = this.#options;
-    const isApplied = (): boolean => rules.hasApplied(this.#applier.applied, { index, term });
+    const isApplied = (): boolean =>
+      rules.hasApplied(this.#applier.applied, { index, term }) &&
+      this.#server.condition.kind !== "damaged";
     if (isApplied()) return batch.settle(true);
     const timer = clock.after(APPLY_TIMEOUTS * heartbeatTimeoutMs, () => {
       if (this.#server.status.term === term) this.#lateIndex = index;

@@ -14,6 +14,8 @@ export type {
   StoredSnapshot,
   Transport,
 } from "./api.ts";
+export { CURRENT } from "./condition.ts";
+export type { Condition } from "./condition.ts";
 export { isVoter, serverOf, votersOf } from "./configuration.ts";
 export type { Change, Configuration, Server, ServerId, Suffrage } from "./configuration.ts";
 export type { RaftStatus, ReadSafety, Role } from "./effects.ts";

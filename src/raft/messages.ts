@@ -18,6 +18,8 @@ export interface AppendEntriesRequest extends Origin {
   readonly previousTerm: Term;
   readonly entries: readonly Entry[];
   readonly commitIndex: Index;
+  /** A state with this index has all writes that were acknowledged before the request. Not sent by hashicorp/raft. */
+  readonly readIndex?: Index;
 }
 /** `preVote` asks how the server would vote in `term`, and changes no state (thesis §9.6). */
 export interface VoteRequest extends Origin {
@@ -70,6 +72,8 @@ export interface AppendEntriesResponse {
   readonly lastIndex: Index;
   /** Not sent by hashicorp/raft. */
   readonly conflict?: Conflict;
+  /** In the response to a heartbeat: the follower is stalled or damaged, and must not get the lead. Not sent by hashicorp/raft. */
+  readonly isImpaired?: boolean;
 }
 export interface VoteResponse {
   readonly kind: "requestVote" | "preVote";

@@ -30,6 +30,8 @@ export function onAppendResponse(
   if (sent.kind === "heartbeat") {
     // The follower is reachable: retry at once.
     peer.retryAt = core.now;
+    peer.isImpaired = response.isImpaired === true;
+    if (peer.isImpaired) peer.impairedAt = core.now;
     sendMissedRound(core, from, peer);
   } else if (response.success) onMatch(core, from, peer, sent.lastIndex);
   else onMismatch(core, peer, sent, response);

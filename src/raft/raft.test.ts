@@ -27,7 +27,12 @@ async function started(
     directory: "/raft",
     wal,
     snapshots: memorySnapshotStore(),
-    stateMachine: { apply: () => "done", snapshot: () => [], restore: () => Promise.resolve() },
+    stateMachine: {
+      apply: () => "done",
+      snapshot: () => [],
+      restore: () => Promise.resolve(),
+      reset() {},
+    },
     transport: {
       send: () => new Promise(() => {}),
       sendSnapshot: () => new Promise(() => {}),

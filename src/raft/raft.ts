@@ -47,11 +47,19 @@ import { FollowerReads } from "./follower-reads.ts";
 import { senderOf, type Request, type Response } from "./messages.ts";
 import { CallBatch, PendingCalls } from "./pending-calls.ts";
 import { RULES } from "./rules.ts";
-import { sendNewestSnapshot, SnapshotReceiver, writeSnapshotWhile } from "./snapshot-stream.ts";
+import {
+  restoreNewestSnapshot,
+  sendNewestSnapshot,
+  SnapshotReceiver,
+  writeSnapshotWhile,
+} from "./snapshot-stream.ts";
 import { CatchUp } from "./catch-up.ts";
+import { conditionOf, type Condition } from "./condition.ts";
+import type { DamageMark } from "./damage-mark.ts";
+import { Repair } from "./repair.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { readLastContact, saveLastContact, type LastContact } from "./last-contact.ts";
-import { clearLostPosition, readStoredLog } from "./stored-log.ts";
+import { readSkippedEntries, readStoredLog } from "./stored-log.ts";
 import type { WalState } from "./wal/index.ts";
 
 /** Calls without a result. */
@@ -61,17 +69,25 @@ const PENDING_MAX = 65_536;
  * servers can commit them.
  */
 const DISK_OUTAGE_MS = 1000;
+/** A state that lacks entries of this age, in election timeouts, is behind. Rollcall 1.0.0 confirms an idle follower once in each. */
+const OLD_TIMEOUTS = 2;
 /** For clients. The log has the reason with the file. */
 const DISK_TEXTS = {
   full: "no space left on device",
   failed: "the disk of the leader accepts no writes",
 } as const;
 
-/** @throws {RollcallError} `disk/failed` if the data on disk is incomplete or its term is too high */
+const STALL_TEXTS = { full: "its disk is full", failed: "its disk fails or hangs" } as const;
+
+/**
+ * @param options the state machine must be empty
+ * @throws {RollcallError} `disk/failed` if the data on disk is incomplete and no other server has a copy, or its term is too high
+ */
 export async function startRaft<Result>(options: RaftOptions<Result>): Promise<Raft<Result>> {
-  const { snapshots, stateMachine, wal, clock, scheduler } = options;
-  const { newest } = snapshots;
-  const { log, lost } = await readStoredLog(options, newest);
+  const { stateMachine, wal, clock } = options;
+  const skipped = await readSkippedEntries(options);
+  const { log, mark } = await readStoredLog(options, await restoreNewestSnapshot(options));
+  const lost = mark?.lost ?? BEFORE_FIRST;
   const term = Math.max(wal.hardState.term, log.runs.at(-1)?.term ?? log.snapshot.term);
   if (isTermExhausted(term)) {
     throw new RollcallError(
@@ -79,8 +95,6 @@ export async function startRaft<Result>(options: RaftOptions<Result>): Promise<R
       `term ${term} in ${options.directory} leaves no terms for further elections: repair it with "rollcall recover"`,
     );
   }
-  if (newest !== undefined)
-    await stateMachine.restore(paced(snapshots.read(newest), scheduler, "snapshots"));
   const { rules = RULES, supportsPreVote = () => true } = options;
   const lastTerm = log.runs.at(-1)?.term ?? log.snapshot.term;
   const contact = await readLastContact(options, { index: log.lastIndex, term: lastTerm });
@@ -94,7 +108,14 @@ export async function startRaft<Result>(options: RaftOptions<Result>): Promise<R
     { hardState: wal.hardState, log, lost, committedBefore: contact?.commitIndex ?? 0 },
     clock.now(),
   );
-  return new RaftServer(options, core, newest ?? BEFORE_FIRST, contact);
+  return new RaftServer(options, core, { contact, mark, skipped });
+}
+
+/** The small files that a server has read at its start. */
+interface StoredFiles {
+  readonly contact: LastContact | undefined;
+  readonly mark: DamageMark | undefined;
+  readonly skipped: ReadonlySet<Index>;
 }
 
 function errorOfDrop({ fault }: EffectOf<"drop">): Error {
@@ -135,30 +156,37 @@ class RaftServer<Result> implements Raft<Result> {
   readonly #followerReads: FollowerReads;
   readonly #pendingRpcs = new Map<RpcId, PendingRpc>();
   readonly #catchUp: CatchUp;
+  readonly #repair: Repair;
   #nextRpc = 1;
   /** The backup that belongs to the current step of the core, for the effects of that step. */
   #restoreSource: RestoreSource | undefined;
   #timer: Disposable | undefined;
   #outageTimer: Disposable | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
-  #hasLostEntries: boolean;
+  /** A cause of a stall that the owner has reported. */
+  #stall: string | undefined;
+  #announced: Condition;
+  /** The effects of a step are being performed. No other step must start before the last one. */
+  #isStepping = false;
+  /** Prepares the files for the next start, after this server has stopped for a repair. */
+  #restarting: Promise<void> | undefined;
   /** The last contact with a leader before this start. */
   readonly #earlierContact: LastContact | undefined;
   /** Whether this server has found no leader for an election timeout since its start. */
   #hasCampaigned = false;
+  /** The last `ledUntil` of the core that `#catchUp` knows. */
+  #ledUntil = Number.NEGATIVE_INFINITY;
   #stopped: RaftError | undefined;
 
   constructor(
     options: RaftOptions<Result>,
     core: RaftCore,
-    applied: Position,
-    earlierContact: LastContact | undefined,
+    { contact: earlierContact, mark, skipped }: StoredFiles,
   ) {
     this.#options = options;
     this.#earlierContact = earlierContact;
     this.#catchUp = new CatchUp(options.electionTimeoutMs, earlierContact?.commitIndex);
     this.#core = core;
-    this.#hasLostEntries = core.state.lost.index > 0;
     const { clock, scheduler, wal, snapshots, stateMachine, transport, logger, random } = options;
     const onFailure = (error: Error): void => this.#fail(error);
     this.#refusals = new RepeatLimit(clock);
@@ -168,8 +196,14 @@ class RaftServer<Result> implements Raft<Result> {
       onFailure,
     });
     this.#applier = new Applier(
-      { scheduler, wal, snapshots, stateMachine, onFailure },
-      { index: applied.index, term: applied.term },
+      {
+        ...options,
+        skipped,
+        beforeRebuild: () => this.#snapshotter.idle(),
+        onChange: () => this.#review(),
+        onFailure: (error) => this.#onUnreadable(error),
+      },
+      { index: core.state.log.snapshot.index, term: core.state.log.snapshot.term },
     );
     this.#batch = new CallBatch(clock, (input) => this.#step(input));
     this.#followerReads = new FollowerReads(options, this, this.#applier);
@@ -184,10 +218,13 @@ class RaftServer<Result> implements Raft<Result> {
       stateMachine,
       intervalMs: options.snapshotIntervalMs,
       threshold: options.snapshotThreshold,
-      applied: () => this.#applier.applied,
+      applied: () => (this.#isStateCorrect ? this.#applier.applied : BEFORE_FIRST),
       log: core.state.log,
       onTaken: (snapshot) => this.#step({ kind: "snapshotTaken", snapshot }),
     });
+    const parts = { core, applier: this.#applier, snapshotter: this.#snapshotter };
+    this.#repair = new Repair(options, { ...parts, restart: (work) => this.#restart(work) }, mark);
+    this.#announced = this.condition;
     this.#serving = transport.serve((request, body) => {
       if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
       // The request was meant for the previous owner of this address, so it must not be answered.
@@ -200,6 +237,7 @@ class RaftServer<Result> implements Raft<Result> {
       });
     });
     this.#walSubscription = wal.subscribe((state) => this.#onWalState(state));
+    this.#review();
     this.#scheduleTick();
   }
 
@@ -235,19 +273,55 @@ class RaftServer<Result> implements Raft<Result> {
     return this.#msSinceEarlierContact();
   }
 
-  get isCaughtUp(): boolean {
-    return this.#catchUp.isCaughtUp(this.#applier.applied.index);
+  get stateAgeMs(): number | undefined {
+    const { clock, heartbeatTimeoutMs } = this.#options;
+    const { role, state } = this.#core;
+    const now = clock.now();
+    if (role === "leader") {
+      // A leader that was paused has not noticed yet that it has lost its majority.
+      const isLate = now - this.#timerAt > heartbeatTimeoutMs / 2;
+      return isLate ? now - Math.max(state.acceptedAt, state.leadership?.since ?? 0) : 0;
+    }
+    const at = this.#catchUp.currentAt(this.#applier.applied.index);
+    return at === undefined ? this.#msSinceEarlierContact() : now - at;
+  }
+
+  get condition(): Condition {
+    const { wal, electionTimeoutMs } = this.#options;
+    const { state } = wal;
+    const isWritable = state === "ok" || state.kind === "corrupt";
+    const isRestarting = this.#restarting !== undefined;
+    return conditionOf({
+      damage: this.#repair.damage ?? (isRestarting ? "a stored file is corrupt" : undefined),
+      stall: isWritable ? this.#stall : STALL_TEXTS[state.kind],
+      hasState: !isRestarting && this.#hasState,
+      hasLeader: this.#core.leader !== undefined,
+      isOld: (this.stateAgeMs ?? Infinity) > OLD_TIMEOUTS * electionTimeoutMs,
+    });
+  }
+
+  get #isStateCorrect(): boolean {
+    return this.#applier.hasState && !this.#repair.isStateWrong;
+  }
+
+  /** A server that has stopped applying leaves stale reads to its leader, as long as there is one. */
+  get #hasState(): boolean {
+    const { index } = this.#applier.applied;
+    if (!this.#isStateCorrect || !this.#catchUp.hasCaughtUp(index)) return false;
+    const { leader, refusedLeader, term } = this.#core.state;
+    const hasLeader = leader !== undefined || (refusedLeader?.term ?? -1) >= term;
+    return !hasLeader || this.#catchUp.isApplying(index);
   }
 
   /** A request counts also if the core refuses its entries. */
   #reportRequest(request: Request): void {
     if (request.kind !== "appendEntries" && request.kind !== "installSnapshot") return;
     if (request.term < this.#core.term) return;
-    this.#reportCommit(request.kind === "appendEntries" ? request.commitIndex : request.lastIndex);
-  }
-
-  #reportCommit(index: Index): void {
-    this.#catchUp.report(index, this.#applier.applied.index, this.#options.clock.now());
+    const { index } = this.#applier.applied;
+    const now = this.#options.clock.now();
+    // Later entries can have been committed since the snapshot.
+    if (request.kind === "installSnapshot") this.#catchUp.report(request.lastIndex, index, now);
+    else this.#catchUp.receive(request.readIndex ?? request.commitIndex, index, now);
   }
 
   /** Returns undefined while a leader may still respond, or the state of that time is not restored yet. */
@@ -275,6 +349,18 @@ class RaftServer<Result> implements Raft<Result> {
   subscribe(listener: (event: RaftEvent) => void): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+  }
+
+  async markDamaged(reason: string): Promise<void> {
+    if (this.#stopped !== undefined) throw this.#stopped;
+    const saved = this.#repair.markStateWrong(reason);
+    this.#review();
+    await saved;
+  }
+
+  setStall(reason: string | undefined): void {
+    this.#stall = reason;
+    this.#review();
   }
 
   async apply(data: Uint8Array): Promise<Result> {
@@ -341,7 +427,7 @@ class RaftServer<Result> implements Raft<Result> {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop(new RaftError("shutdown"));
-    await this.#saveLastContact();
+    await (this.#restarting ?? Promise.all([this.#saveLastContact(), this.#repair.idle]));
   }
 
   /** @throws {RaftError} if the log cannot accept this many bytes now */
@@ -369,13 +455,68 @@ class RaftServer<Result> implements Raft<Result> {
     if (this.#stopped !== undefined) return;
     try {
       const effects = this.#core.step(input, this.#options.clock.now());
+      this.#isStepping = true;
       for (const effect of effects) this.#perform(effect);
     } catch (error) {
       // The core or the state machine is inconsistent: stop before it does harm.
       this.#fail(error as Error);
       return;
+    } finally {
+      this.#isStepping = false;
     }
     this.#scheduleTick();
+    this.#review();
+  }
+
+  /** Tells the core and the listeners about a change of the condition, and continues a repair. */
+  #review(): void {
+    if (this.#stopped !== undefined || this.#isStepping) return;
+    const { condition } = this;
+    const isStateDamaged = this.#repair.isStateWrong || this.#applier.failure !== undefined;
+    const stalled = condition.kind === "stalled" ? "stalled" : undefined;
+    const impairment = isStateDamaged ? "damaged" : stalled;
+    if (impairment !== this.#core.state.impairment) {
+      return this.#step({ kind: "impairment", impairment });
+    }
+    this.#announce(condition);
+    this.#repair.review(condition.hasState);
+  }
+
+  #announce(condition: Condition): void {
+    const { kind, reason, hasState } = condition;
+    const before = this.#announced;
+    if (kind === before.kind && hasState === before.hasState) return;
+    this.#announced = condition;
+    const isImpaired = kind === "stalled" || kind === "damaged";
+    const wasImpaired = before.kind === "stalled" || before.kind === "damaged";
+    if (kind !== before.kind && (isImpaired || wasImpaired)) {
+      const level = isImpaired ? "error" : "info";
+      this.#options.logger[level]("condition changed", { condition: kind, reason });
+    }
+    this.#notify({ kind: "condition", condition });
+  }
+
+  /** The next start finds the damaged file, and repairs it or fails. */
+  #onUnreadable(error: Error): void {
+    const isFile = error instanceof RollcallError && error.code === "disk/failed";
+    if (!isFile) return this.#fail(error);
+    this.#options.logger.error("failed to read the stored state", { error: messageOf(error) });
+    this.#step({ kind: "impairment", impairment: "damaged" });
+    this.#restart(() => Promise.resolve());
+  }
+
+  #restart(prepare: () => Promise<void>): void {
+    if (this.#stopped !== undefined) return;
+    this.#stop(new RaftError("notLeader"));
+    const idle = [this.#writer.idle, this.#snapshotter.idle(), this.#repair.idle];
+    this.#restarting = Promise.all([...idle, this.#applier.idle])
+      .then(async () => {
+        await prepare();
+        this.#options.stateMachine.reset();
+        this.#notify({ kind: "restart" });
+      })
+      .catch((error: unknown) => this.#notify({ kind: "failed", error: error as Error }));
+    this.#announce(this.condition);
   }
 
   #perform(effect: Effect): void {
@@ -405,8 +546,7 @@ class RaftServer<Result> implements Raft<Result> {
       case "load":
         return void this.#load(effect);
       case "commit":
-        if (this.#core.role === "leader") this.#reportCommit(effect.index);
-        return this.#applier.commit(effect.index);
+        return this.#commit(effect.index);
       case "compact":
         return this.#compact(effect.through);
       case "accepted":
@@ -420,6 +560,12 @@ class RaftServer<Result> implements Raft<Result> {
       default:
         return unreachable(effect);
     }
+  }
+
+  #commit(index: Index): void {
+    const { role, state } = this.#core;
+    if (role === "leader") this.#catchUp.report(index, this.#applier.applied.index, state.now);
+    this.#applier.commit(index);
   }
 
   #restore(effect: EffectOf<"restore">): void {
@@ -466,6 +612,10 @@ class RaftServer<Result> implements Raft<Result> {
     try {
       const peer = this.#peer(to);
       if (peer === undefined) throw new Error(`unknown address of ${to}`);
+      const { index } = this.#core.state.log.snapshot;
+      // The newest snapshot may have been set aside.
+      this.#snapshotter.require(index);
+      if ((this.#options.snapshots.newest?.index ?? 0) < index) await this.#snapshotter.idle();
       const { response, lastIndex } = await sendNewestSnapshot(this.#options, peer, term);
       this.#onResponse(to, { ...sent, lastIndex }, response);
     } catch (error) {
@@ -517,6 +667,7 @@ class RaftServer<Result> implements Raft<Result> {
       if (exists) entries = (await wal.read(from, through, READ_BYTES_MAX)).map(fromWalEntry);
     } catch (error) {
       this.#options.logger.error("failed to read the log", { from, error: messageOf(error) });
+      this.#snapshotter.require(from);
     }
     this.#step({ kind: "loaded", to, entries });
   }
@@ -531,6 +682,11 @@ class RaftServer<Result> implements Raft<Result> {
   #onRoleChange({ role, term, leader }: EffectOf<"role">): void {
     this.#followerReads.reset();
     if (role !== "leader") this.#applier.rejectPending("leadershipLost");
+    const { ledUntil, commitIndex } = this.#core.state;
+    if (ledUntil > this.#ledUntil) {
+      this.#ledUntil = ledUntil;
+      this.#catchUp.confirm(commitIndex, ledUntil, this.#applier.applied.index);
+    }
     if (role === "preCandidate" || role === "candidate") {
       this.#hasCampaigned = true;
       void this.#saveLastContact();
@@ -542,16 +698,11 @@ class RaftServer<Result> implements Raft<Result> {
   #onWalState(state: WalState): void {
     this.#outageTimer?.[Symbol.dispose]();
     this.#outageTimer = undefined;
-    if (state === "ok") return;
-    const { logger } = this.#options;
-    if (state.kind === "corrupt") {
-      logger.error("log entries are corrupt", { ...state });
-      return;
+    if (state !== "ok" && state.kind !== "corrupt") {
+      this.#options.logger.error("cannot write to the log", { reason: state.reason });
+      this.#rejectDuringOutage(DISK_TEXTS[state.kind]);
     }
-    logger.error("cannot write to the log", { reason: state.reason });
-    this.#rejectDuringOutage(DISK_TEXTS[state.kind]);
-    // A server with a working disk should lead instead.
-    if (this.#core.role === "leader") this.transferLeadership().catch(() => undefined);
+    this.#review();
   }
 
   /** Rejects the commands that wait for the disk, repeatedly until it accepts writes. */
@@ -571,7 +722,6 @@ class RaftServer<Result> implements Raft<Result> {
   /** Replaces the timer only if the core is due earlier. */
   #scheduleTick(): void {
     const due = this.#core.nextDueAt;
-    this.#clearLostPosition();
     if (due >= this.#timerAt) return;
     this.#timer?.[Symbol.dispose]();
     const { clock } = this.#options;
@@ -588,21 +738,14 @@ class RaftServer<Result> implements Raft<Result> {
     else this.#scheduleTick();
   }
 
-  #clearLostPosition(): void {
-    if (!this.#hasLostEntries || !this.#core.hasRecoveredLostEntries) return;
-    this.#hasLostEntries = false;
-    clearLostPosition(this.#options).catch((error: unknown) => {
-      this.#options.logger.warn("failed to delete lost.json", { error: messageOf(error) });
-    });
-  }
-
   /** Keeps the earlier file if there was no contact since the start, or the server has not caught up. */
   async #saveLastContact(): Promise<void> {
     const { clock, logger } = this.#options;
-    const { role, lastContactAt, commitIndex, state } = this.#core;
-    const at = role === "leader" ? clock.now() : lastContactAt;
-    if (at === undefined || !this.isCaughtUp) return;
-    const wallMs = clock.wallMs() - (clock.now() - at);
+    const { commitIndex, state } = this.#core;
+    const ageMs = this.stateAgeMs;
+    if (this.#core.role !== "leader" && this.#core.lastContactAt === undefined) return;
+    if (ageMs === undefined || !this.#hasState) return;
+    const wallMs = clock.wallMs() - ageMs;
     const { index, term } = state.log.last;
     try {
       await saveLastContact(this.#options, { commitIndex, last: { index, term }, wallMs });
@@ -633,6 +776,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#batch[Symbol.dispose]();
     this.#followerReads.reset();
     this.#snapshotter[Symbol.dispose]();
+    this.#repair[Symbol.dispose]();
     this.#serving[Symbol.dispose]();
     this.#walSubscription[Symbol.dispose]();
     this.#applier.stop(refusal);

@@ -99,11 +99,8 @@ export function checkQuorum(core: CoreState): void {
   becomeFollower(core, core.term, undefined);
 }
 
-function hasLease(core: CoreState, { progress, hasSentTimeoutNow }: Leadership): boolean {
-  const { id: self, rules, leaseTimeoutMs } = core.options;
+function hasLease(core: CoreState, { hasSentTimeoutNow }: Leadership): boolean {
+  const { rules, leaseTimeoutMs } = core.options;
   if (hasSentTimeoutNow && !rules.keepsLeaseAfterTransfer()) return false;
-  const acceptedAt = core.quorumValue((id) =>
-    id === self ? core.now : (progress.get(id)?.acceptedAt ?? Number.NEGATIVE_INFINITY),
-  );
-  return rules.isLeaseValid(core.now, acceptedAt, leaseTimeoutMs);
+  return rules.isLeaseValid(core.now, core.acceptedAt, leaseTimeoutMs);
 }

@@ -42,6 +42,10 @@ class Commands implements StateMachine<number> {
   async restore(slices: AsyncIterable<Uint8Array>): Promise<void> {
     this.applied = JSON.parse(await textOf(slices)) as string[];
   }
+
+  reset(): void {
+    this.applied = [];
+  }
 }
 
 async function textOf(slices: AsyncIterable<Uint8Array>): Promise<string> {
@@ -122,7 +126,8 @@ function recover(storage: Storage, configuration = NEW_CONFIGURATION): Promise<S
 async function readState({ disk, wal, snapshots }: Storage): Promise<unknown> {
   const { newest } = snapshots;
   const storage = { id: "a", disk, directory: DIRECTORY, wal, logger: noLogger };
-  const { log, lost } = await readStoredLog(storage, newest);
+  const { log, mark } = await readStoredLog(storage, newest);
+  const lost = mark?.lost ?? { index: 0, term: 0 };
   const { index, term, configuration, configurationIndex } = newest as StoredSnapshot;
   const commands = JSON.parse(await textOf(snapshots.read(newest as StoredSnapshot))) as string[];
   const { firstIndex, lastIndex } = log;

@@ -16,9 +16,10 @@ import { paced, type Disk, type Scheduler } from "../platform/index.ts";
 import type { SnapshotStore, StateMachine, StoredSnapshot } from "./api.ts";
 import { isTermExhausted, repairedTerm } from "./check-message.ts";
 import { checkConfiguration, encodeConfiguration, type Configuration } from "./configuration.ts";
+import { clearDamageMark } from "./damage-mark.ts";
 import { BEFORE_FIRST, toWalEntry, type Position } from "./entry.ts";
-import { writeSnapshot } from "./snapshot-stream.ts";
-import { clearLostPosition, continuesFrom, missingEntries, readEntries } from "./stored-log.ts";
+import { restoreNewestSnapshot, writeSnapshot } from "./snapshot-stream.ts";
+import { continuesFrom, missingEntries, readEntries, readSkippedEntries } from "./stored-log.ts";
 import type { Wal } from "./wal/index.ts";
 
 /** As in hashicorp/raft; no entry contains this configuration. */
@@ -45,12 +46,10 @@ export async function recoverCluster(options: RecoveryOptions): Promise<StoredSn
   const { scheduler, wal, snapshots, stateMachine, configuration } = options;
   const fault = checkConfiguration(configuration);
   if (fault !== undefined) throw new Error(fault);
-  const { newest } = snapshots;
+  const newest = await restoreNewestSnapshot(options);
   if (newest === undefined && wal.lastIndex === 0) {
     throw new Error("there is no log and no snapshot to recover from");
   }
-  if (newest !== undefined)
-    await stateMachine.restore(paced(snapshots.read(newest), scheduler, "snapshots"));
   const { index, term } = await applyLog(options, newest);
   const last = { index, term: repairedTerm(term) };
   const snapshot = await writeSnapshot(
@@ -64,22 +63,24 @@ export async function recoverCluster(options: RecoveryOptions): Promise<StoredSn
     await wal.saveHardState({ ...hardState, term: repairedTerm(hardState.term) });
   }
   // No other server has the entries that were lost here.
-  await clearLostPosition(options);
+  await clearDamageMark(options);
   return snapshot;
 }
 
 /** Applies all commands after the snapshot. @returns the last position */
 async function applyLog(
-  { wal, stateMachine }: RecoveryOptions,
+  options: RecoveryOptions,
   newest: StoredSnapshot | undefined,
 ): Promise<Position> {
+  const { wal, stateMachine } = options;
+  const skipped = await readSkippedEntries(options);
   const { index, term } = newest ?? BEFORE_FIRST;
   if (newest !== undefined && !continuesFrom(newest, wal)) return { index, term };
   const gap = missingEntries(index, wal);
   if (gap !== undefined) throw new RollcallError("disk/failed", gap);
   let last = { index, term };
   for await (const entry of readEntries(wal, index + 1, wal.lastIndex)) {
-    if (entry.type === "command") stateMachine.apply(entry);
+    if (entry.type === "command" && !skipped.has(entry.index)) stateMachine.apply(entry);
     last = { index: entry.index, term: entry.term };
   }
   return last;

@@ -11,7 +11,7 @@
  */
 import type { ServerId } from "./configuration.ts";
 import type { CoreState, Leadership, Progress } from "./core-state.ts";
-import type { Entry } from "./entry.ts";
+import type { Entry, Index } from "./entry.ts";
 
 /** Unanswered heartbeats per follower. */
 const HEARTBEATS_MAX = 4;
@@ -103,6 +103,8 @@ function newProgress(next: number): Progress {
     mismatches: 0,
     retryAt: Number.NEGATIVE_INFINITY,
     removedBy: undefined,
+    isImpaired: false,
+    impairedAt: Number.NEGATIVE_INFINITY,
   };
 }
 
@@ -164,8 +166,15 @@ export function sendEntries(
     previousTerm,
     entries,
     commitIndex,
+    ...readIndexOf(core, commitIndex),
   } as const;
   core.emit({ kind: "send", to, request, sent });
+}
+
+/** Returns the field that tells a follower how far behind it is, unless the commit index of the request does. */
+function readIndexOf({ commitIndex, leadership }: CoreState, sent: Index): { readIndex?: Index } {
+  const readIndex = Math.max(commitIndex, leadership?.firstIndex ?? 0);
+  return readIndex === sent ? {} : { readIndex };
 }
 
 export function sendHeartbeat(core: CoreState, to: ServerId): void {
@@ -184,6 +193,7 @@ export function sendHeartbeat(core: CoreState, to: ServerId): void {
     previousTerm: 0,
     entries: [],
     commitIndex: 0,
+    ...readIndexOf(core, 0),
   } as const;
   core.emit({ kind: "send", to, request, sent });
 }

@@ -34,5 +34,6 @@ const isSameAppend = (a: Request, b: Request): boolean =>
   a.previousIndex === b.previousIndex &&
   a.previousTerm === b.previousTerm &&
   a.commitIndex === b.commitIndex &&
+  a.readIndex === b.readIndex &&
   a.entries.length === b.entries.length &&
   a.entries.every((entry, at) => entry === b.entries[at]);

@@ -228,10 +228,10 @@ describe("snapshots on disk", () => {
     const found = newest as StoredSnapshot;
     expect((await contentOf(store.read(found))).toString("base64")).toBe(bytes);
 
-    // Written by Rollcall, it differs only in its ID.
+    // Written by Rollcall, it differs only in its ID and its own checksum.
     const copy = await takeSnapshot(store, found, Buffer.from(bytes, "base64"));
     const own = await textOf(`/raft/snapshots/${copy.id}/meta.json`);
-    expect(own).toBe(meta.replace(id, copy.id));
+    expect(own.replace(/,"sum":\d+}/, "}")).toBe(meta.replace(id, copy.id));
   });
 });
 
@@ -251,5 +251,5 @@ test("a snapshot with an unreadable meta.json stays on disk", async () => {
   await platform.disk.replace(`${directory}/meta.json`, state("{ corrupt"));
   const store = await openOnDisk();
   expect(store.newest).toBeUndefined();
-  expect(await textOf(`${directory}/state.bin`)).toBe("the only copy");
+  expect(await textOf(`/raft/damaged/${snapshot.id}.state.bin`)).toBe("the only copy");
 });

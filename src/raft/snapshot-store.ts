@@ -4,8 +4,8 @@
  *     snapshots/<term>-<index>-<milliseconds>/state.bin   the state machine's data
  *     snapshots/<term>-<index>-<milliseconds>/meta.json   position, configuration, size and CRC-64
  *
- * `meta.json` is written last and atomically. A directory without it is incomplete, and is deleted. The two newest
- * snapshots are kept.
+ * `meta.json` is written last and atomically, and has a checksum of its own. A directory without it is incomplete, or has lost it: it is
+ * deleted before the next snapshot is written. The two newest snapshots are kept. Damaged ones move to `damaged/`.
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Clock, Disk, DiskFile, Logger } from "../platform/index.ts";
@@ -13,9 +13,11 @@ import type { SnapshotSink, SnapshotStore, StoredSnapshot } from "./api.ts";
 import { repairedTerm } from "./check-message.ts";
 import { fromWireConfiguration, toWireConfiguration, votersOf } from "./configuration.ts";
 import { Crc64 } from "./crc64.ts";
+import { damagedDirectoryOf } from "./damage-mark.ts";
 import { isMoreUpToDate } from "./entry.ts";
 import type { SnapshotMeta } from "./raft-log.ts";
 import { SLICE_BYTES, Slicer } from "./snapshot-stream.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "./wal/index.ts";
 import { encodePeers, type SnapshotMetaJson } from "./wire/index.ts";
 
 const RETAINED_SNAPSHOTS = 2;
@@ -50,6 +52,7 @@ class FileSnapshotStore implements SnapshotStore {
   /** Newest first. */
   #snapshots: SnapshotFile[] = [];
   readonly #inProgress = new Set<string>();
+  readonly #incomplete: string[] = [];
 
   constructor(options: SnapshotStoreOptions) {
     this.#options = options;
@@ -60,21 +63,27 @@ class FileSnapshotStore implements SnapshotStore {
     return this.#snapshots[0];
   }
 
+  get all(): readonly StoredSnapshot[] {
+    return [...this.#snapshots];
+  }
+
   async load(): Promise<void> {
     const { disk } = this.#options;
     await disk.makeDirectory(this.#root);
     for (const { name, kind } of (await disk.list(this.#root)) ?? []) {
       if (kind !== "directory") continue;
       const meta = await disk.read(`${this.#root}/${name}/meta.json`);
-      const snapshot = meta === undefined ? "incomplete" : this.#parse(name, meta);
-      if (snapshot === "incomplete") await this.#delete(name);
-      else if (snapshot !== "unreadable") this.#snapshots.push(snapshot);
+      const snapshot = meta === undefined ? "incomplete" : parseMeta(name, meta);
+      if (snapshot === "incomplete") this.#incomplete.push(name);
+      else if (snapshot === "damaged") await this.#setDamagedAside(name, "meta.json");
+      else this.#snapshots.push(snapshot);
     }
     this.#snapshots.sort(newestFirst);
   }
 
   async create(meta: SnapshotMeta): Promise<SnapshotSink> {
     const { disk, clock } = this.#options;
+    for (const id of this.#incomplete.splice(0)) await this.#delete(id);
     let at = Math.floor(clock.wallMs());
     const taken = new Set([...this.#inProgress, ...this.#snapshots.map(({ id }) => id)]);
     while (taken.has(idOf(meta, at))) at += 1;
@@ -91,20 +100,85 @@ class FileSnapshotStore implements SnapshotStore {
     await this.#delete(id);
   }
 
-  async *read(snapshot: StoredSnapshot): AsyncGenerator<Uint8Array, void> {
-    const stored = this.#snapshots.find(({ id }) => id === snapshot.id);
-    if (stored === undefined) throw new RollcallError("disk/failed", `no snapshot ${snapshot.id}`);
+  async setAside({ id }: Pick<StoredSnapshot, "id">): Promise<void> {
+    const { disk, logger, directory } = this.#options;
+    this.#snapshots = this.#snapshots.filter((stored) => stored.id !== id);
+    const from = `${this.#root}/${id}`;
+    const to = damagedDirectoryOf(directory);
+    try {
+      await disk.makeDirectory(to);
+      const meta = await disk.read(`${from}/meta.json`);
+      if (await this.#hasState(id)) await disk.rename(`${from}/state.bin`, `${to}/${id}.state.bin`);
+      if (meta !== undefined) await disk.replace(`${to}/${id}.meta.json`, meta);
+    } catch (error) {
+      logger.warn("failed to keep the files of a snapshot", { id, error: messageOf(error) });
+    }
+    // Unlike the renaming, this is durable.
+    await disk.remove(`${from}/meta.json`);
+    await this.#delete(id);
+  }
+
+  async verify({ id }: StoredSnapshot): Promise<boolean> {
+    const stored = this.#find(id);
+    if (stored === undefined) return false;
+    const file = await this.#findDamagedFile(stored).catch((error: unknown) => {
+      if (this.#find(id) !== undefined) throw error;
+    });
+    // A newer snapshot can have replaced it meanwhile.
+    if (this.#find(id) === undefined) return false;
+    if (file !== undefined) await this.#setDamagedAside(id, file);
+    return file === undefined;
+  }
+
+  async *read({ id }: StoredSnapshot): AsyncGenerator<Uint8Array, void> {
+    const stored = this.#find(id);
+    if (stored === undefined) throw new RollcallError("disk/failed", `no snapshot ${id}`);
+    if (yield* this.#readState(stored)) return;
+    throw new RollcallError("disk/failed", `snapshot ${id} is corrupt`);
+  }
+
+  /** Omits the last slice unless the checksum matches, so that no receiver completes a damaged snapshot. @returns whether it matches */
+  async *#readState(stored: SnapshotFile): AsyncGenerator<Uint8Array, boolean> {
     await using file = await this.#options.disk.open(`${this.#root}/${stored.id}/state.bin`);
     const crc = new Crc64();
-    for (let at = 0; at < stored.sizeBytes;) {
-      const bytes = await file.read(at, Math.min(SLICE_BYTES, stored.sizeBytes - at));
-      if (bytes.byteLength === 0) break;
-      crc.update(bytes);
-      at += bytes.byteLength;
-      yield bytes;
+    let last: Uint8Array | undefined;
+    for (let at = 0; at < stored.sizeBytes; at += last.byteLength) {
+      if (last !== undefined) yield last;
+      last = await file.read(at, Math.min(SLICE_BYTES, stored.sizeBytes - at));
+      if (last.byteLength === 0) return false;
+      crc.update(last);
     }
-    if (Buffer.from(crc.digest()).toString("base64") === stored.crc) return;
-    throw new RollcallError("disk/failed", `snapshot ${stored.id} is corrupt`);
+    if (Buffer.from(crc.digest()).toString("base64") !== stored.crc) return false;
+    if (last !== undefined) yield last;
+    return true;
+  }
+
+  async #findDamagedFile(stored: SnapshotFile): Promise<string | undefined> {
+    const meta = await this.#options.disk.read(`${this.#root}/${stored.id}/meta.json`);
+    if (meta === undefined || typeof parseMeta(stored.id, meta) === "string") return "meta.json";
+    if (!(await this.#hasState(stored.id))) return "state.bin";
+    for (const slices = this.#readState(stored); ;) {
+      const { done, value } = await slices.next();
+      if (done === true) return value ? undefined : "state.bin";
+    }
+  }
+
+  async #hasState(id: string): Promise<boolean> {
+    const files = (await this.#options.disk.list(`${this.#root}/${id}`)) ?? [];
+    return files.some(({ name }) => name === "state.bin");
+  }
+
+  #find(id: string): SnapshotFile | undefined {
+    return this.#snapshots.find((stored) => stored.id === id);
+  }
+
+  /** If this fails, the next start finds the damage again. */
+  async #setDamagedAside(id: string, file: string): Promise<void> {
+    const { logger } = this.#options;
+    logger.error("a snapshot is corrupt; moving it to raft/damaged", { id, file });
+    await this.setAside({ id }).catch((error: unknown) => {
+      logger.warn("failed to move a snapshot", { id, error: messageOf(error) });
+    });
   }
 
   #sink(created: StoredSnapshot, file: DiskFile): SnapshotSink {
@@ -128,7 +202,7 @@ class FileSnapshotStore implements SnapshotStore {
         const stored = { ...created, sizeBytes, crc: text };
         await this.#options.disk.replace(
           `${this.#root}/${created.id}/meta.json`,
-          Buffer.from(`${JSON.stringify(metaJson(stored))}\n`),
+          encodeCheckedJson(metaJson(stored)),
         );
         this.#inProgress.delete(created.id);
         await this.#retain(stored);
@@ -163,29 +237,27 @@ class FileSnapshotStore implements SnapshotStore {
       logger.warn("failed to delete an old snapshot", { id, error: messageOf(error) });
     }
   }
+}
 
-  /** An unreadable snapshot stays on disk: it may be the only copy. */
-  #parse(name: string, bytes: Uint8Array): SnapshotFile | "incomplete" | "unreadable" {
-    try {
-      const meta = JSON.parse(Buffer.from(bytes).toString()) as MetaJson;
-      if (meta.CRC === null) return "incomplete";
-      const counts = [meta.Index, meta.Term, meta.ConfigurationIndex, meta.Size];
-      if (!counts.every((count) => Number.isSafeInteger(count) && count >= 0)) {
-        throw new Error("invalid number");
-      }
-      return {
-        id: name,
-        index: meta.Index,
-        term: meta.Term,
-        configuration: fromWireConfiguration(meta.Configuration),
-        configurationIndex: meta.ConfigurationIndex,
-        sizeBytes: meta.Size,
-        crc: meta.CRC,
-      };
-    } catch (error) {
-      this.#options.logger.warn("unreadable snapshot", { id: name, error: messageOf(error) });
-      return "unreadable";
-    }
+/** Earlier versions and Consul write no checksum; the name of the directory still confirms their position. */
+function parseMeta(name: string, bytes: Uint8Array): SnapshotFile | "incomplete" | "damaged" {
+  const meta = decodeCheckedJson(bytes, () => true) as MetaJson | undefined;
+  if (meta?.CRC === null) return "incomplete";
+  if (meta === undefined || !name.startsWith(`${meta.Term}-${meta.Index}-`)) return "damaged";
+  const counts = [meta.Index, meta.Term, meta.ConfigurationIndex, meta.Size];
+  if (!counts.every((count) => Number.isSafeInteger(count) && count >= 0)) return "damaged";
+  try {
+    return {
+      id: name,
+      index: meta.Index,
+      term: meta.Term,
+      configuration: fromWireConfiguration(meta.Configuration),
+      configurationIndex: meta.ConfigurationIndex,
+      sizeBytes: meta.Size,
+      crc: meta.CRC,
+    };
+  } catch {
+    return "damaged";
   }
 }
 
@@ -233,6 +305,10 @@ class MemorySnapshotStore implements SnapshotStore {
     return this.#snapshot?.snapshot;
   }
 
+  get all(): readonly StoredSnapshot[] {
+    return this.newest === undefined ? [] : [this.newest];
+  }
+
   async create(meta: SnapshotMeta): Promise<SnapshotSink> {
     this.#created += 1;
     const id = `${meta.term}-${meta.index}-${this.#created}`;
@@ -257,6 +333,14 @@ class MemorySnapshotStore implements SnapshotStore {
 
   async remove({ id }: StoredSnapshot): Promise<void> {
     if (this.newest?.id === id) this.#snapshot = undefined;
+  }
+
+  setAside(snapshot: StoredSnapshot): Promise<void> {
+    return this.remove(snapshot);
+  }
+
+  async verify({ id }: StoredSnapshot): Promise<boolean> {
+    return this.newest?.id === id;
   }
 
   read({ id }: StoredSnapshot): AsyncIterable<Uint8Array> {

@@ -108,8 +108,40 @@ export async function sendNewestSnapshot(
   const members = { configuration, configurationIndex };
   const request = { kind: "installSnapshot", ...position, ...members, sizeBytes } as const;
   logger.info("sending snapshot", { peer: peer.id, id: newest.id });
-  const response = await transport.sendSnapshot(peer, request, snapshots.read(newest));
-  return { response, lastIndex };
+  let isRead = false;
+  const body = async function* (): AsyncGenerator<Uint8Array, void> {
+    isRead = true;
+    yield* snapshots.read(newest);
+  };
+  try {
+    return { response: await transport.sendSnapshot(peer, request, body()), lastIndex };
+  } catch (error) {
+    // The peer can refuse damaged bytes before the checksum is reached.
+    if (isRead) await snapshots.verify(newest);
+    throw error;
+  }
+}
+
+/**
+ * Restores the newest snapshot that is intact, and sets damaged ones aside.
+ * @returns undefined if there is none; the state machine is unchanged then
+ */
+export async function restoreNewestSnapshot({
+  snapshots,
+  stateMachine,
+  scheduler,
+}: Pick<SnapshotReceiverOptions, "snapshots" | "scheduler"> & {
+  readonly stateMachine: Pick<StateMachine<unknown>, "restore">;
+}): Promise<StoredSnapshot | undefined> {
+  for (let stored = snapshots.newest; stored !== undefined; stored = snapshots.newest) {
+    try {
+      await stateMachine.restore(paced(snapshots.read(stored), scheduler, "snapshots"));
+      return stored;
+    } catch (error) {
+      if (await snapshots.verify(stored)) throw error;
+    }
+  }
+  return undefined;
 }
 
 export interface ReceivedSnapshot {

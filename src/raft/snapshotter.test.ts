@@ -49,6 +49,7 @@ const SLICE_MS = 0.3;
 function machine(clock: BusyClock): StateMachine<void> {
   return {
     apply: () => {},
+    reset: () => {},
     *snapshot() {
       for (let at = 0; at < SLICES; at += 1) {
         clock.work(SLICE_MS);

@@ -5,7 +5,7 @@
 import { messageOf } from "../errors/index.ts";
 import { paced, type Clock, type Logger, type Random, type Scheduler } from "../platform/index.ts";
 import { RaftError, type SnapshotStore, type StateMachine, type StoredSnapshot } from "./api.ts";
-import type { Position } from "./entry.ts";
+import type { Index, Position } from "./entry.ts";
 import type { RaftLog } from "./raft-log.ts";
 import { writeSnapshot } from "./snapshot-stream.ts";
 
@@ -20,6 +20,7 @@ export interface SnapshotterOptions {
   readonly intervalMs: number;
   /** Applied entries since the last snapshot that make the next one due. */
   readonly threshold: number;
+  /** Returns `BEFORE_FIRST` while the state must not be stored. */
   readonly applied: () => Position;
   readonly log: Pick<RaftLog, "configurationAt" | "configurationIndex">;
   readonly onTaken: (snapshot: StoredSnapshot) => void;
@@ -30,6 +31,8 @@ export class Snapshotter implements Disposable {
   #timer: Disposable | undefined;
   #taking: Promise<StoredSnapshot> | undefined;
   #isStopped = false;
+  /** Damaged files lack entries up to this index. */
+  #requiredIndex: Index = 0;
 
   constructor(options: SnapshotterOptions) {
     this.#options = options;
@@ -40,6 +43,21 @@ export class Snapshotter implements Disposable {
   take(): Promise<StoredSnapshot> {
     this.#taking ??= this.#take().finally(() => (this.#taking = undefined));
     return this.#taking;
+  }
+
+  /** Takes a snapshot, now or at the next checks, until one contains this index. */
+  require(index: Index): void {
+    this.#requiredIndex = Math.max(this.#requiredIndex, index);
+    if (this.#isRequired && this.#taking === undefined) void this.#takeIfDue();
+  }
+
+  /** Resolves once no snapshot is being taken. */
+  async idle(): Promise<void> {
+    await this.#taking?.catch(() => undefined);
+  }
+
+  get #isRequired(): boolean {
+    return (this.#options.snapshots.newest?.index ?? 0) < this.#requiredIndex;
   }
 
   [Symbol.dispose](): void {
@@ -57,7 +75,8 @@ export class Snapshotter implements Disposable {
 
   async #takeIfDue(): Promise<void> {
     const { applied, snapshots, threshold, logger } = this.#options;
-    if (applied().index - (snapshots.newest?.index ?? 0) < threshold) return;
+    const count = applied().index - (snapshots.newest?.index ?? 0);
+    if (count < (this.#isRequired ? 1 : threshold)) return;
     try {
       await this.take();
     } catch (error) {
@@ -69,7 +88,10 @@ export class Snapshotter implements Disposable {
     const { snapshots, stateMachine, applied, log, onTaken } = this.#options;
     const { index, term } = applied();
     if (index <= (snapshots.newest?.index ?? 0)) throw new RaftError("nothingToSnapshot");
-    if (log.configurationIndex > index) throw new RaftError("configurationPending");
+    // A pending change can wait for a new voter, which needs the required snapshot.
+    if (log.configurationIndex > index && !this.#isRequired) {
+      throw new RaftError("configurationPending");
+    }
     const { configuration, index: configurationIndex } = log.configurationAt(index);
     // Before any await: the state is that of `index` only now.
     const slices = this.#untilStopped(stateMachine.snapshot());

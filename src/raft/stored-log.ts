@@ -1,31 +1,36 @@
 /**
  * The log on disk: read and repaired when a server starts, or inspected for disaster recovery.
  *
- * A snapshot replaces a log that ends before it or conflicts with it. If entries are corrupt, the log is truncated,
- * and `lost.json` records how far it reached, since the entries may have been acknowledged. Until they are
- * replicated again, the server votes as if it had them, and does not campaign.
+ * A snapshot replaces a log that ends before it or conflicts with it. If entries are corrupt or missing, the log is truncated. The damage
+ * mark records how far it reached, since the entries may have been acknowledged. Until they are replicated again, the server votes as if
+ * it had them, and does not campaign.
  */
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { RollcallError } from "../errors/index.ts";
 import type { Disk, Logger } from "../platform/index.ts";
 import type { SnapshotStore, StoredSnapshot } from "./api.ts";
 import { READ_BYTES_MAX } from "./applier.ts";
 import { isTermExhausted } from "./check-message.ts";
+import { configurationOf, votersOf, type Configuration, type ServerId } from "./configuration.ts";
 import {
-  configurationOf,
-  isVoter,
-  votersOf,
-  type Configuration,
-  type ServerId,
-} from "./configuration.ts";
+  damagedDirectoryOf,
+  NO_DAMAGE,
+  readDamageMark,
+  saveDamageMark,
+  type DamageMark,
+  type Location,
+} from "./damage-mark.ts";
 import {
   BEFORE_FIRST,
   fromWalEntry,
   isMoreUpToDate,
+  latestOf,
+  UNKNOWN_INDEX,
   type Entry,
   type Index,
   type Position,
   type Term,
 } from "./entry.ts";
+import { readKnownVoters } from "./known-voters.ts";
 import { NO_SNAPSHOT, type StoredLog } from "./raft-log.ts";
 import type { Wal } from "./wal/index.ts";
 
@@ -37,39 +42,77 @@ export interface LogStorage {
   readonly logger: Logger;
 }
 
-type LostFileOptions = Pick<LogStorage, "disk" | "directory">;
+interface Loss {
+  readonly reason: string;
+  readonly lost: Position;
+  /** The log is usable before this index; undefined if none of it is. */
+  readonly from: Index | undefined;
+}
 
-/** @throws {RollcallError} `disk/failed` if the server cannot continue from the remaining data */
+/**
+ * @param snapshot the one that the state machine has restored
+ * @throws {RollcallError} `disk/failed` if the log is damaged and no other server has a copy; nothing has changed then
+ */
 export async function readStoredLog(
   storage: LogStorage,
   snapshot: StoredSnapshot | undefined,
-): Promise<{ readonly log: StoredLog; readonly lost: Position }> {
-  const { wal } = storage;
-  if (snapshot !== undefined && !continuesFrom(snapshot, wal)) {
-    await wal.resetTo(snapshot.index, snapshot.term);
-  }
+): Promise<{ readonly log: StoredLog; readonly mark: DamageMark | undefined }> {
+  const { wal, logger, directory } = storage;
   const meta = snapshot ?? NO_SNAPSHOT;
   const gap = missingEntries(meta.index, wal);
-  if (gap !== undefined) throw new RollcallError("disk/failed", gap);
-  const { configurationEntries, corruptAt } = await readConfigurations(wal, meta.index + 1);
-  if (corruptAt === undefined) {
-    const lost = await readLostPosition(storage);
-    return { log: { snapshot: meta, ...logBounds(wal), configurationEntries }, lost };
+  const isUsable = gap === undefined && (snapshot === undefined || continuesFrom(snapshot, wal));
+  const { configurationEntries, corruptAt } = isUsable
+    ? await readConfigurations(wal, meta.index + 1)
+    : { configurationEntries: [], corruptAt: undefined };
+  const voters = await readKnownVoters(storage);
+  const hasRun = snapshot !== undefined || voters !== undefined;
+  const loss = findLoss(wal, { gap, corruptAt, hasRun });
+  let mark = await readDamageMark(storage, wal.hardState.term);
+  if (loss !== undefined) {
+    const { reason } = loss;
+    const latest = configurationEntries.at(-1);
+    const configuration = (latest && configurationOf(latest)) ?? meta.configuration;
+    requireOtherVoters(storage, voters ?? votersOf(configuration).map(({ id }) => id), reason);
+    logger.error("the log is damaged; replicating it again from the other servers", { reason });
+    const known = mark ?? NO_DAMAGE;
+    mark = { ...known, reason, lost: latestOf(known.lost, loss.lost) };
+    await saveDamageMark(storage, mark);
+    await wal.copyFiles(loss.from ?? 0, damagedDirectoryOf(directory));
   }
-  const last = { index: wal.lastIndex, term: wal.term(wal.lastIndex) ?? wal.hardState.term };
-  const noted = await readLostPosition(storage);
-  const lost = isMoreUpToDate(last, noted) ? last : noted;
-  const latest = configurationEntries.at(-1);
-  const configuration = (latest && configurationOf(latest)) ?? meta.configuration;
-  requireOtherVoters(storage, configuration, corruptAt);
-  await saveLostPosition(storage, lost);
-  await wal.truncateFrom(corruptAt);
-  return { log: { snapshot: meta, ...logBounds(wal), configurationEntries }, lost };
+  const isCovered = loss !== undefined && (loss.from ?? 0) <= meta.index;
+  if (!isUsable || isCovered) await wal.resetTo(meta.index, meta.term);
+  else if (loss?.from !== undefined) await wal.truncateFrom(loss.from);
+  return { log: { snapshot: meta, ...logBounds(wal), configurationEntries }, mark };
 }
 
-/** All lost entries are replicated again. */
-export async function clearLostPosition({ disk, directory }: LostFileOptions): Promise<void> {
-  await disk.remove(lostPath(directory));
+/** Returns the entries that the log had, and that the server can no longer use. */
+function findLoss(
+  wal: Wal,
+  found: Readonly<{ gap: string | undefined; corruptAt: Index | undefined; hasRun: boolean }>,
+): Loss | undefined {
+  const { gap, corruptAt, hasRun } = found;
+  const { lastIndex, hardState } = wal;
+  if (hasRun && lastIndex === 0 && hardState.term === 0) {
+    const lost = { index: UNKNOWN_INDEX, term: Number.MAX_SAFE_INTEGER };
+    return { reason: "its log is missing", lost, from: undefined };
+  }
+  const term = wal.term(lastIndex);
+  // Any number of entries can have followed an unreadable last one.
+  const isEndLost = term === undefined && lastIndex >= wal.firstIndex;
+  const index = isEndLost ? UNKNOWN_INDEX : lastIndex;
+  const lost = { index, term: term ?? hardState.term };
+  if (gap !== undefined) return { reason: gap, lost, from: undefined };
+  const from = corruptAt ?? (isEndLost ? lastIndex : undefined);
+  if (from === undefined) return undefined;
+  return { reason: `the log is corrupt from entry ${from} on`, lost, from };
+}
+
+/** Returns the indexes in the file `skipped-entries`, which an operator writes. @throws {RollcallError} `config/invalid` */
+export async function readSkippedEntries({ disk, directory }: Location): Promise<Set<Index>> {
+  const path = `${directory}/skipped-entries`;
+  const text = Buffer.from((await disk.read(path)) ?? []).toString();
+  if (/^[\d\s]*$/.test(text)) return new Set(text.match(/\d+/g)?.map(Number));
+  throw new RollcallError("config/invalid", `${path} must contain only indexes, one on each line`);
 }
 
 /** Whether the log continues the snapshot. An unreadable term does not count as a conflict. */
@@ -85,17 +128,12 @@ export function missingEntries(snapshotIndex: Index, wal: Wal): string | undefin
   return `entries ${snapshotIndex + 1} to ${wal.firstIndex - 1} are neither in a snapshot nor in the log`;
 }
 
-function requireOtherVoters(storage: LogStorage, configuration: Configuration, from: Index): void {
-  const others = votersOf(configuration).filter(({ id }) => id !== storage.id);
-  if (others.length > 0 || !isVoter(configuration, storage.id)) {
-    storage.logger.error("the log is corrupt; replicating it again from the other servers", {
-      from,
-    });
-    return;
-  }
+function requireOtherVoters({ id }: LogStorage, voters: readonly ServerId[], reason: string): void {
+  if (voters.join() !== id) return;
   throw new RollcallError(
     "disk/failed",
-    `the log is corrupt from entry ${from} on, and no other server has a copy`,
+    `${reason}, and no other server has a copy. Run "rollcall recover" to keep what is readable, ` +
+      "or restore a backup on an empty data directory",
   );
 }
 
@@ -137,21 +175,6 @@ async function readConfigurations(
   return { configurationEntries, corruptAt: undefined };
 }
 
-function lostPath(directory: string): string {
-  return `${directory}/lost.json`;
-}
-
-async function saveLostPosition({ disk, directory }: LogStorage, lost: Position): Promise<void> {
-  await disk.replace(lostPath(directory), Buffer.from(JSON.stringify(lost)));
-}
-
-/** Returns the last entry that was lost here and is not replicated again. */
-async function readLostPosition({ disk, directory }: LostFileOptions): Promise<Position> {
-  const bytes = await disk.read(lostPath(directory));
-  if (bytes === undefined) return BEFORE_FIRST;
-  return JSON.parse(Buffer.from(bytes).toString()) as Position;
-}
-
 export interface StoredLogInspection {
   readonly snapshot: StoredSnapshot | undefined;
   /** First index in the log, without the snapshot. */
@@ -161,7 +184,7 @@ export interface StoredLogInspection {
   readonly term: Term;
   readonly configuration: Configuration;
   readonly configurationIndex: Index;
-  /** The last entry that this server lost to corruption, as recorded in `lost.json`. */
+  /** The last entry that this server lost to corruption, as recorded in the damage mark. */
   readonly lost: Position;
   /** Problems of the data. With "fatal", the server cannot start from it. */
   readonly faults: readonly { readonly text: string; readonly severity: "lossy" | "fatal" }[];
@@ -175,13 +198,15 @@ export interface InspectOptions extends Pick<LogStorage, "disk" | "directory" | 
   readonly snapshots: SnapshotStore;
 }
 
-/** @throws {RollcallError} `disk/failed` for I/O errors; corrupt data is reported in `faults` */
+/**
+ * Sets damaged snapshots aside, as a start does.
+ * @throws {RollcallError} `disk/failed` for I/O errors; corrupt data is reported in `faults`
+ */
 export async function inspectStoredLog(options: InspectOptions): Promise<StoredLogInspection> {
   const { wal, snapshots } = options;
+  while (snapshots.newest !== undefined && !(await snapshots.verify(snapshots.newest)));
   const { newest: snapshot } = snapshots;
   const faults: { text: string; severity: "lossy" | "fatal" }[] = [];
-  const snapshotFault = snapshot && (await checkSnapshot(snapshots, snapshot));
-  if (snapshotFault !== undefined) faults.push({ text: snapshotFault, severity: "fatal" });
   const start = snapshot ?? NO_SNAPSHOT;
   const isReplaced = snapshot !== undefined && !continuesFrom(snapshot, wal);
   const gap = isReplaced ? undefined : missingEntries(start.index, wal);
@@ -191,11 +216,17 @@ export async function inspectStoredLog(options: InspectOptions): Promise<StoredL
     const text = `entries ${found.last.index + 1} to ${wal.lastIndex} are unreadable, or follow an unreadable one`;
     faults.push({ text, severity: "lossy" });
   }
-  const lost = await readLostPosition(options);
+  const mark = (await readDamageMark(options, wal.hardState.term)) ?? NO_DAMAGE;
+  const loss = findLoss(wal, { gap: undefined, corruptAt: undefined, hasRun: start.index > 0 });
+  const lost = latestOf(mark.lost, loss?.lost ?? BEFORE_FIRST);
   if (isMoreUpToDate(lost, found.last)) {
-    const text = `entries up to ${lost.index} (term ${lost.term}) were lost to corruption`;
+    const text =
+      lost.index === UNKNOWN_INDEX
+        ? `an unknown number of entries after ${found.last.index} were lost to corruption`
+        : `entries up to ${lost.index} (term ${lost.term}) were lost to corruption`;
     faults.push({ text, severity: "lossy" });
   }
+  if (mark.isStateWrong) faults.push({ text: mark.reason, severity: "lossy" });
   const term = Math.max(wal.hardState.term, found.last.term);
   if (isTermExhausted(term)) {
     const text = `term ${term} leaves no terms for further elections; a recovery repairs it`;
@@ -217,18 +248,6 @@ export async function inspectStoredLog(options: InspectOptions): Promise<StoredL
     },
     read: (from, through) => readEntries(wal, from, through),
   };
-}
-
-async function checkSnapshot(
-  snapshots: SnapshotStore,
-  snapshot: StoredSnapshot,
-): Promise<string | undefined> {
-  try {
-    for await (const _bytes of snapshots.read(snapshot));
-    return undefined;
-  } catch (error) {
-    return messageOf(error);
-  }
 }
 
 interface LatestConfiguration {

@@ -37,6 +37,7 @@ export function toWireRequest(request: Request, self: Peer): RaftRequest {
         PrevLogTerm: request.previousTerm,
         Entries: isHeartbeat(request) ? null : request.entries.map(toWireEntry),
         LeaderCommitIndex: request.commitIndex,
+        ReadIndex: request.readIndex ?? 0,
       };
       return { kind: "appendEntries", body };
     }
@@ -103,6 +104,7 @@ export function fromWireRequest(
         previousTerm: body.PrevLogTerm,
         entries: (body.Entries ?? []).map(fromWireEntry),
         commitIndex: body.LeaderCommitIndex,
+        ...(body.ReadIndex > 0 && { readIndex: body.ReadIndex }),
       };
     case "requestVote":
       return {
@@ -152,6 +154,7 @@ export function toWireResponse(response: Response): RaftResponse {
         NoRetryBackoff: !success,
         ConflictTerm: conflict?.term ?? 0,
         ConflictIndex: conflict?.firstIndex ?? 0,
+        Impaired: response.isImpaired === true,
       };
       return { kind: "appendEntries", error: "", body };
     }
@@ -183,7 +186,9 @@ export function fromWireResponse({ kind, error, body }: RaftResponse): Response 
     case "appendEntries": {
       const { Term: term, Success: success, LastLog: lastIndex } = body;
       const conflict = { term: body.ConflictTerm, firstIndex: body.ConflictIndex };
-      return { kind, term, success, lastIndex, ...(conflict.firstIndex > 0 && { conflict }) };
+      const response = { kind, term, success, lastIndex };
+      if (body.Impaired) return { ...response, isImpaired: true };
+      return conflict.firstIndex > 0 ? { ...response, conflict } : response;
     }
     case "requestVote":
       return { kind, term: body.Term, granted: body.Granted };

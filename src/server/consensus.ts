@@ -5,7 +5,13 @@
 import { refused, RollcallError } from "../errors/index.ts";
 import { formatLastContact } from "../go/index.ts";
 import type { Command } from "../model/index.ts";
-import type { Change, Peer, ReadIndexRequest } from "../raft/index.ts";
+import {
+  CURRENT,
+  type Change,
+  type Condition,
+  type Peer,
+  type ReadIndexRequest,
+} from "../raft/index.ts";
 import type { RaftStats } from "../rpc/index.ts";
 import type { ApplyResult, Store } from "./state/index.ts";
 
@@ -33,8 +39,9 @@ export interface Consensus extends AsyncDisposable {
   readonly appliedTerm: number;
   /** Milliseconds since the last message from a leader: 0 on the leader, undefined if there never was one. */
   readonly lastContactMs: number | undefined;
-  /** Whether the store has reached a leader's commit index, and has not stopped applying since. Stale reads need this. */
-  readonly isCaughtUp: boolean;
+  /** Milliseconds since the store was last known to have all committed entries; undefined if never. */
+  readonly stateAgeMs: number | undefined;
+  readonly condition: Condition;
   readonly members: readonly RaftMember[];
   /** Index of the configuration entry that defines `members`. */
   readonly membersIndex: number;
@@ -72,6 +79,10 @@ export interface Consensus extends AsyncDisposable {
   restore(slices: AsyncIterable<Uint8Array>, index: number, install: () => void): Promise<void>;
   /** Calls the listener after each change of the leader. */
   subscribe(listener: () => void): Disposable;
+  /** Calls the listener after each change of the condition's `kind` or `hasState`. */
+  onCondition(listener: () => void): Disposable;
+  /** Reports that a majority has another state. This server gives up the lead, and repairs itself. Resolves once that is durable. */
+  markDamaged(reason: string): Promise<void>;
 }
 
 /** Term 1 is that of the bootstrap; the first election succeeds. */
@@ -109,7 +120,8 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
     },
     appliedTerm: TERM,
     lastContactMs: 0,
-    isCaughtUp: true,
+    stateAgeMs: 0,
+    condition: CURRENT,
     members: [{ ...self, isVoter: true }],
     membersIndex: 1,
     snapshot: { index: 0, term: 0 },
@@ -131,6 +143,8 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
       lastIndex = Math.max(lastIndex, index) + 2;
     },
     subscribe: () => ({ [Symbol.dispose]: () => {} }),
+    onCondition: () => ({ [Symbol.dispose]: () => {} }),
+    markDamaged: refuse,
     async [Symbol.asyncDispose]() {
       isOpen = false;
     },

@@ -7,6 +7,7 @@ import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { bootstrap, type Entry } from "../raft/index.ts";
 import { toWalEntry } from "../raft/entry.ts";
+import { FILL } from "../raft/wal/segment-format.ts";
 import { encodeCommand } from "./state/index.ts";
 import {
   compareDataDirs,
@@ -132,9 +133,7 @@ test("an inspection changes no files, even if a start would repair them", async 
 /** Removes the end of the last record, as a torn write does. */
 async function tear(path: string): Promise<void> {
   const bytes = Buffer.from((await platform.disk.read(path)) ?? []);
-  let end = bytes.length;
-  while (end > 0 && bytes[end - 1] === 0) end -= 1;
-  await platform.disk.replace(path, bytes.subarray(0, end - 10));
+  await platform.disk.replace(path, bytes.fill(FILL, bytes.length - 10));
 }
 
 test("reports corrupt entries and recovers those before them", async () => {

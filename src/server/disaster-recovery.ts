@@ -128,6 +128,10 @@ function warningCollector(warnings: string[]): Logger {
       // Only a torn write has `bytes`. It was never acknowledged.
       warnings.push(typeof bytes === "number" ? `${message}: the last ${bytes} bytes` : message);
     },
+    error: (message, { id }: { readonly id?: unknown } = {}) => {
+      // Only a snapshot has `id`. The faults of the inspection describe the log.
+      if (typeof id === "string") warnings.push(`snapshot ${id} is corrupt`);
+    },
     named: () => logger,
   };
   return logger;
@@ -210,9 +214,11 @@ export async function recoverAsSingleServer(
   await using _lock = await disk.lock(dataDir, () => {});
   const storage = await openRaftStorage(platform, noLogger, dataDir);
   await using wal = storage.wal;
-  const { state } = wal;
+  const { last, faults } = await inspectStoredLog({ ...storage, disk });
+  const fatal = faults.find(({ severity }) => severity === "fatal");
+  if (fatal !== undefined) throw new RollcallError("disk/failed", fatal.text);
   // Entries after an unreadable one cannot be applied.
-  if (state !== "ok" && state.kind === "corrupt") await wal.truncateFrom(state.fromIndex);
+  await wal.truncateFrom(last.index + 1);
   const { stateMachine } = createFsm({ store: new Store(), random });
   return await recoverCluster({
     ...storage,

@@ -14,10 +14,10 @@ import {
   faultOfCommand,
   isChunk,
   splitCommand,
+  Store,
   type ApplyResult,
   type CommandChunk,
   type SnapshotContent,
-  type Store,
 } from "./state/index.ts";
 
 interface FsmOptions {
@@ -33,8 +33,8 @@ interface FsmOptions {
 export interface Fsm {
   readonly applyCommand: Store["apply"];
   /**
-   * No server stores an entry that it cannot decode: see `faultOf` and `entriesOf`. If `apply` fails all the same, it skips the entry
-   * and logs that, since a server that stopped would stop again after every restart.
+   * No server stores an entry that it cannot decode: see `faultOf` and `entriesOf`. If decoding fails all the same, as for the chunks
+   * of a hostile writer, all servers skip the entry. Any other exception of `apply` reaches Raft, which treats this server as damaged.
    */
   readonly stateMachine: StateMachine<ApplyResult>;
   /** Returns the current state; later commands do not change it. */
@@ -70,17 +70,16 @@ export function createFsm({
     isChunk(extensions) ? chunks.add({ term, data, extensions }) : data;
 
   let skipCount = 0;
-  const skip = ({ index, term, data }: Entry, error: unknown): ApplyResult => {
+  const skip = ({ index, term, data }: Entry, error: RollcallError): ApplyResult => {
     skipCount += 1;
     if (skipCount <= LOGGED_SKIPS_MAX) {
-      const isExpected = error instanceof RollcallError;
       logger.error(
         "skipped a log entry that cannot be applied: its writer is hostile, faulty or newer",
         {
           index,
           term,
           type: data[0],
-          error: isExpected || !(error instanceof Error) ? messageOf(error) : error.stack,
+          error: messageOf(error),
         },
       );
     }
@@ -112,13 +111,20 @@ export function createFsm({
           const command = data === undefined ? undefined : decodeCommand(data);
           return command === undefined ? NOTHING_DONE : apply(entry.index, command);
         } catch (error) {
-          return skip(entry, error);
+          if (error instanceof RollcallError) return skip(entry, error);
+          throw error;
         }
       },
       faultOf: ({ data, extensions }) =>
         isChunk(extensions) ? faultOfChunk(extensions) : rules.faultOfCommand(data),
       snapshot: () => encodeSnapshot(content()),
       restore: async (slices) => install(await decode(slices)),
+      reset: () =>
+        install({
+          tables: new Store().snapshot(),
+          lastIndex: 0,
+          chunks: new ChunkCollector().state,
+        }),
       decode: async (slices) => {
         const received = await decode(slices);
         return () => install(received);

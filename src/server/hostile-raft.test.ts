@@ -107,6 +107,7 @@ const append = (id: string, Type: number, Data = Uint8Array.of(2, 0x80)): RaftRe
     PrevLogTerm: 0,
     Entries: [{ Index: 1, Term: 100, Type, Data, Extensions: null }],
     LeaderCommitIndex: 0,
+    ReadIndex: 0,
   },
 });
 

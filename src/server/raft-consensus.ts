@@ -11,6 +11,7 @@ import {
   RaftError,
   startRaft,
   type Change,
+  type Condition,
   type Configuration,
   type Peer,
   type Raft,
@@ -39,6 +40,8 @@ const LIMITS = {
   uncommittedEntriesMax: 32_768,
 } as const;
 
+const STARTING: Condition = { kind: "behind", reason: "it is starting", hasState: false };
+
 export interface RaftConsensusOptions {
   readonly platform: Platform;
   readonly logger: Logger;
@@ -65,6 +68,11 @@ export interface RaftConsensusOptions {
 export class RaftConsensus implements Consensus {
   readonly #options: RaftConsensusOptions;
   readonly #listeners = new Set<() => void>();
+  readonly #conditionListeners = new Set<() => void>();
+  #stall: string | undefined;
+  /** The start of Raft after it has stopped for a repair. */
+  #restarting: Promise<void> | undefined;
+  #isClosed = false;
   #storage: RaftStorage | undefined;
   #raft: Raft<ApplyResult> | undefined;
   #storedIndex = 0;
@@ -109,8 +117,11 @@ export class RaftConsensus implements Consensus {
   get lastContactMs(): number | undefined {
     return this.#raft?.lastContactMs;
   }
-  get isCaughtUp(): boolean {
-    return this.#raft?.isCaughtUp ?? false;
+  get stateAgeMs(): number | undefined {
+    return this.#raft?.stateAgeMs;
+  }
+  get condition(): Condition {
+    return this.#raft?.condition ?? STARTING;
   }
   get members(): readonly RaftMember[] {
     if (this.#raft === undefined) return [];
@@ -125,8 +136,9 @@ export class RaftConsensus implements Consensus {
   get snapshot(): { readonly index: number; readonly term: number } {
     return this.#storage?.snapshots.newest ?? { index: 0, term: 0 };
   }
-  /** Whether this server has neither log entries nor a snapshot. */
+  /** Whether this server has neither log entries nor a snapshot, and has lost none. */
   get isNew(): boolean {
+    if (this.condition.kind === "damaged") return false;
     return this.#storage?.wal.lastIndex === 0 && this.#storage.snapshots.newest === undefined;
   }
 
@@ -172,11 +184,32 @@ export class RaftConsensus implements Consensus {
       requestReadIndex: options.requestReadIndex,
     });
     this.#raft = raft;
+    raft.setStall(this.#stall);
     this.#subscription = raft.subscribe((event) => {
+      if (event.kind === "condition") return this.#notifyCondition();
+      if (event.kind === "restart") return this.#restart(storage);
       if (event.kind === "failed") options.onFailure(event.error);
       this.#notify();
     });
     this.#notify();
+    this.#notifyCondition();
+  }
+
+  #restart(storage: RaftStorage): void {
+    if (this.#isClosed) return;
+    this.#restarting = this.#run(storage).catch((error: unknown) =>
+      this.#options.onFailure(error as Error),
+    );
+  }
+
+  async markDamaged(reason: string): Promise<void> {
+    await this.#call((raft) => raft.markDamaged(reason));
+  }
+
+  /** See `Raft.setStall`. */
+  setStall(reason: string | undefined): void {
+    this.#stall = reason;
+    this.#raft?.setStall(reason);
   }
 
   /**
@@ -245,7 +278,14 @@ export class RaftConsensus implements Consensus {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
+  onCondition(listener: () => void): Disposable {
+    this.#conditionListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#conditionListeners.delete(listener) };
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true;
+    if (this.#restarting !== undefined) await this.#restarting;
     this.#subscription?.[Symbol.dispose]();
     await this.#raft?.[Symbol.asyncDispose]();
     await this.#storage?.wal[Symbol.asyncDispose]();
@@ -261,6 +301,10 @@ export class RaftConsensus implements Consensus {
     } catch (error) {
       throw error instanceof RaftError ? errorOf(error) : error;
     }
+  }
+
+  #notifyCondition(): void {
+    for (const listener of this.#conditionListeners) listener();
   }
 
   #notify(): void {

@@ -106,7 +106,12 @@ test("measures the last restore, and the age of the first entry that the log sti
   const { clock, meter } = setup();
   const metrics = new ServerMetrics({ clock, meter });
   const restore = () => new Promise<void>((resolve) => clock.after(700, resolve));
-  const machine = metrics.timeRestores({ apply: () => {}, snapshot: () => [], restore });
+  const machine = metrics.timeRestores({
+    apply: () => {},
+    snapshot: () => [],
+    restore,
+    reset() {},
+  });
   await clock.until(machine.restore(Readable.from([])));
   expect(metrics.lastRestoreMs).toBe(700);
 

@@ -87,7 +87,7 @@ export class ServerSnapshots implements Snapshots {
     }
     const isStale = options.consistency === "stale";
     await this.#options.authorize(options.token);
-    if (!isStale || !consensus.isCaughtUp) {
+    if (!isStale || !consensus.condition.hasState) {
       await waitUntilReady();
       await consensus.confirm();
     }
@@ -163,8 +163,8 @@ export class ServerSnapshots implements Snapshots {
 
   #isLocal(options: SnapshotOptions): boolean {
     if (this.#isRemote(options)) return false;
-    const { isLeader, isCaughtUp } = this.#options.consensus;
-    return isLeader || (options.consistency === "stale" && isCaughtUp);
+    const { isLeader, condition } = this.#options.consensus;
+    return isLeader || (options.consistency === "stale" && condition.hasState);
   }
 
   /** Sends a request to the leader or another datacenter, on a connection of its own. */

@@ -173,12 +173,21 @@ describe("corruption of an open log", () => {
     expect(wal.term(2)).toBe(1);
     expect((await wal.read(3, 3, 10_000)).map(({ index }) => index)).toEqual([3]);
     await wal.append([entry(21, 1)]);
-
-    await wal.repair(entries(1, 3, 1));
-    expect(wal.state).toBe("ok");
-    expect(await contents(wal)).toEqual(expectedContents(1, 21));
     platform.disk.crash();
-    expect(await contents(await open())).toEqual(expectedContents(1, 21));
+    const { found, lost } = await contentOf(await open());
+    expect([found.entries.length, lost]).toEqual([20, [2]]);
+  });
+
+  test("is detected by a verification, also for entries that are in memory", async () => {
+    const wal = await openCorruptLog();
+    expect(await wal.verify()).toBe(2);
+    await wal.append([entry(21, 1)]);
+    await platform.disk.remove((await segmentsIn()).at(-1) ?? "");
+    expect(await wal.verify()).toBe(21);
+    platform.disk.crash();
+    // A new segment shows that nothing follows the lost entries.
+    const reopened = await open();
+    expect([reopened.lastIndex, reopened.sizeBytes > 0]).toEqual([21, true]);
   });
 
   test.each<[string, (wal: Wal) => Promise<void>]>([
@@ -200,7 +209,7 @@ describe("corruption of an open log", () => {
     await expect(open()).rejects.toThrow("entries are missing before the next segment");
   });
 
-  test("a missing segment is reported with all its entries, and can be repaired", async () => {
+  test("a missing segment is reported with all its entries", async () => {
     const writing = await open();
     for (let index = 1; index <= 20; index += 1) await writing.append([entry(index, 1)]);
     await writing[Symbol.asyncDispose]();
@@ -213,13 +222,8 @@ describe("corruption of an open log", () => {
     const throughIndex = lost.at(-1) ?? 0;
     expect(wal.state).toEqual({ kind: "corrupt", fromIndex, throughIndex });
     expect(wal.term(fromIndex)).toBeUndefined();
-    await wal.repair(entries(fromIndex, fromIndex, 1));
-    expect(wal.state).toEqual({ kind: "corrupt", fromIndex: fromIndex + 1, throughIndex });
-    expect([fromIndex, fromIndex + 1].map((index) => wal.term(index))).toEqual([1, undefined]);
     await wal[Symbol.asyncDispose]();
     const again = await open();
-    expect(again.state).toEqual({ kind: "corrupt", fromIndex: fromIndex + 1, throughIndex });
-    await again.repair(entries(1, 20, 1));
-    expect(await contents(again)).toEqual(expectedContents(1, 20));
+    expect(again.state).toEqual({ kind: "corrupt", fromIndex, throughIndex });
   });
 });

@@ -112,7 +112,7 @@ export function durabilitySuite(name: string, options: DurabilityOptions): void 
     );
 
     test(
-      "reports only the affected entry after any bit flip, and can repair it",
+      "reports only the affected entry after any bit flip",
       { timeout: TIMEOUT_MS },
       async () => {
         await using subject = await options.make(1);
@@ -220,14 +220,9 @@ async function flipEachBit(
         const range = { kind: "corrupt", fromIndex: index, throughIndex: index };
         expect(wal.state, where).toEqual(index === undefined ? "ok" : range);
         flipped += 1;
-        if (index !== undefined) {
-          corruptions += 1;
-          await wal.repair(model.entries.filter((one) => one.index === index));
-          expect(wal.state).toBe("ok");
-          expect(formatModel((await contentOf(wal)).found)).toEqual(formatModel(model));
-        }
+        if (index !== undefined) corruptions += 1;
         await wal[Symbol.asyncDispose]();
-        // Opening writes to the last segment, repairing to the corrupt one.
+        // Opening and closing write to the last segment and to the small files.
         restored =
           (await filesIn(disk, directory)).size === files.size
             ? changedBy(files, flippedName)
@@ -246,7 +241,7 @@ async function flipEachBit(
 
 function changedBy(files: ReadonlyMap<string, Uint8Array>, flipped: string): string[] {
   const last = [...files.keys()].findLast((name) => name.endsWith(".wal"));
-  return [...new Set([flipped, last ?? flipped])];
+  return [...new Set([flipped, last ?? flipped, "hard-state", "manifest"])];
 }
 
 async function filesIn(disk: Disk, directory: string): Promise<Map<string, Uint8Array>> {

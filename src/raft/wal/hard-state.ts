@@ -7,7 +7,6 @@
  *              | "ROLLVOT" 01| term   | length of vote  | vote, UTF-8   | checksum |     two copies in a row
  *              +-------------+--------+-----------------+---------------+----------+
  */
-import { RollcallError } from "../../errors/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { crc32c } from "./crc32c.ts";
 import type { HardState } from "./wal.ts";
@@ -19,18 +18,12 @@ const NAME = "hard-state";
 
 export const NO_HARD_STATE: HardState = { term: 0, vote: "" };
 
-/**
- * @returns undefined if it was never written
- * @throws {RollcallError} `disk/failed` if both copies are corrupt: the server must not vote again
- */
+/** @returns undefined if the file is missing, or both copies are corrupt */
 export async function readHardState(disk: Disk, directory: string): Promise<HardState | undefined> {
-  const path = `${directory}/${NAME}`;
-  const bytes = await disk.read(path);
+  const bytes = await disk.read(`${directory}/${NAME}`);
   if (bytes === undefined) return undefined;
   const half = Math.floor(bytes.length / 2);
-  const state = decodeCopy(bytes.subarray(0, half)) ?? decodeCopy(bytes.subarray(half));
-  if (state !== undefined) return state;
-  throw new RollcallError("disk/failed", `read ${path}: both copies of term and vote are corrupt`);
+  return decodeCopy(bytes.subarray(0, half)) ?? decodeCopy(bytes.subarray(half));
 }
 
 export function writeHardState(disk: Disk, directory: string, state: HardState): Promise<void> {

@@ -15,7 +15,7 @@ test("TermIndex returns the terms of the remaining entries", () => {
     fc.property(
       fc.nat(5),
       fc.nat(3),
-      operations("push", "truncate", "drop", "setTerm"),
+      operations("push", "truncate", "drop"),
       (base, baseTerm, all) => {
         const terms = new TermIndex(base, baseTerm);
         let known = new Map([[base, baseTerm]]);
@@ -31,14 +31,6 @@ test("TermIndex returns the terms of the remaining entries", () => {
           } else if (kind === "drop" && value <= last) {
             first = Math.max(first, value);
             terms.dropBefore(value);
-          } else if (
-            kind === "setTerm" &&
-            value >= first &&
-            value <= last &&
-            known.get(value) === 0
-          ) {
-            known.set(value, 9);
-            terms.setTerm(value, 9);
           }
           known = new Map([...known].filter(([index]) => index >= first && index <= last));
           expect(terms.lastIndex).toBe(last);
@@ -54,7 +46,7 @@ test("TermIndex returns the terms of the remaining entries", () => {
 
 test("DamagedRanges returns the lowest range of a set of indexes", () => {
   fc.assert(
-    fc.property(operations("push", "truncate", "drop", "remove"), (all) => {
+    fc.property(operations("push", "truncate", "drop"), (all) => {
       const ranges = new DamagedRanges();
       let lost = new Set<number>();
       for (const { kind, value } of all) {
@@ -64,12 +56,9 @@ test("DamagedRanges returns the lowest range of a set of indexes", () => {
         } else if (kind === "truncate") {
           ranges.truncateFrom(value);
           lost = new Set([...lost].filter((index) => index < value));
-        } else if (kind === "drop") {
+        } else {
           ranges.dropBefore(value);
           lost = new Set([...lost].filter((index) => index >= value));
-        } else {
-          ranges.remove(value);
-          lost.delete(value);
         }
         const fromIndex = Math.min(...lost);
         let throughIndex = fromIndex;

@@ -54,20 +54,6 @@ export class TermIndex {
     this.#runs = [{ from: index, term: first?.term ?? 0 }, ...rest];
   }
 
-  /** Sets the term of an entry if it is unknown. */
-  setTerm(index: number, term: number): void {
-    const at = this.#runAt(index);
-    const run = this.#runs[at];
-    if (run === undefined || run.term !== 0 || index > this.#last) return;
-    const end = this.#runs[at + 1]?.from ?? this.#last + 1;
-    const parts = [
-      { from: run.from, term: 0 },
-      { from: index, term },
-      { from: index + 1, term: 0 },
-    ].filter(({ from }, part) => (part === 0 ? from < index : from < end));
-    this.#runs.splice(at, 1, ...parts);
-  }
-
   #runAt(index: number): number {
     let low = 0;
     let high = this.#runs.length - 1;
@@ -159,8 +145,12 @@ export class DamagedRanges {
     return this.#ranges[0];
   }
 
+  get highestIndex(): number {
+    return this.#ranges.at(-1)?.throughIndex ?? 0;
+  }
+
   add(index: number): void {
-    this.remove(index);
+    this.#remove(index);
     this.#ranges.push({ fromIndex: index, throughIndex: index });
     this.#ranges.sort((a, b) => a.fromIndex - b.fromIndex);
     this.#ranges = this.#ranges.reduce<IndexRange[]>((joined, range) => {
@@ -172,7 +162,7 @@ export class DamagedRanges {
     }, []);
   }
 
-  remove(index: number): void {
+  #remove(index: number): void {
     this.#ranges = this.#ranges.flatMap((range) => [
       ...clipped(range, range.fromIndex, index - 1),
       ...clipped(range, index + 1, range.throughIndex),

@@ -80,9 +80,11 @@ class MemoryWal implements Wal {
     this.#firstIndex = index + 1;
   }
 
-  async repair(): Promise<void> {
-    this.#requireOpen();
+  async verify(): Promise<number> {
+    return 0;
   }
+
+  async copyFiles(): Promise<void> {}
 
   async read(from: number, through: number, maxBytes: number): Promise<readonly WalEntry[]> {
     assert(from >= this.#firstIndex && from <= this.lastIndex, "no such entry");

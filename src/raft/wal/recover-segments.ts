@@ -5,12 +5,12 @@
  * index on. Entries that are missing or corrupt are reported.
  *
  * The last batch may not have been synced when the process ended, although it is readable. It is therefore written
- * and synced again. The valid part of a torn batch or of a corrupt segment is copied to a new file for the same
- * reason.
+ * and synced again. A torn or corrupt segment stays as it is: a new one follows it.
  */
 import { RollcallError } from "../../errors/index.ts";
 import type { Disk, DiskFile, Logger } from "../../platform/index.ts";
 import { TermIndex } from "./log-index.ts";
+import type { Extent } from "./manifest.ts";
 import type { FoundSegments } from "./segment-chain.ts";
 import {
   HEADER_BYTES,
@@ -31,6 +31,7 @@ export interface Recovered extends FoundSegments {
 }
 
 interface Found {
+  readonly name: string;
   readonly path: string;
   readonly file: DiskFile;
   readonly header: SegmentHeader;
@@ -40,6 +41,7 @@ export interface RecoverOptions {
   readonly disk: Disk;
   readonly directory: string;
   readonly logger: Logger;
+  readonly extent: Extent;
 }
 
 /** The directory must exist. */
@@ -47,21 +49,24 @@ export async function recoverSegments(options: RecoverOptions): Promise<Recovere
   const found: Found[] = [];
   try {
     await findSegments(options, found);
-    return await recover(found, options.logger);
+    return await recover(found, options);
   } catch (error) {
     for (const { file } of found) await file[Symbol.asyncDispose]();
     throw error;
   }
 }
 
-async function recover(found: readonly Found[], logger: Logger): Promise<Recovered> {
-  const { current, obsolete } = separateObsolete(found);
+async function recover(
+  found: readonly Found[],
+  { logger, extent }: RecoverOptions,
+): Promise<Recovered> {
+  const { current, obsolete } = separateObsolete(found, extent);
   const [first] = current;
   const terms = new TermIndex(first?.header.previousIndex ?? 0, first?.header.previousTerm ?? 0);
   const damaged: number[] = [];
   const segments: Segment[] = [];
   let isAppendable = true;
-  for (const [at, { path, file, header }] of current.entries()) {
+  for (const [at, { name, path, file, header }] of current.entries()) {
     const segment = new Segment({ path, file, header });
     const lastIndex = current[at + 1]?.header.previousIndex;
     checkGap((lastIndex ?? 0) - segment.firstIndex, path);
@@ -70,6 +75,8 @@ async function recover(found: readonly Found[], logger: Logger): Promise<Recover
       sequence: header.sequence,
       firstIndex: segment.firstIndex,
       lastIndex,
+      filledBytes:
+        lastIndex === undefined && name === extent.segments.at(-1) ? extent.filledBytes : 0,
     });
     scan.offsets.forEach((offset, i) => {
       if (offset === 0) damaged.push(segment.firstIndex + i);
@@ -78,7 +85,7 @@ async function recover(found: readonly Found[], logger: Logger): Promise<Recover
     });
     segment.end = scan.end;
     segments.push(segment);
-    if (lastIndex === undefined) isAppendable = await makeAppendable(segment, bytes, scan, logger);
+    if (lastIndex === undefined) isAppendable = await syncLastBatch(segment, bytes, scan, logger);
   }
   return {
     segments,
@@ -99,14 +106,17 @@ function checkGap(entries: number, path: string): void {
 }
 
 /**
- * Opens the segments and deletes temporary files.
+ * Opens the segments and deletes temporary files. A lost segment is created empty, so that its entries are corrupt.
  * @param found receives the segments, in the order of their sequence
  */
 async function findSegments(
-  { disk, directory, logger }: RecoverOptions,
+  { disk, directory, logger, extent }: RecoverOptions,
   found: Found[],
 ): Promise<void> {
-  for (const { name } of (await disk.list(directory)) ?? []) {
+  const names = ((await disk.list(directory)) ?? []).map(({ name }) => name);
+  // Compaction deletes the first segments, but never the last.
+  const first = extent.segments.findIndex((name) => names.includes(name));
+  for (const name of [...new Set([...names, ...extent.segments.slice(first)])].sort()) {
     const path = `${directory}/${name}`;
     if (name.endsWith(".tmp")) await disk.remove(path);
     const named = parseSegmentName(name);
@@ -115,19 +125,24 @@ async function findSegments(
     const read = readSegmentHeader(await file.read(0, HEADER_BYTES));
     const isHeaderValid =
       read?.sequence === named.sequence && read.previousIndex === named.previousIndex;
-    if (!isHeaderValid)
+    if (!names.includes(name)) logger.error("a segment of the log is missing", { path });
+    else if (!isHeaderValid)
       logger.error("corrupt segment header; using the file name instead", { path });
-    found.push({ path, file, header: isHeaderValid ? read : named });
+    found.push({ name, path, file, header: isHeaderValid ? read : named });
   }
 }
 
 /** Separates the segments that later ones have replaced completely. */
-function separateObsolete(found: readonly Found[]): {
+function separateObsolete(
+  found: readonly Found[],
+  { segments }: Extent,
+): {
   readonly current: Found[];
   readonly obsolete: Found[];
 } {
   let current: Found[] = [];
   for (const next of found) {
+    if (next.name < (segments.at(-1) ?? "") && !segments.includes(next.name)) continue;
     const { previousIndex, isReset } = next.header;
     const stays = isReset
       ? []
@@ -137,20 +152,19 @@ function separateObsolete(found: readonly Found[]): {
   return { current, obsolete: found.filter((one) => !current.includes(one)) };
 }
 
-async function makeAppendable(
+/** @returns whether the segment can be appended to */
+async function syncLastBatch(
   { file, path, end, isDamaged }: Segment,
   bytes: Uint8Array,
   { lastBatch, tornBytes, offsets }: Scan,
   logger: Logger,
 ): Promise<boolean> {
-  if (tornBytes > 0) {
-    const entries = offsets.length;
-    logger.warn("removed a torn write", { path, entries, bytes: tornBytes });
-    await file.truncate(end);
+  if (tornBytes > 0 && !isDamaged) {
+    logger.warn("removed a torn write", { path, entries: offsets.length, bytes: tornBytes });
   }
-  // Records of an incomplete batch would look torn after every restart.
-  if (isDamaged || lastBatch.end !== end) return false;
-  await file.write(lastBatch.start, bytes.subarray(lastBatch.start, end));
+  const written = bytes.subarray(lastBatch.start, Math.min(end, lastBatch.end));
+  if (written.length > 0) await file.write(lastBatch.start, written);
   await file.sync();
-  return true;
+  const hasHeader = readSegmentHeader(bytes) !== undefined;
+  return hasHeader && !isDamaged && tornBytes === 0 && lastBatch.end === end;
 }

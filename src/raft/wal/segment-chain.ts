@@ -1,29 +1,34 @@
 /**
  * The segments on disk. Supports one write at a time.
  *
- * A batch is written and synced once, at the end of the last segment. The space there is preallocated with zeros,
- * so that a sync does not have to update the size of the file. A new segment is created atomically.
+ * A batch is written and synced once, at the end of the last segment. The space there is preallocated,
+ * so that a sync does not have to update the size of the file. A new segment is created atomically. The manifest records a new segment or
+ * a larger size after they are durable, and before the write resolves.
  *
  * After a failed write or sync, the file is not written again: the system may have dropped the unwritten data, and
  * report the next sync as successful. The next attempt starts a new segment after the last synced batch.
  */
 import { RollcallError } from "../../errors/index.ts";
 import type { Disk } from "../../platform/index.ts";
+import type { Manifest } from "./manifest.ts";
 import {
+  ALIGNMENT_BYTES,
+  fillFrom,
   HEADER_BYTES,
   recordBytes,
   segmentName,
   writeRecord,
   writeSegmentHeader,
   type BufferPosition,
-  type RecordData,
   type SegmentHeader,
 } from "./segment-format.ts";
-import { readEntry, Segment } from "./segment.ts";
+import { Segment } from "./segment.ts";
 import type { WalEntry } from "./wal.ts";
 
 /** Step of the preallocation. */
 const PREALLOCATED_BYTES = 1024 * 1024;
+/** Large batches preallocate for this number of their kind, since each step also writes the manifest. */
+const PREALLOCATED_BATCHES = 8;
 /** A larger buffer is not reused. */
 const REUSED_BYTES_MAX = 2 * 1024 * 1024;
 
@@ -33,12 +38,13 @@ export interface ChainOptions {
   readonly disk: Disk;
   readonly directory: string;
   readonly segmentMaxBytes: number;
+  readonly manifest: Manifest;
 }
 
 export interface FoundSegments {
   /** In order. The last one is the active one. */
   readonly segments: Segment[];
-  /** Whether the last segment can be appended to. If not, `makeAppendable` rewrites it. */
+  /** Whether the last segment can be appended to. If not, the next write starts a new one. */
   readonly isAppendable: boolean;
   /** Files that later segments have replaced. */
   readonly obsolete: Segment[];
@@ -55,8 +61,12 @@ export class SegmentChain implements AsyncDisposable {
   #nextSequence: number;
   #lastTerm: number;
   #isAppendable: boolean;
-  /** False for a segment that follows a failure, since the disk may be full. */
-  #preallocates = true;
+  /** After a failure the disk may be full: space is preallocated only if it is free. */
+  #hasFailed = false;
+  /** See `Extent`. */
+  #filledBytes: number;
+  /** The entries of the last call of `write` are durable, but the manifest has failed. */
+  #isWritten = false;
   #scratch: Buffer = Buffer.alloc(0);
 
   constructor(options: ChainOptions, found: FoundSegments) {
@@ -66,6 +76,10 @@ export class SegmentChain implements AsyncDisposable {
     this.#obsolete = found.obsolete;
     this.#nextSequence = found.nextSequence;
     this.#lastTerm = found.lastTerm;
+    const { segments, filledBytes } = options.manifest.extent;
+    const active = found.segments.at(-1);
+    const recorded = active?.name === segments.at(-1) ? filledBytes : 0;
+    this.#filledBytes = Math.max(active?.end ?? 0, Math.min(recorded, active?.file.sizeBytes ?? 0));
   }
 
   get firstIndex(): number {
@@ -88,6 +102,49 @@ export class SegmentChain implements AsyncDisposable {
    * @param segmentStart truncates the log first, by starting a segment there
    */
   async write(entries: readonly WalEntry[], segmentStart?: SegmentStart): Promise<void> {
+    try {
+      if (!this.#isWritten) await this.#writeBatch(entries, segmentStart);
+      this.#isWritten = true;
+      if (!this.#isRecorded) await this.saveExtent();
+      this.#isWritten = false;
+    } catch (error) {
+      this.#hasFailed = true;
+      throw error;
+    }
+  }
+
+  /** Starts an empty segment after a torn one. The valid part of its last batch then counts as completely written. */
+  async seal(): Promise<void> {
+    if (this.#isAppendable) return;
+    await this.#rotate(this.#nextStart(), [], 0).catch((error: unknown) => {
+      // The file may exist, and the next write can start its segment at another index.
+      this.#nextSequence += 1;
+      throw error;
+    });
+  }
+
+  /** Writes the manifest, unless it is up to date. That erases the evidence of a truncated last segment. */
+  async saveExtent(): Promise<void> {
+    if (this.#isRecorded) return;
+    const segments = this.#segments.map(({ name }) => name);
+    await this.#options.manifest.saveExtent({ segments, filledBytes: this.#filledBytes });
+  }
+
+  /** Releases the preallocated space before a stop. Any version can then continue the segment. */
+  async trim(): Promise<void> {
+    const active = this.#segments.at(-1);
+    if (active === undefined || !this.#isAppendable) return;
+    this.#filledBytes = active.end;
+    await this.saveExtent();
+    await this.#trimLast();
+  }
+
+  get #isRecorded(): boolean {
+    const { segments, filledBytes } = this.#options.manifest.extent;
+    return filledBytes === this.#filledBytes && segments.at(-1) === this.#segments.at(-1)?.name;
+  }
+
+  async #writeBatch(entries: readonly WalEntry[], segmentStart?: SegmentStart): Promise<void> {
     const active = this.#segments.at(-1);
     const bytes = entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
     // An empty segment accepts a batch of any size.
@@ -123,27 +180,22 @@ export class SegmentChain implements AsyncDisposable {
     }
   }
 
-  /**
-   * Rewrites segments that contain corrupt entries, with `entries` as replacements.
-   * @returns the entries that were used
-   */
-  async repair(
-    entries: readonly WalEntry[],
-    termOf: (index: number) => number | undefined,
-  ): Promise<readonly WalEntry[]> {
-    const byIndex = new Map(entries.map((entry) => [entry.index, entry]));
-    const isWanted = ({ index }: WalEntry): boolean => this.#isDamaged(index);
-    const wanted = entries.filter(isWanted);
-    for (const segment of new Set(wanted.map(({ index }) => this.#segmentOf(index)))) {
-      if (segment !== undefined) await this.#rewrite(segment, byIndex, termOf);
+  /** Marks the entries of segments whose files no longer exist as corrupt. The open files would hide that until a restart. */
+  async findLostFiles(): Promise<void> {
+    const segments = [...this.#segments];
+    const files = (await this.#options.disk.list(this.#options.directory)) ?? [];
+    for (const segment of segments) {
+      if (files.some(({ name }) => name === segment.name)) continue;
+      for (let index = segment.firstIndex; index <= segment.lastIndex; index += 1) {
+        segment.markDamaged(index);
+      }
+      if (segment === this.#segments.at(-1)) this.#isAppendable = false;
     }
-    return wanted.filter((entry) => !isWanted(entry));
   }
 
-  /** Rewrites the last segment if it cannot be appended to. */
-  async makeAppendable(termOf: (index: number) => number | undefined): Promise<void> {
-    const active = this.#segments.at(-1);
-    if (active !== undefined && !this.#isAppendable) await this.#rewrite(active, new Map(), termOf);
+  /** Returns the paths of the segments with `index` and later entries. */
+  filesFrom(index: number): readonly Pick<Segment, "name" | "path">[] {
+    return this.#segments.filter(({ lastIndex }) => lastIndex >= index);
   }
 
   /** Returns at least the first entry, or none if it is corrupt. */
@@ -169,12 +221,12 @@ export class SegmentChain implements AsyncDisposable {
   async #appendTo(active: Segment, entries: readonly WalEntry[], bytes: number): Promise<void> {
     if (entries.length === 0) return;
     const { end, sequence, file } = active;
-    const fileBytes =
-      end + bytes > file.sizeBytes ? this.#preallocatedEnd(end + bytes) : end + bytes;
+    const grows = end + bytes > this.#filledBytes;
+    const fileBytes = grows ? await this.#preallocatedEnd(end + bytes, bytes) : end + bytes;
     const batch = this.#buffer(fileBytes - end);
     const place = { sequence, start: end };
-    const offsets = writeRecords(batch, { place, at: end, records: entries, batches: "one" });
-    batch.fill(0, bytes);
+    const offsets = writeRecords(batch, { place, at: end, entries });
+    const filledBytes = end + fillFrom(batch, bytes);
     try {
       await file.write(end, batch);
       await file.sync();
@@ -184,19 +236,18 @@ export class SegmentChain implements AsyncDisposable {
     }
     for (const offset of offsets) active.push(offset);
     active.end = end + bytes;
+    if (grows) this.#filledBytes = filledBytes;
   }
 
   async #rotate(start: SegmentStart, entries: readonly WalEntry[], bytes: number): Promise<void> {
     const sequence = this.#nextSequence;
     const end = HEADER_BYTES + bytes;
-    this.#preallocates = this.#isAppendable;
-    const content = this.#buffer(this.#preallocatedEnd(end));
+    const content = this.#buffer(await this.#preallocatedEnd(end, bytes));
     const header = { ...start, sequence };
     writeSegmentHeader(content, header);
     const place = { sequence, start: 0 };
-    const batch = { place, at: HEADER_BYTES, records: entries, batches: "one" } as const;
-    const offsets = writeRecords(content, batch);
-    content.fill(0, end);
+    const offsets = writeRecords(content, { place, at: HEADER_BYTES, entries });
+    const filledBytes = fillFrom(content, end);
     this.#isAppendable = false;
     const path = `${this.#options.directory}/${segmentName(header)}`;
     await this.#options.disk.replace(path, content);
@@ -208,6 +259,7 @@ export class SegmentChain implements AsyncDisposable {
     await this.#trimLast();
     this.#truncateAfter(start.isReset ? 0 : start.previousIndex);
     this.#segments.push(segment);
+    this.#filledBytes = filledBytes;
     this.#isAppendable = true;
   }
 
@@ -231,42 +283,19 @@ export class SegmentChain implements AsyncDisposable {
     this.#segments.at(-1)?.truncateAfter(index);
   }
 
-  async #rewrite(
-    segment: Segment,
-    replacements: ReadonlyMap<number, WalEntry>,
-    termOf: (index: number) => number | undefined,
-  ): Promise<void> {
-    const { path, header, firstIndex, lastIndex } = segment;
-    const place = { sequence: header.sequence, start: 0 };
-    const old = await segment.file.read(0, segment.end);
-    const records: RecordData[] = [];
-    for (let index = firstIndex; index <= lastIndex; index += 1) {
-      const existing = readEntry(old, place, segment.offsetOf(index), index)?.entry;
-      records.push(existing ?? replacements.get(index) ?? { index, term: termOf(index) ?? 0 });
-    }
-    const bytes = records.reduce((sum, record) => sum + sizeOf(record), 0);
-    const content = Buffer.alloc(HEADER_BYTES + bytes);
-    writeSegmentHeader(content, header);
-    const offsets = writeRecords(content, { place, at: HEADER_BYTES, records, batches: "each" });
-    const isActive = segment === this.#segments.at(-1);
-    // Until the new file is open, writes to the old one would be lost.
-    if (isActive) this.#isAppendable = false;
-    await this.#options.disk.replace(path, content);
-    const file = await this.#options.disk.open(path, { syncsEachWrite: true });
-    await segment[Symbol.asyncDispose]();
-    const replaced = offsets.map((offset, at) => (records[at]?.bytes === undefined ? 0 : offset));
-    segment.replaceFile(file, replaced, content.length);
-    if (isActive) this.#isAppendable = true;
-  }
-
   /** Returns the size up to which the file is preallocated. */
-  #preallocatedEnd(end: number): number {
-    if (!this.#preallocates) return end;
-    const ahead = end + PREALLOCATED_BYTES;
-    return Math.max(
-      end,
-      Math.min(this.#options.segmentMaxBytes, ahead - (ahead % PREALLOCATED_BYTES)),
-    );
+  async #preallocatedEnd(end: number, batchBytes: number): Promise<number> {
+    const { disk, directory, segmentMaxBytes } = this.#options;
+    const ahead = end + Math.max(PREALLOCATED_BYTES, PREALLOCATED_BATCHES * batchBytes);
+    const size = Math.max(end, Math.min(segmentMaxBytes, ahead - (ahead % PREALLOCATED_BYTES)));
+    if (this.#hasFailed) {
+      const freeBytes = await disk.freeBytes(directory).catch(() => 0);
+      if (freeBytes < 2 * size) return end;
+    }
+    // A write fails repeatedly if a quota is lower than the free space.
+    const allocates = !this.#hasFailed || this.#isAppendable;
+    this.#hasFailed &&= !allocates;
+    return allocates ? size - ((size - end) % ALIGNMENT_BYTES) : end;
   }
 
   #buffer(bytes: number): Buffer {
@@ -278,37 +307,26 @@ export class SegmentChain implements AsyncDisposable {
   #segmentOf(index: number): Segment | undefined {
     return this.#segments.findLast(({ firstIndex }) => firstIndex <= index);
   }
-
-  #isDamaged(index: number): boolean {
-    const segment = this.#segmentOf(index);
-    return segment !== undefined && index <= segment.lastIndex && segment.offsetOf(index) === 0;
-  }
 }
 
 interface RecordBatch {
   readonly place: BufferPosition;
   /** Offset of the first record in the segment. */
   readonly at: number;
-  readonly records: readonly RecordData[];
-  /** "one": all records belong to one batch. "each": each is a batch, for files that are written atomically. */
-  readonly batches: "one" | "each";
+  readonly entries: readonly WalEntry[];
 }
 
-function writeRecords(
-  into: Buffer,
-  { place, at, records, batches }: RecordBatch,
-): readonly number[] {
-  const all = { start: at, end: records.reduce((end, record) => end + sizeOf(record), at) };
+function writeRecords(into: Buffer, { place, at, entries }: RecordBatch): readonly number[] {
+  const batch = { start: at, end: entries.reduce((end, entry) => end + sizeOf(entry), at) };
   const offsets: number[] = [];
   let next = at;
-  for (const record of records) {
+  for (const entry of entries) {
     offsets.push(next);
-    const batch = batches === "one" ? all : { start: next, end: next + sizeOf(record) };
-    next = writeRecord(into, place, next, record, batch);
+    next = writeRecord(into, place, next, entry, batch);
   }
   return offsets;
 }
 
-function sizeOf({ bytes }: RecordData): number {
-  return recordBytes(bytes?.length ?? 0);
+function sizeOf({ bytes }: WalEntry): number {
+  return recordBytes(bytes.length);
 }

@@ -3,7 +3,7 @@
  *
  *     0          40               80
  *     +----------+----------------+----------+----------+- - - -+-----------------------------+
- *     | header   | second copy    | record   | record   |       | preallocated zeros          |
+ *     | header   | second copy    | record   | record   |       | preallocated, filled with 2e|
  *     +----------+----------------+----------+----------+- - - -+-----------------------------+
  *
  *     header   0              8            12      16               24          32   36       40
@@ -21,8 +21,11 @@
  *
  * Checksums are CRC-32C; those of heads also depend on the location of the record. A record is padded with ff to a
  * multiple of 8 bytes. A batch (given by its offsets in the file) was written and synced at once, before any later
- * byte was written. The body is XORed with `mask`, so that no sector of a record is all zeros. Sectors that
+ * byte was written. The body is XORed with `mask`, so that no sector of a record is all zeros or all 2e. Sectors that
  * were never written are, which distinguishes a torn write from corruption (segment-scan.ts).
+ *
+ * Rollcall 1.0.0 preallocated zeros, which cannot be told from a block that the disk has lost. It takes the filled space for a torn
+ * write, because its last four bytes are zeros.
  */
 import { crc32c } from "./crc32c.ts";
 import type { WalEntry } from "./wal.ts";
@@ -32,6 +35,8 @@ export const SECTOR_BYTES = 512;
 export const HEADER_BYTES = 80;
 export const RECORD_HEAD_BYTES = 40;
 export const ALIGNMENT_BYTES = 8;
+/** Each byte of preallocated space. */
+export const FILL = 0x2e;
 
 const MAGIC = Buffer.from("ROLLWAL\x01", "latin1");
 const COPY_BYTES = HEADER_BYTES / 2;
@@ -40,7 +45,7 @@ const RESET_FLAG = 1;
 const PADDING = 0xff;
 const TWO_TO_32 = 0x1_0000_0000;
 
-/** `lost` replaces an entry that was corrupt when its segment was rewritten. */
+/** Rollcall 1.0.0 replaced a corrupt entry by a record of kind `lost`. */
 const KINDS = { entry: 0x65, lost: 0x6c } as const;
 const HEAD_SUM_AT = RECORD_HEAD_BYTES - 4;
 
@@ -70,9 +75,6 @@ export interface RecordHead {
   readonly mask: number;
   readonly bodySum: number;
 }
-
-/** The content of a record; without bytes, it is of kind `lost`. */
-export type RecordData = Omit<WalEntry, "bytes"> & Partial<WalEntry>;
 
 export function segmentName({ sequence, previousIndex }: SegmentHeader): string {
   const firstIndex = previousIndex + 1;
@@ -136,17 +138,17 @@ export function writeRecord(
   into: Buffer,
   { sequence, start }: BufferPosition,
   at: number,
-  { index, term, bytes }: RecordData,
+  { index, term, bytes }: WalEntry,
   batch: Batch,
 ): number {
   const head = at - start;
   const body = head + RECORD_HEAD_BYTES;
-  const length = bytes?.length ?? 0;
+  const length = bytes.length;
   const end = head + recordBytes(length);
-  const mask = bytes === undefined ? 0 : maskFor(bytes, at + RECORD_HEAD_BYTES);
-  if (bytes !== undefined) writeMasked(into, body, bytes, mask);
+  const mask = maskFor(bytes, at + RECORD_HEAD_BYTES);
+  writeMasked(into, body, bytes, mask);
   into.fill(PADDING, body + length, end);
-  into[head] = bytes === undefined ? KINDS.lost : KINDS.entry;
+  into[head] = KINDS.entry;
   into[head + 1] = mask;
   into.writeUInt16LE(0, head + 2);
   into.writeUInt32LE(length, head + 4);
@@ -226,6 +228,13 @@ export function readBody(
   return copy;
 }
 
+/** Fills preallocated space. @returns the offset in `into` up to which no sector is all zeros */
+export function fillFrom(into: Buffer, start: number): number {
+  if (into.length - start < ALIGNMENT_BYTES) return start;
+  into.fill(FILL, start).fill(0, into.length - ALIGNMENT_BYTES / 2);
+  return into.length - ALIGNMENT_BYTES;
+}
+
 function sumOfHead(bytes: Uint8Array, head: number, seed: number): number {
   return crc32c(bytes, head, head + HEAD_SUM_AT, seed);
 }
@@ -236,19 +245,20 @@ function seedOf(sequence: number, at: number): number {
 }
 
 /**
- * Returns a byte that does not fill a whole sector of the body: nearly always 0. A body of more than 128 kB can
- * have a sector for each byte; it is then stored unchanged.
+ * Returns a mask with which no sector of the body looks unwritten: nearly always 0. A body of more than 64 kB can
+ * have a sector for each mask; it is then stored unchanged.
  */
 function maskFor(body: Uint8Array, at: number): number {
   const first = (SECTOR_BYTES - (at % SECTOR_BYTES)) % SECTOR_BYTES;
-  let hasZeros = false;
+  let hasBlank = false;
   for (let sector = first; sector + SECTOR_BYTES <= body.length; sector += SECTOR_BYTES) {
-    hasZeros ||= body[sector] === 0 && isUniform(body, sector);
+    hasBlank ||= (body[sector] === 0 || body[sector] === FILL) && isUniform(body, sector);
   }
-  if (!hasZeros) return 0;
-  const taken = new Set<number | undefined>();
+  if (!hasBlank) return 0;
+  const taken = new Set<number>();
   for (let sector = first; sector + SECTOR_BYTES <= body.length; sector += SECTOR_BYTES) {
-    if (isUniform(body, sector)) taken.add(body[sector]);
+    const byte = body[sector] ?? 0;
+    if (isUniform(body, sector)) taken.add(byte).add(byte ^ FILL);
   }
   for (let mask = 1; mask < 256; mask += 1) if (!taken.has(mask)) return mask;
   return 0;

@@ -1,26 +1,21 @@
 /** Each test damages the bytes of a segment in one way. It is the last segment unless stated otherwise. */
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
-import {
-  HEADER_BYTES,
-  readRecordHead,
-  recordBytes,
-  writeRecord,
-  type RecordData,
-} from "./segment-format.ts";
+import { FILL, HEADER_BYTES, readRecordHead, recordBytes, writeRecord } from "./segment-format.ts";
 import { scanSegment } from "./segment-scan.ts";
 import { contentOf, entry, formatModel, openWithSmallSegments } from "./testkit.ts";
+import type { WalEntry } from "./wal.ts";
 
 const PLACE = { sequence: 7, start: 0 };
 const body = (length: number) => new Uint8Array(length).fill(3);
-const record = (index: number, length = 20): RecordData => ({
+const record = (index: number, length = 20): WalEntry => ({
   index,
   term: 2,
   bytes: body(length),
 });
 
 /** Writes batches, followed by zeros. */
-function segment(...batches: readonly (readonly RecordData[])[]): {
+function segment(...batches: readonly (readonly WalEntry[])[]): {
   readonly bytes: Buffer;
   readonly at: readonly number[];
 } {
@@ -28,7 +23,7 @@ function segment(...batches: readonly (readonly RecordData[])[]): {
   const at: number[] = [];
   let next = HEADER_BYTES;
   for (const batch of batches) {
-    const sizes = batch.map((one) => recordBytes(one.bytes?.length ?? 0));
+    const sizes = batch.map((one) => recordBytes(one.bytes.length));
     const all = { start: next, end: sizes.reduce((end, size) => end + size, next) };
     for (const one of batch) {
       at.push(next);
@@ -39,7 +34,7 @@ function segment(...batches: readonly (readonly RecordData[])[]): {
 }
 
 const scan = (bytes: Uint8Array, lastIndex?: number) =>
-  scanSegment(bytes, { sequence: PLACE.sequence, firstIndex: 1, lastIndex });
+  scanSegment(bytes, { sequence: PLACE.sequence, firstIndex: 1, lastIndex, filledBytes: 0 });
 
 function flip(bytes: Buffer, offset: number, bits = 1): void {
   bytes[offset] = (bytes[offset] ?? 0) ^ bits;
@@ -156,7 +151,7 @@ test("reports corruption in entries that were recovered from a torn batch", asyn
   await written[Symbol.asyncDispose]();
   const [path = ""] = ((await disk.list("/wal")) ?? []).map(({ name }) => `/wal/${name}`);
   const bytes = Buffer.from((await disk.read(path)) ?? []);
-  await disk.replace(path, bytes.subarray(0, bytes.indexOf("entry 4 of")));
+  await disk.replace(path, bytes.fill(FILL, bytes.indexOf("entry 4 of")));
 
   const opened = await openWithSmallSegments(disk, clock, "/wal");
   expect(opened.lastIndex).toBe(3);
@@ -168,7 +163,7 @@ test("reports corruption in entries that were recovered from a torn batch", asyn
   expect(wal.lastIndex).toBe(3);
 });
 
-test("removes the rest of a torn batch before the next write", async () => {
+test("does not write to a segment with the rest of a torn batch", async () => {
   const { disk, clock } = simPlatform({ seed: 1 });
   const written = await openWithSmallSegments(disk, clock, "/wal");
   await written.append([entry(1, 1)]);
@@ -177,9 +172,15 @@ test("removes the rest of a torn batch before the next write", async () => {
   const bytes = Buffer.from((await disk.read(path)) ?? []);
   await disk.replace(path, Buffer.concat([bytes, Buffer.alloc(1000), Buffer.alloc(500, 9)]));
   const wal = await openWithSmallSegments(disk, clock, "/wal");
+  const torn = await disk.read(path);
+  await wal.append([entry(2, 1)]);
   disk.crash();
-  expect((await disk.read(path))?.includes(9)).toBe(false);
+  expect(await disk.read(path)).toEqual(torn?.subarray(0, bytes.length));
   await wal[Symbol.asyncDispose]();
   const again = await openWithSmallSegments(disk, clock, "/wal");
-  expect(formatModel((await contentOf(again)).found)).toEqual(["@0:0", "1:1 entry 1 of term 1"]);
+  expect(formatModel((await contentOf(again)).found)).toEqual([
+    "@0:0",
+    "1:1 entry 1 of term 1",
+    "2:1 entry 2 of term 1",
+  ]);
 });

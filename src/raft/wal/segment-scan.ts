@@ -1,19 +1,21 @@
 /**
  * Finds the entries of a segment, and distinguishes torn writes from corruption.
  *
- * A write that a power failure interrupts is torn: some of its sectors still contain zeros, or the file ends early.
+ * A write that a power failure interrupts is torn: some of its sectors are still blank, or the file ends early.
  * It was never acknowledged, and is removed. An acknowledged entry that is unreadable is corrupt, and must be
  * reported. In both cases a checksum does not match.
  *
  * Batches are written one at a time, each after the previous one is durable. An invalid record is therefore corrupt
  * if anything follows its batch: another segment, or a single byte. In the last batch it is corrupt unless a sector
- * is missing: by the format, a sector of a record is never all zeros.
+ * is missing: by the format, a sector of a record is never blank. Blank is the filler of preallocated space, and zeros only
+ * where the manifest knows of no filler. So a block that the disk has zeroed is corrupt, and so is the end of a truncated file.
  *
  * Assumptions about disks: a sector of 512 bytes is written completely or not at all, or at least up to some byte,
  * and writing a sector does not damage others.
  */
 import {
   ALIGNMENT_BYTES,
+  FILL,
   HEADER_BYTES,
   isBodyValid,
   readRecordHead,
@@ -42,6 +44,8 @@ export interface ScannedSegment {
   readonly firstIndex: number;
   /** The last index before the next segment; undefined for the last segment. */
   readonly lastIndex: number | undefined;
+  /** Of the last segment, from the manifest; 0 if unknown. */
+  readonly filledBytes: number;
 }
 
 /** @param bytes the whole segment */
@@ -53,6 +57,7 @@ class Scanner {
   readonly #bytes: Uint8Array;
   readonly #segment: { readonly sequence: number; readonly start: 0 };
   readonly #lastIndex: number | undefined;
+  readonly #filledBytes: number;
   readonly #offsets: number[] = [];
   readonly #terms: number[] = [];
   #index: number;
@@ -62,7 +67,8 @@ class Scanner {
   #tornBytes = 0;
   #dataEnd: number | undefined;
 
-  constructor(bytes: Uint8Array, { sequence, firstIndex, lastIndex }: ScannedSegment) {
+  constructor(bytes: Uint8Array, { sequence, firstIndex, lastIndex, filledBytes }: ScannedSegment) {
+    this.#filledBytes = filledBytes;
     this.#bytes = bytes;
     this.#segment = { sequence, start: 0 };
     this.#lastIndex = lastIndex;
@@ -72,6 +78,7 @@ class Scanner {
   scan(): Scan {
     const lastIndex = this.#lastIndex ?? Number.POSITIVE_INFINITY;
     while (this.#index <= lastIndex && this.#step(lastIndex));
+    if (this.#mayLackRecords()) this.#push(0, 0);
     return {
       offsets: this.#offsets,
       terms: this.#terms,
@@ -79,6 +86,13 @@ class Scanner {
       lastBatch: this.#batch,
       tornBytes: this.#tornBytes,
     };
+  }
+
+  /** Whether the file is truncated, unless the filler after its last record shows that only unused space is missing. */
+  #mayLackRecords(): boolean {
+    const { length } = this.#bytes;
+    if (length >= this.#filledBytes || this.#terms.at(-1) === 0) return false;
+    return this.#tornBytes > 0 || this.#at + ALIGNMENT_BYTES > length;
   }
 
   /** @returns whether more records can follow */
@@ -109,7 +123,7 @@ class Scanner {
    * restart.
    */
   #isValid(head: RecordHead): boolean {
-    if ((this.#bytes[head.end - 1] ?? 0) === 0) return false;
+    if (head.end > this.#bytes.length || this.#isBlank(head.end - 1, head.end)) return false;
     return isBodyValid(this.#bytes, this.#segment, this.#at, head);
   }
 
@@ -147,10 +161,10 @@ class Scanner {
     if (batchEnd !== undefined && batchEnd !== end) return batchEnd < end;
     const endMin = head?.end ?? this.#at + RECORD_HEAD_BYTES + ALIGNMENT_BYTES;
     if (endMin > end || end % ALIGNMENT_BYTES !== 0) return false;
-    if (this.#isZero(this.#at, this.#at + ALIGNMENT_BYTES)) return false;
+    if (this.#isBlank(this.#at, this.#at + ALIGNMENT_BYTES)) return false;
     for (let from = this.#at; from < end;) {
       const sectorEnd = Math.min(end, from - (from % SECTOR_BYTES) + SECTOR_BYTES);
-      if (this.#isZero(from, sectorEnd)) return false;
+      if (this.#isBlank(from, sectorEnd)) return false;
       from = sectorEnd;
     }
     return true;
@@ -166,17 +180,20 @@ class Scanner {
     return batch?.end;
   }
 
-  /** Returns the offset after the last nonzero byte. */
+  /** Returns the offset after the last byte that is not blank. */
   #end(): number {
     if (this.#dataEnd !== undefined) return this.#dataEnd;
     let end = this.#bytes.length;
-    while (end > 0 && this.#bytes[end - 1] === 0) end -= 1;
+    while (end > 0 && this.#isBlank(end - 1, end)) end -= 1;
     this.#dataEnd = end;
     return end;
   }
 
-  #isZero(start: number, end: number): boolean {
-    for (let at = start; at < end; at += 1) if (this.#bytes[at] !== 0) return false;
+  #isBlank(start: number, end: number): boolean {
+    for (let at = start; at < end; at += 1) {
+      const byte = this.#bytes[at];
+      if (byte !== FILL && (byte !== 0 || at < this.#filledBytes)) return false;
+    }
     return true;
   }
 }

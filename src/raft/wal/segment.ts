@@ -4,6 +4,7 @@ import {
   isBodyValid,
   readBody,
   readRecordHead,
+  segmentName,
   type BufferPosition,
   type SegmentHeader,
 } from "./segment-format.ts";
@@ -19,9 +20,10 @@ export interface SegmentOptions {
 
 export class Segment implements AsyncDisposable {
   readonly path: string;
+  readonly name: string;
   readonly header: SegmentHeader;
   readonly firstIndex: number;
-  file: DiskFile;
+  readonly file: DiskFile;
   /** Offset of the next record. */
   end = 0;
   /** By index from the first; 0 if the entry is corrupt. */
@@ -30,6 +32,7 @@ export class Segment implements AsyncDisposable {
 
   constructor({ path, file, header }: SegmentOptions) {
     this.path = path;
+    this.name = segmentName(header);
     this.file = file;
     this.header = header;
     this.firstIndex = header.previousIndex + 1;
@@ -72,14 +75,6 @@ export class Segment implements AsyncDisposable {
     this.#offsets[index - this.firstIndex] = 0;
   }
 
-  /** Replaces the file by one with the same entries. */
-  replaceFile(file: DiskFile, offsets: readonly number[], end: number): void {
-    this.file = file;
-    this.#offsets = Uint32Array.from(offsets);
-    this.#count = offsets.length;
-    this.end = end;
-  }
-
   /**
    * Returns entries from `from` to at most `through`: at least one, and more while their records have at most
    * `maxBytes`. Stops before a corrupt entry.
@@ -119,7 +114,7 @@ export class Segment implements AsyncDisposable {
 }
 
 /** @returns undefined if there is no valid record of the entry */
-export function readEntry(
+function readEntry(
   bytes: Uint8Array,
   position: BufferPosition,
   at: number,

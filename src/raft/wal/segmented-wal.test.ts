@@ -170,11 +170,23 @@ describe("a write-ahead log", () => {
     expect((await reopen(wal)).hardState).toEqual({ term: 5, vote: "" });
   });
 
+  test("keeps term and vote if their files are lost one after the other", async () => {
+    let wal = await open();
+    await wal.saveHardState({ term: 5, vote: "a" });
+    for (const name of ["hard-state", "manifest", "hard-state"]) {
+      await wal[Symbol.asyncDispose]();
+      await platform.disk.remove(`/wal/${name}`);
+      wal = await open();
+      expect(wal.hardState).toEqual({ term: 5, vote: "a" });
+    }
+  });
+
   test("does not open without term and vote", async () => {
     const wal = await open();
     await wal.append([entry(1, 1)]);
     await wal[Symbol.asyncDispose]();
     await platform.disk.remove("/wal/hard-state");
+    await platform.disk.remove("/wal/manifest");
     await expect(open()).rejects.toMatchObject({ code: "disk/failed", message: /missing/ });
     await platform.disk.replace("/wal/hard-state", Buffer.from("invalid"));
     await expect(open()).rejects.toMatchObject({ code: "disk/failed", message: /corrupt/ });
@@ -242,7 +254,7 @@ describe("batches", () => {
       wal.append([entry(3, 2)]).then(() => order.push("second")),
     ]);
     expect(order).toEqual(["first", "vote", "second"]);
-    expect(calls).toEqual(["write", "sync", "replace", "write", "sync"]);
+    expect(calls).toEqual(["write", "sync", "replace", "replace", "write", "sync"]);
   });
 
   test("keeps all entries in memory until they are durable, regardless of their size", async () => {

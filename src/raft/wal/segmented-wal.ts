@@ -8,10 +8,11 @@
  */
 import { strict as assert } from "node:assert";
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { NO_HARD_STATE, readHardState, writeHardState } from "./hard-state.ts";
 import { DamagedRanges, EntryBuffer, TermIndex } from "./log-index.ts";
+import { Manifest } from "./manifest.ts";
 import { recoverSegments, type Recovered } from "./recover-segments.ts";
 import { SegmentChain } from "./segment-chain.ts";
+import { STALL_MS, StallWatch } from "./stall-watch.ts";
 import { WalWriter } from "./wal-writer.ts";
 import type { HardState, Wal, WalEntry, WalOptions, WalState } from "./wal.ts";
 
@@ -20,44 +21,40 @@ const SEGMENT_BYTES_MAX = 16 * 1024 * 1024;
 const SEGMENT_BYTES_LIMIT = 2 ** 31;
 /** Size of the newest entries, which stay in memory for followers that keep up. */
 const RECENT_BYTES_MAX = 4 * 1024 * 1024;
+const VERIFY_BYTES = 256 * 1024;
+const STALLED = {
+  kind: "failed",
+  reason: `a call of the disk has not returned for ${STALL_MS / 1000} s`,
+} as const;
 
 /**
  * @throws {RollcallError} `disk/failed` for I/O errors, or if term and vote are missing, since the server could
  *   then vote twice. Corrupt entries are reported by `state`.
  */
 export async function openWal(options: WalOptions): Promise<Wal> {
-  const { disk, directory, logger, segmentMaxBytes = SEGMENT_BYTES_MAX } = options;
+  const { directory, logger, segmentMaxBytes = SEGMENT_BYTES_MAX } = options;
   assert(segmentMaxBytes <= SEGMENT_BYTES_LIMIT, "offsets have 32 bits");
-  await disk.makeDirectory(directory);
-  const stored = await readHardState(disk, directory);
-  const recovered = await recoverSegments({ disk, directory, logger });
-  const chain = new SegmentChain({ disk, directory, segmentMaxBytes }, recovered);
+  const watch = new StallWatch(options.clock);
+  const disk = watch.watch(options.disk);
   try {
-    const hardState = stored ?? (await createHardState(options, recovered));
-    await chain.makeAppendable((index) => recovered.terms.term(index));
-    await chain.deleteObsolete().catch((error: unknown) => {
-      logger.warn("failed to delete old segments", { error: messageOf(error) });
-    });
-    return new SegmentedWal(options, { chain, recovered, hardState });
+    await disk.makeDirectory(directory);
+    const manifest = await Manifest.open({ disk, directory, logger });
+    const recovered = await recoverSegments({ disk, directory, logger, extent: manifest.extent });
+    const chain = new SegmentChain({ disk, directory, segmentMaxBytes, manifest }, recovered);
+    try {
+      if (recovered.damaged.length === 0) {
+        await chain.seal();
+        await chain.saveExtent();
+      }
+      await chain.deleteObsolete();
+    } catch (error) {
+      logger.warn("failed to update the files of the log", { error: messageOf(error) });
+    }
+    return new SegmentedWal(options, { chain, recovered, manifest, watch });
   } catch (error) {
-    await chain[Symbol.asyncDispose]();
+    watch[Symbol.dispose]();
     throw error;
   }
-}
-
-/**
- * Creates the file for term and vote of a new log, before the first segment. So a log without this file has lost it.
- * @throws {RollcallError} `disk/failed` if there are segments
- */
-async function createHardState(
-  { disk, directory }: WalOptions,
-  { nextSequence }: Recovered,
-): Promise<HardState> {
-  if (nextSequence > 1) {
-    throw new RollcallError("disk/failed", `open ${directory}: term and vote are missing`);
-  }
-  await writeHardState(disk, directory, NO_HARD_STATE);
-  return NO_HARD_STATE;
 }
 
 class SegmentedWal implements Wal {
@@ -70,7 +67,9 @@ class SegmentedWal implements Wal {
   readonly #listeners = new Set<(state: WalState) => void>();
   #terms: TermIndex;
   #firstIndex: number;
-  #hardState: HardState;
+  readonly #manifest: Manifest;
+  readonly #watch: StallWatch;
+  #closed: Promise<void> | undefined;
   #state: WalState = "ok";
 
   constructor(
@@ -78,19 +77,22 @@ class SegmentedWal implements Wal {
     found: {
       readonly chain: SegmentChain;
       readonly recovered: Recovered;
-      readonly hardState: HardState;
+      readonly manifest: Manifest;
+      readonly watch: StallWatch;
     },
   ) {
     this.#options = options;
     this.#chain = found.chain;
     this.#terms = found.recovered.terms;
     this.#firstIndex = found.chain.firstIndex;
-    this.#hardState = found.hardState;
+    this.#manifest = found.manifest;
+    this.#watch = found.watch;
+    this.#watch.onChange = () => this.#updateState();
     for (const index of found.recovered.damaged) this.#damaged.add(index);
     this.#writer = new WalWriter({
       disk: {
         write: (entries, segmentStart) => this.#chain.write(entries, segmentStart),
-        saveHardState: (hardState) => this.#saveHardState(hardState),
+        saveHardState: (hardState) => this.#manifest.saveHardState(hardState),
         settled: () => this.#recent.trimBefore(this.#writer.firstPendingIndex, RECENT_BYTES_MAX),
       },
       clock: options.clock,
@@ -109,7 +111,7 @@ class SegmentedWal implements Wal {
   }
 
   get hardState(): HardState {
-    return this.#hardState;
+    return this.#manifest.hardState;
   }
 
   get state(): WalState {
@@ -183,17 +185,37 @@ class SegmentedWal implements Wal {
     await this.#writer.submit({ kind: "withoutRetry", run });
   }
 
-  async repair(entries: readonly WalEntry[]): Promise<void> {
-    const run = async (): Promise<void> => {
-      const repaired = await this.#chain.repair(entries, (index) => this.term(index));
-      for (const { index, term } of repaired) {
-        this.#damaged.remove(index);
-        this.#terms.setTerm(index, term);
+  async verify(): Promise<number> {
+    await this.#chain.findLostFiles();
+    let hasNew = false;
+    for (let next = this.#firstIndex; next <= this.#chain.lastIndex;) {
+      const from = Math.max(next, this.#chain.firstIndex);
+      const entries = await this.#chain.read(from, this.#chain.lastIndex, VERIFY_BYTES);
+      if (entries.length === 0 && from >= this.#firstIndex && from <= this.lastIndex) {
+        this.#damaged.add(from);
+        hasNew = true;
       }
-      this.#options.logger.info("repaired corrupt entries", { entries: repaired.length });
-      this.#updateState();
-    };
+      next = from + Math.max(1, entries.length);
+    }
+    this.#updateState();
+    // A new segment shows where a damaged one ends. Both small files are written again, whether or not they are intact.
+    const run = async (): Promise<void> => this.#manifest.saveHardState(this.hardState);
     await this.#writer.submit({ kind: "withoutRetry", run });
+    if (hasNew) await this.#writer.submit({ kind: "append", entries: [], bytes: 0 });
+    return this.#damaged.highestIndex;
+  }
+
+  async copyFiles(index: number, directory: string): Promise<void> {
+    const { disk, logger } = this.#options;
+    try {
+      await disk.makeDirectory(directory);
+      for (const { name, path } of this.#chain.filesFrom(index)) {
+        const bytes = await disk.read(path);
+        if (bytes !== undefined) await disk.replace(`${directory}/${name}`, bytes);
+      }
+    } catch (error) {
+      logger.warn("failed to keep a copy of the damaged log", { error: messageOf(error) });
+    }
   }
 
   async read(from: number, through: number, maxBytes: number): Promise<readonly WalEntry[]> {
@@ -216,14 +238,16 @@ class SegmentedWal implements Wal {
     await this.#writer.submit({ kind: "hardState", hardState });
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#writer[Symbol.asyncDispose]();
-    await this.#chain[Symbol.asyncDispose]();
+  [Symbol.asyncDispose](): Promise<void> {
+    return (this.#closed ??= this.#close());
   }
 
-  async #saveHardState(hardState: HardState): Promise<void> {
-    await writeHardState(this.#options.disk, this.#options.directory, hardState);
-    this.#hardState = hardState;
+  async #close(): Promise<void> {
+    this.#watch[Symbol.dispose]();
+    await this.#writer[Symbol.asyncDispose]();
+    // Without this step, the files are as after a crash.
+    if (this.#state === "ok") await this.#chain.trim().catch(() => undefined);
+    await this.#chain[Symbol.asyncDispose]();
   }
 
   #dropBefore(index: number): void {
@@ -251,7 +275,7 @@ class SegmentedWal implements Wal {
   #updateState(): void {
     const { lowest } = this.#damaged;
     const corrupt = lowest === undefined ? "ok" : ({ kind: "corrupt", ...lowest } as const);
-    const state = this.#writer.outage ?? corrupt;
+    const state = this.#watch.isStalled ? STALLED : (this.#writer.outage ?? corrupt);
     if (isSame(state, this.#state)) return;
     this.#state = state;
     if (corrupt !== "ok") this.#options.logger.error("log entries are corrupt", { ...lowest });

@@ -29,9 +29,9 @@ export interface IndexRange {
 }
 
 /**
- * - `full`, `failed`: the disk accepts no writes. Promises stay pending while the log retries.
- * - `corrupt`: the lowest range of entries that are unreadable. `repair` with the same entries from a peer,
- *   `truncateFrom` or `resetTo` ends it.
+ * - `full`, `failed`: the disk accepts no writes, or a call does not return. Promises stay pending while the log retries.
+ * - `corrupt`: the lowest range of entries that are unreadable. `truncateFrom`, `dropThrough` or `resetTo` ends it. If the
+ *   term of the last entry is unknown, any number of further entries can be lost.
  */
 export type WalState =
   | "ok"
@@ -71,11 +71,10 @@ export interface Wal extends AsyncDisposable {
   dropThrough(index: number): Promise<void>;
   /** Removes all entries. The next one has `index + 1`; `term` is that of `index`. */
   resetTo(index: number, term: number): Promise<void>;
-  /**
-   * Replaces corrupt entries. The caller guarantees that `entries` are the original ones. Other entries are
-   * ignored.
-   */
-  repair(entries: readonly WalEntry[]): Promise<void>;
+  /** Reads all entries from the disk. @returns the highest index of a corrupt one; 0 if there is none */
+  verify(): Promise<number>;
+  /** Copies the files with `index` and later entries to a directory, for an operator. A failure is only logged. */
+  copyFiles(index: number, directory: string): Promise<void>;
   /**
    * Returns at least one entry, and more up to `through` while their total size is at most `maxBytes`. Returns none
    * if they are truncated during the read.

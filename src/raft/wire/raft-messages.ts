@@ -58,6 +58,8 @@ const REQUESTS = {
     /** Null in a heartbeat; empty if the request only contains a commit index. */
     Entries: nullable(list(LOG_ENTRY)),
     LeaderCommitIndex: uint64,
+    /** Extension of Rollcall: the index that a current follower has applied. Omitted if 0. */
+    ReadIndex: omitEmpty(uint64),
   }),
   requestVote: struct({
     ...HEADER,
@@ -109,6 +111,8 @@ const RESPONSES = {
     /** Extension of Rollcall: the receiver's term at `PrevLogEntry`, and its first index. Omitted if 0. */
     ConflictTerm: omitEmpty(uint64),
     ConflictIndex: omitEmpty(uint64),
+    /** Extension of Rollcall: the receiver is stalled or damaged. Omitted if false. */
+    Impaired: omitEmpty(bool),
   }),
   requestVote: struct({ ...HEADER, Term: uint64, Peers: nullable(bytes), Granted: bool }),
   installSnapshot: struct({ ...HEADER, Term: uint64, Success: bool }),

@@ -67,6 +67,7 @@ const heartbeat: RaftRequest = {
     PrevLogTerm: 0,
     Entries: null,
     LeaderCommitIndex: 0,
+    ReadIndex: 0,
   },
 };
 
@@ -244,6 +245,10 @@ function format(value: unknown): unknown {
 
 /** Fields that Consul 1.8 does not send, and Rollcall omits if they are empty. */
 function isLeftOut(name: string, field: unknown): boolean {
-  const isEmpty = field === 0 || (field instanceof Uint8Array && field.length === 0);
-  return isEmpty && ["ID", "Addr", "ConflictTerm", "ConflictIndex"].includes(name);
+  const isEmpty =
+    field === 0 || field === false || (field instanceof Uint8Array && field.length === 0);
+  return (
+    isEmpty &&
+    ["ID", "Addr", "ConflictTerm", "ConflictIndex", "ReadIndex", "Impaired"].includes(name)
+  );
 }

@@ -18,7 +18,7 @@ function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex
   const state = {
     isLeader: false,
     appliedIndex: 5,
-    isCaughtUp: true,
+    condition: { hasState: true },
     lastIndex,
     storedIndex: lastIndex,
     lastContactMs: undefined as number | undefined,

@@ -119,7 +119,8 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
   const isReplaying = (): boolean =>
     consensus.appliedIndex < Math.min(consensus.storedIndex, consensus.lastIndex) &&
     (consensus.lastContactMs ?? Infinity) <= Math.min(holdTimeoutMs, clock.now() - startedAt);
-  const hasState = (): boolean => consensus.lastContactMs !== undefined && consensus.isCaughtUp;
+  const hasState = (): boolean =>
+    consensus.lastContactMs !== undefined && consensus.condition.hasState;
   return {
     call: (method, args, options = {}) => {
       const { Consistency: consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;

@@ -43,7 +43,7 @@ const ELECTION_MS = 2000;
 interface LocalReadsOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly consensus: Pick<Consensus, "isLeader" | "isCaughtUp" | "followerRead">;
+  readonly consensus: Pick<Consensus, "isLeader" | "condition" | "followerRead">;
   readonly raftMultiplier: number;
   readonly store: Pick<Store, "view">;
   /** Handles calls with this server's own store. */
@@ -74,7 +74,12 @@ export class LocalReads {
   ): Promise<boolean> | undefined {
     const { consensus, store, hasReadIndex, hasTokens } = this.#options;
     if (consistency === "stale" || routingOf(method) !== "by-consistency") return undefined;
-    if (LEADER_READS.has(method) || !consensus.isCaughtUp || !hasReadIndex() || !hasTokens())
+    if (
+      LEADER_READS.has(method) ||
+      !consensus.condition.hasState ||
+      !hasReadIndex() ||
+      !hasTokens()
+    )
       return undefined;
     if (CA_READS.has(method) && store.view().ca.roots().length === 0) return undefined;
     return consensus.followerRead(consistency === "consistent" ? "round" : "lease");

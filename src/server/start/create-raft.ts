@@ -150,7 +150,11 @@ function createTransport(
  * @throws {RollcallError} `disk/failed`, `config/invalid`
  */
 export async function startRaft(setup: ServerSetup, consensus: RaftConsensus): Promise<void> {
-  const { platform, logger, config, metrics } = setup;
+  const { platform, logger, config, metrics, memory } = setup;
+  const reportHeap = (): void =>
+    consensus.setStall(memory.isHeapFull ? "its memory is nearly full" : undefined);
+  memory.heapListeners.add(reportHeap);
+  reportHeap();
   const storage = await openRecoveredRaftStorage(platform, logger, config.dataDir);
   await consensus.start(metrics.timeLogWrites(storage));
 }

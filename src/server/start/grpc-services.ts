@@ -34,7 +34,7 @@ export async function loadGrpcServices(
     config,
     logger: logger.named("grpc"),
     findInstance: instances.find,
-    isCaughtUp: () => raft.consensus.isCaughtUp,
+    isCaughtUp: () => raft.consensus.condition.hasState,
     readyServers: () =>
       raft.consensus.members.flatMap(({ id, isVoter }) => {
         const server = lookup.byId(id);

@@ -1,0 +1,60 @@
+/**
+ * A leader that is stalled or damaged gives up the lead. Followers report their own condition in the responses to heartbeats, so a fault
+ * that all servers share causes no election.
+ */
+import type { ServerId } from "./configuration.ts";
+import type { CoreState, Leadership, Progress } from "./core-state.ts";
+import { NO_CALL, type Impairment } from "./effects.ts";
+import {
+  becomeFollower,
+  mostUpToDateVoter,
+  onTransfer,
+  requestCampaign,
+  shortenElectionTimeout,
+} from "./election.ts";
+
+/** Time between two transfers of a stalled leader, in election timeouts. Each refuses writes for up to one. */
+const RETRY_TIMEOUTS = 3;
+/** A follower that was impaired within this time, in election timeouts, probably shares the fault of a stalled leader. */
+const RECOVERY_TIMEOUTS = 10;
+/** Limits the election timeout after a repair, in heartbeat timeouts: the cluster may have waited for this server. */
+const REPAIRED_TIMEOUT_FACTOR = 0.1;
+
+export function onImpairment(core: CoreState, impairment: Impairment | undefined): void {
+  const isRepaired = core.impairment === "damaged" && impairment !== "damaged";
+  core.impairment = impairment;
+  if (isRepaired && core.leader === undefined) {
+    shortenElectionTimeout(core, REPAIRED_TIMEOUT_FACTOR);
+  }
+  if (impairment === "damaged" && core.role !== "follower") resign(core);
+  handOver(core);
+}
+
+/** Starts a transfer if this server leads, is stalled, and has a successor. */
+export function handOver(core: CoreState): void {
+  const { leadership, now, options } = core;
+  if (leadership === undefined || core.impairment === undefined) return;
+  if (core.refusal !== undefined || now < leadership.handOverAt) return;
+  const to = successorOf(core, leadership, RECOVERY_TIMEOUTS * options.electionTimeoutMs);
+  if (to === undefined) return;
+  leadership.handOverAt = now + RETRY_TIMEOUTS * options.electionTimeoutMs;
+  onTransfer(core, NO_CALL, to);
+}
+
+/** Steps down at once, since this state must answer nothing. A successor saves the others their election timeout. */
+function resign(core: CoreState): void {
+  const to = core.leadership && successorOf(core, core.leadership, 0);
+  if (to !== undefined) requestCampaign(core, to);
+  becomeFollower(core, core.term, undefined);
+}
+
+function successorOf(
+  core: CoreState,
+  leadership: Leadership,
+  recoveryMs: number,
+): ServerId | undefined {
+  const { now, options } = core;
+  const isFit = ({ answeredAt, impairedAt }: Progress): boolean =>
+    now - answeredAt < options.leaseTimeoutMs && now - impairedAt >= recoveryMs;
+  return mostUpToDateVoter(core, leadership, isFit);
+}

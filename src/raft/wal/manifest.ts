@@ -1,0 +1,117 @@
+/**
+ * The file `manifest`: which segments the log has, and how long the last one is. Without it, a lost or truncated file would look like
+ * entries that were never written. It is replaced before an entry outside of its bounds is acknowledged: about once a megabyte.
+ *
+ * It also has a copy of term and vote, so that the loss of either this file or `hard-state` loses nothing.
+ */
+import { RollcallError } from "../../errors/index.ts";
+import type { Disk, Logger } from "../../platform/index.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "./checked-json.ts";
+import { NO_HARD_STATE, readHardState, writeHardState } from "./hard-state.ts";
+import { parseSegmentName } from "./segment-format.ts";
+import type { HardState } from "./wal.ts";
+
+export interface Extent {
+  /** File names, in order. The first ones may have been deleted since, after a snapshot. */
+  readonly segments: readonly string[];
+  /** The last segment has at least this size, and no sector of zeros before it. */
+  readonly filledBytes: number;
+}
+
+interface Content extends Extent {
+  readonly hardState: HardState;
+}
+
+interface ManifestOptions {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly logger: Logger;
+}
+
+const NAME = "manifest";
+
+/** Supports one write at a time. */
+export class Manifest {
+  readonly #options: ManifestOptions;
+  #content: Content;
+
+  private constructor(options: ManifestOptions, content: Content) {
+    this.#options = options;
+    this.#content = content;
+  }
+
+  /**
+   * Reads both files, and rewrites them if they differ. Rollcall 1.0.0 wrote no manifest.
+   * @throws {RollcallError} `disk/failed` if there are segments, but neither file is readable: the server could vote twice
+   */
+  static async open(options: ManifestOptions): Promise<Manifest> {
+    const { disk, directory, logger } = options;
+    const bytes = await disk.read(`${directory}/${NAME}`);
+    const stored = decodeCheckedJson(bytes) as Content | undefined;
+    const own = await readHardState(disk, directory);
+    const copy = stored?.hardState;
+    const hardState = newerOf(own, copy);
+    if (hardState === undefined && !(await isNew(options))) {
+      throw new RollcallError(
+        "disk/failed",
+        `open ${directory}: term and vote are missing or corrupt. If other servers have the data, ` +
+          "start this one with an empty data directory. Otherwise restore a backup",
+      );
+    }
+    const content = { segments: [], filledBytes: 0, ...stored, hardState: NO_HARD_STATE };
+    const manifest = new Manifest(options, { ...content, ...(hardState && { hardState }) });
+    if (own !== undefined && own.term === copy?.term && own.vote === copy.vote) return manifest;
+    if (own === undefined ? stored !== undefined : stored === undefined && bytes !== undefined) {
+      const file = own === undefined ? "hard-state" : NAME;
+      logger.error("a file of the log is missing or corrupt; writing it again", { file });
+    }
+    await manifest.saveHardState(manifest.hardState).catch((error: unknown) => {
+      // A server with a full disk must start. Its next vote writes both files.
+      if (hardState === undefined) throw error;
+    });
+    return manifest;
+  }
+
+  get extent(): Extent {
+    return this.#content;
+  }
+
+  get hardState(): HardState {
+    return this.#content.hardState;
+  }
+
+  saveExtent(extent: Extent): Promise<void> {
+    return this.#save({ ...this.#content, ...extent });
+  }
+
+  async saveHardState(hardState: HardState): Promise<void> {
+    const { disk, directory } = this.#options;
+    const content = { ...this.#content, hardState };
+    const writes = [writeHardState(disk, directory, hardState), this.#write(content)];
+    // A retry must not overtake a write of this attempt.
+    await Promise.allSettled(writes);
+    await Promise.all(writes);
+    this.#content = content;
+  }
+
+  async #save(content: Content): Promise<void> {
+    await this.#write(content);
+    this.#content = content;
+  }
+
+  #write(content: Content): Promise<void> {
+    const { disk, directory } = this.#options;
+    return disk.replace(`${directory}/${NAME}`, encodeCheckedJson(content));
+  }
+}
+
+/** A crash can leave the new value in only one of the files. */
+function newerOf(a: HardState | undefined, b: HardState | undefined): HardState | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  return b.term > a.term || (b.term === a.term && a.vote === "") ? b : a;
+}
+
+async function isNew({ disk, directory }: ManifestOptions): Promise<boolean> {
+  const files = (await disk.list(directory)) ?? [];
+  return !files.some(({ name }) => name === "hard-state" || parseSegmentName(name) !== undefined);
+}

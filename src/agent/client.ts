@@ -7,7 +7,9 @@ import { DisposableScope, type Logger, type Platform } from "../platform/index.t
 import {
   AclClient,
   clientDelegate,
+  DEFAULT_QUERY,
   dialServer,
+  isOutdated,
   knownServer,
   noServers,
   requestRestore,
@@ -72,7 +74,8 @@ export function startClient(options: ClientOptions): Client {
       logger,
       datacenter,
       dial: tls.connect,
-      onGoAway: (server) => servers.demote(server),
+      blocking: config,
+      onUnavailable: (server) => servers.demote(server),
       onRefused: tls.refused,
       timeoutMs: () => currentConfig().limits.rpcClientTimeoutMs,
     }),
@@ -83,7 +86,13 @@ export function startClient(options: ClientOptions): Client {
       clock,
       random: random.fork("servers"),
       memberCount,
-      ping: (server) => pool.call(server, "Status.Ping", {}, { timeoutMs: PING_TIMEOUT_MS }),
+      holdTimeoutMs,
+      isCurrent: (server) =>
+        pool.call(server, "Session.Get", PROBE, { timeoutMs: PROBE_TIMEOUT_MS }).then(
+          ({ meta }) => !isOutdated(meta),
+          () => false,
+        ),
+      interrupt: (server, reason) => pool.interrupt(server, reason),
     }),
   );
   let isLeaving = false;
@@ -92,6 +101,7 @@ export function startClient(options: ClientOptions): Client {
       clock,
       random,
       logger,
+      datacenter,
       holdTimeoutMs,
       servers,
       pool,
@@ -127,7 +137,7 @@ export function startClient(options: ClientOptions): Client {
     snapshots: {
       save: async (request) => requestSnapshot(await dialAny(), withDatacenter(request), clock),
       restore: async (archive, request) =>
-        requestRestore(await dialAny(), withDatacenter(request), archive),
+        requestRestore(await dialAny(), withDatacenter(request), archive, clock),
     },
     markAsJoining: () => servers.markAsJoining(),
     fireEvent: async (event) => pool.call(current(), "Internal.EventFire", event),
@@ -160,4 +170,10 @@ export function startClient(options: ClientOptions): Client {
   };
 }
 
-const PING_TIMEOUT_MS = 10_000;
+/** A query that all servers answer without a permission, and at no cost. Its reply has the age of their state. */
+const PROBE = {
+  ...DEFAULT_QUERY,
+  Consistency: "stale",
+  SessionID: "00000000-0000-0000-0000-000000000000",
+} as const;
+const PROBE_TIMEOUT_MS = 10_000;

@@ -10,6 +10,7 @@ export const ERRORS = {
   "request/not-found": { status: 404, text: "Not found" },
   "request/too-large": { status: 413, text: "Request body too large" },
   "request/rate-limited": { status: 429, text: "Rate limit reached, try again later" },
+  /** Concerns the agent that returns it, not the request: client agents use another server. */
   "request/overloaded": { status: 503, text: "Overloaded" },
   "storage/full": { status: 507, text: "The storage is full" },
   "request/aborted": { status: 499, text: "Client closed the connection" },

@@ -18,6 +18,7 @@ function startCache(settings = testConfig.cache, createReply = (reply: object): 
   const servers = {
     index: 1,
     error: undefined as Error | undefined,
+    ageMs: 0,
     callCount: 0,
     blockedCount: 0,
   };
@@ -30,7 +31,7 @@ function startCache(settings = testConfig.cache, createReply = (reply: object): 
       servers.blockedCount -= 1;
     }
     if (servers.error !== undefined) throw servers.error;
-    const meta = { Index: servers.index, KnownLeader: true, LastContactMs: 0 };
+    const meta = { Index: servers.index, KnownLeader: true, LastContactMs: servers.ageMs };
     return createReply({ value: {}, meta });
   };
   const cache = new AgentCache({
@@ -96,6 +97,21 @@ describe("a result that can block", () => {
     await cache.change({ error: undefined });
     await cache.clock.run(30_000);
     expect(await cache.read("a")).toBe("1 age 0");
+  });
+
+  test("counts the time in which a failure was not noticed", async () => {
+    using cache = startCache();
+    await cache.read("a");
+    await cache.clock.run(100_000);
+    await cache.change({ error: noLeader });
+    expect(await cache.read("a")).toBe("1 age 30000");
+  });
+
+  test("has the age of a server that knows a leader and does not keep up", async () => {
+    using cache = startCache();
+    await cache.read("a");
+    await cache.change({ ageMs: 9000 });
+    expect(await cache.read("a")).toBe("1 age 9000");
   });
 
   test("is discarded when the servers refuse the token", async () => {

@@ -2,7 +2,7 @@
  * The agent cache (Consul HTTP API, "Agent Caching"): results of `?cached`, of DNS with `use_cache`, and the intentions that authorize
  * connections. It returns them without a call to the servers, and so also while no server responds.
  *
- * Blocking queries refresh most results in the background. Their age is 0 until these queries fail. Prepared queries and the list of
+ * Blocking queries refresh most results in the background. Their age is 0 until these queries fail, or return an outdated result. Prepared queries and the list of
  * datacenters cannot block: they are fetched again when a caller finds them too old.
  */
 import { ALLOW_ALL, type Authorizer, type PermissionSource } from "../acl/index.ts";

@@ -1,9 +1,9 @@
 /**
  * Errors of remote calls. They are sent as text only: `errorOfText` recovers their codes. `CallFailure` is the error
- * of a call without a reply.
+ * of a call without a reply. `serverFaultOf` says whether an error concerns the server or the request.
  */
 import { messageOf, refused, RollcallError, type ErrorCode } from "../errors/index.ts";
-import { codeOfLimitMessage } from "../limits/index.ts";
+import { codeOfLimitMessage, heapFull } from "../limits/index.ts";
 
 /** Each forwarding server adds this prefix. */
 const PREFIX = "rpc error making call: ";
@@ -11,6 +11,8 @@ const PREFIX = "rpc error making call: ";
 const RATE_LIMIT_OF_AGENT = "RPC rate limit exceeded";
 const RATE_LIMIT_OF_SERVER = "rate limit exceeded, try again later or against a different server";
 const RATE_LIMIT_OF_LEADER = "rate limit exceeded for operation that can only be performed by";
+const TOKENS_NOT_REPLICATED = "This server has not replicated the latest tokens yet. Retry later.";
+const NOT_SENT = "rpc error getting client: ";
 
 /** The prefixes of forwarding servers, and those of Consul for errors of Raft. */
 const PREFIXES =
@@ -32,6 +34,7 @@ const CLUSTER_CODES: CodesByText = [
   // Sent by a former leader: it has not accepted the command either.
   ["node is not the leader", "raft/no-leader"],
   ["ACL support disabled", "feature/disabled"],
+  [TOKENS_NOT_REPLICATED, "request/overloaded"],
 ];
 /** Other errors, by any part of their texts. The first match applies. */
 const CODES: CodesByText = [
@@ -99,12 +102,14 @@ export const serverRateLimited = (retry: "elsewhere" | "later"): RollcallError =
   );
 
 /** Whether a server has refused the call because of its rate limit, and another one may accept it. */
-export const isServerRateLimited = (error: unknown): boolean =>
-  hasCause(error, RATE_LIMIT_OF_SERVER);
+const isServerRateLimited = (error: unknown): boolean => hasCause(error, RATE_LIMIT_OF_SERVER);
 
 /** Whether another server has refused a write because of its rate limit as the leader. */
 export const isLeaderRateLimited = (error: unknown): boolean =>
   hasCause(error, RATE_LIMIT_OF_LEADER) && messageOf(error).startsWith(PREFIX);
+
+export const tokensNotReplicated = (): RollcallError =>
+  new RollcallError("request/overloaded", TOKENS_NOT_REPLICATED);
 
 /** The error of a gRPC call to a server that closes the connection at its first byte. */
 export const NO_GRPC = "The request reached a server that does not support it, such as Consul 1.8";
@@ -128,7 +133,7 @@ export class CallFailure extends RollcallError {
 }
 
 export function notSent(cause: unknown): CallFailure {
-  return new CallFailure("not sent", `rpc error getting client: ${textOf(cause)}`, { cause });
+  return new CallFailure("not sent", `${NOT_SENT}${textOf(cause)}`, { cause });
 }
 export function unknownOutcome(cause: unknown): CallFailure {
   return new CallFailure("unknown", `${PREFIX}${textOf(cause)}`, { cause });
@@ -145,6 +150,44 @@ export class TimedOut extends CallFailure {
 export function outcomeOf(error: unknown): Outcome | undefined {
   return error instanceof CallFailure ? error.outcome : undefined;
 }
+
+/** A server returns these before it handles a call. */
+const REFUSALS = [RATE_LIMIT_OF_SERVER, heapFull().text, "Not ready to serve consistent reads"];
+/** The errors of a connection on which the other side has been silent for seconds. */
+const SILENCES = ["keepalive timeout", "connection write timeout", `${NOT_SENT}i/o timeout`];
+
+/** Whether the called server, or the one to which it has forwarded the call, has been silent for seconds. */
+export const isSilence = (error: unknown): boolean =>
+  SILENCES.some((cause) => hasCause(error, cause));
+
+/** Returns the outcome of a call that has failed because of its connection or of an election; undefined for other errors. */
+export function interruptionOf(error: unknown): Outcome | undefined {
+  if (isNoLeader(error)) return "not sent";
+  return isLeadershipLost(error) ? "unknown" : outcomeOf(error);
+}
+
+/**
+ * Returns the outcome of a call whose error concerns the server, so that another one may succeed. Undefined: the error concerns the request.
+ * @param target "remote": the server has forwarded the call to another datacenter, whose failures do not concern it
+ */
+export function serverFaultOf(error: unknown, target: "own" | "remote"): Outcome | undefined {
+  const outcome = interruptionOf(error);
+  if (outcome !== undefined) return outcome;
+  if (REFUSALS.some((cause) => hasCause(error, cause))) return "not sent";
+  // The limit of a reply applies after its write.
+  if (isOverloaded(error)) return "unknown";
+  if (target === "remote") return undefined;
+  // The server cannot reach its leader.
+  if (hasCause(error, NOT_SENT)) return "not sent";
+  return isSilence(error) ? "unknown" : undefined;
+}
+
+/** Whether the server lacks memory or time. The rate limit of the leader applies to all servers. */
+export const isOverloaded = (error: unknown): boolean =>
+  isServerRateLimited(error) ||
+  (error instanceof RollcallError &&
+    error.code === "request/overloaded" &&
+    !hasCause(error, RATE_LIMIT_OF_LEADER));
 
 /** Consul's text comes first, since clients match it. */
 const UNKNOWN_EFFECT = " (the write may have taken effect: read the data before you repeat it)";

@@ -9,7 +9,7 @@ import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
 import type { GrpcCalls } from "./grpc-call.ts";
 import type { IncompleteReplies } from "./incomplete-replies.ts";
 import { decodeReply, wireNameOf, type Encoding, type Method } from "./methods/method.ts";
-import { METHODS, type RemoteMethodName, type RemoteMethods } from "./methods/table.ts";
+import { isMovable, METHODS, type RemoteMethodName, type RemoteMethods } from "./methods/table.ts";
 import { rpcMessageArena, writeRpcRequestHeader } from "./wire/index.ts";
 import { YamuxSession } from "./yamux-session.ts";
 
@@ -38,6 +38,10 @@ interface ClientConnectionOptions {
   readonly onGoAway: () => void;
   /** Called when the connection can no longer be used. */
   readonly onClosed: () => void;
+  /** Called when the connection fails. */
+  readonly onLost: () => void;
+  /** Returns the time until the reply to a call with these arguments must begin; undefined for no limit. */
+  readonly waitMaxMs: (args: unknown) => number | undefined;
   /** Called when the server closes the connection before its first reply: it may not accept the certificate. */
   readonly onRefused: (error: string) => void;
 }
@@ -51,6 +55,8 @@ export class ClientConnection implements Disposable {
   #grpc: GrpcCalls | undefined;
   /** The methods that the server has only in gRPC. Consul logs an error for each call of an unknown method. */
   readonly #grpcMethods = new Set<string>();
+  /** The streams of the calls in progress that `interrupt` ends. */
+  readonly #movable = new Set<ClientStream>();
   #calls = 0;
   #isRetired = false;
   #hasReply = false;
@@ -92,6 +98,12 @@ export class ClientConnection implements Disposable {
     this.#isRetired = true;
     if (this.#calls === 0) this[Symbol.dispose]();
     else this.#idleTimer = this.#options.clock.after(RETIRED_MS, () => this[Symbol.dispose]());
+  }
+
+  /** Fails the calls in progress that are not sent yet or may be repeated. Other writes still get their replies. */
+  interrupt(reason: string): void {
+    if (!this.isOpen) this[Symbol.dispose]();
+    for (const stream of this.#movable) stream.interrupt(reason);
   }
 
   /** @param isConsul whether the server is known to run Consul */
@@ -158,7 +170,10 @@ export class ClientConnection implements Disposable {
         this.retire();
       },
       onClosed: (error) => {
-        if (error !== undefined) logger.debug("RPC connection closed", { error: messageOf(error) });
+        if (error !== undefined) {
+          logger.debug("RPC connection closed", { error: messageOf(error) });
+          this.#options.onLost();
+        }
         if (!this.#hasReply && !signal.aborted) this.#options.onRefused(messageOf(error));
         this[Symbol.dispose]();
       },
@@ -175,11 +190,12 @@ export class ClientConnection implements Disposable {
     const definition = METHODS[method] as Encoding<typeof args, RemoteMethods[M]["reply"]> &
       Pick<Method<typeof args, RemoteMethods[M]["reply"]>, "fallback">;
     const { fallback } = definition;
-    if (fallback === undefined) return this.#send(method, definition, args, signal);
+    const limits = { signal, isMovable: isMovable(method) };
+    if (fallback === undefined) return this.#send(method, definition, args, limits);
     const { clock, serverDatacenter } = this.#options;
     const callInstead = () =>
       fallback(
-        (name, encoding, fallbackArgs) => this.#send(name, encoding, fallbackArgs, signal),
+        (name, encoding, fallbackArgs) => this.#send(name, encoding, fallbackArgs, limits),
         args,
         {
           datacenter: serverDatacenter,
@@ -193,7 +209,7 @@ export class ClientConnection implements Disposable {
         },
       );
     if (this.#grpcMethods.has(method) || (isConsul && "grpc" in definition)) return callInstead();
-    return this.#send(method, definition, args, signal).catch((error: unknown) => {
+    return this.#send(method, definition, args, limits).catch((error: unknown) => {
       if (!isUnknownMethod(error)) throw error;
       return callInstead();
     });
@@ -203,21 +219,33 @@ export class ClientConnection implements Disposable {
     name: string,
     encoding: Encoding<A, R>,
     args: A,
-    signal: AbortSignal | undefined,
+    limits: { readonly signal: AbortSignal | undefined; readonly isMovable: boolean },
   ): Promise<R> {
+    const { signal } = limits;
     const session = this.#session ?? (await this.#connected(signal));
     this.#seq += 1n;
     const ServiceMethod = wireNameOf(name, encoding, args);
     writeRpcRequestHeader(writer.reset(), { Seq: this.#seq, ServiceMethod });
     encoding.args.codec.write(writer, encoding.args.toWire(args, this.#options.datacenter));
     const stream = this.#idle.take() ?? this.#newStream(session);
-    const reply = await stream.call(this.#seq, writer.finish(rpcMessageArena), signal, (from) =>
-      decodeReply(encoding, from, args),
-    );
-    this.#hasReply = true;
-    // The peer may have ended the stream right after its reply.
-    if (stream.isUsable) this.#idle.put(stream);
-    return reply;
+    const waitMs = this.#options.waitMaxMs(args);
+    const timer =
+      waitMs === undefined
+        ? undefined
+        : this.#options.clock.after(waitMs, () => stream.interrupt(new TimedOut()));
+    if (limits.isMovable) this.#movable.add(stream);
+    try {
+      const reply = await stream.call(this.#seq, writer.finish(rpcMessageArena), signal, (from) =>
+        decodeReply(encoding, from, args),
+      );
+      this.#hasReply = true;
+      // The peer may have ended the stream right after its reply.
+      if (stream.isUsable) this.#idle.put(stream);
+      return reply;
+    } finally {
+      timer?.[Symbol.dispose]();
+      this.#movable.delete(stream);
+    }
   }
 
   #newStream(session: YamuxSession): ClientStream {

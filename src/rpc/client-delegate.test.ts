@@ -1,55 +1,112 @@
 import { expect, test } from "vitest";
+import { heapFull, LimitError } from "../limits/index.ts";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { errorOfText } from "./call-failure.ts";
-import { clientDelegate, ServerList } from "./client-delegate.ts";
+import { errorOfText, notSent, tokensNotReplicated } from "./call-failure.ts";
+import { clientDelegate } from "./client-delegate.ts";
+import type { RemoteServer } from "./known-server.ts";
+import type { MethodName } from "./methods/table.ts";
+import { ServerList } from "./server-list.ts";
 
-test.each([
-  "No cluster leader",
-  "rate limit exceeded, try again later or against a different server",
-])("uses another server after the error: %s", async (text) => {
+/** A client that uses the first of the servers. */
+function startClient(
+  respond: (server: string, wait: (ms: number) => Promise<void>) => unknown,
+  [first, ...others]: readonly RemoteServer[] = [server("s1"), server("s2")],
+) {
   const { clock, random } = simPlatform({ seed: "client" });
-  const ping = async (): Promise<void> => {};
-  using servers = new ServerList({ clock, random, memberCount: () => 3, ping });
-  for (const name of ["s1", "s2"]) servers.add({ name, address: `${name}:8300` });
-  const refusing = servers.current?.name;
+  const common = { clock, random, holdTimeoutMs: 7000 };
   const called: string[] = [];
-  const call = async (server: { readonly name: string }): Promise<void> => {
-    called.push(server.name);
-    if (server.name === refusing) throw errorOfText(text);
-  };
+  const probed: string[] = [];
+  const interrupted: string[] = [];
+  const current = new Set<string>();
+  const servers = new ServerList({
+    ...common,
+    memberCount: () => 3,
+    isCurrent: async ({ name }) => probed.push(name) > 0 && current.has(name),
+    interrupt: ({ name }) => void interrupted.push(name),
+  });
+  for (const one of first === undefined ? [] : [first, ...others]) servers.add(one);
+  for (const one of others) servers.demote(one);
+  const wait = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
   const delegate = clientDelegate({
-    clock,
-    random,
+    ...common,
     logger: noLogger,
-    holdTimeoutMs: 7000,
+    datacenter: "dc1",
     servers,
-    pool: { call },
+    pool: { call: async ({ name }) => (called.push(name), await respond(name, wait)) as never },
     isLeaving: () => false,
   });
-  const args = { Datacenter: "dc1", Node: "n1", ServiceID: "", CheckID: "" };
-  await clock.until(delegate.call("Catalog.Deregister", args));
-  await clock.until(delegate.call("Catalog.Deregister", args));
-  const other = refusing === "s1" ? "s2" : "s1";
-  expect(called).toEqual([refusing, other, other]);
+  const call = (method: MethodName, args = {}) => clock.until(delegate.call(method, args as never));
+  return { clock, servers, current, called, probed, interrupted, call };
+}
+
+const server = (name: string): RemoteServer => ({ name, address: `${name}:8300` });
+
+// The servers of two calls. "s1 s2 s2": repeated on another server; "s1 s2": only the next call goes there.
+test.each<[text: string, method: MethodName, datacenter: string, called: string]>([
+  ["No cluster leader", "KVS.Apply", "", "s1 s2 s2"],
+  [
+    "rate limit exceeded, try again later or against a different server",
+    "KVS.Apply",
+    "",
+    "s1 s2 s2",
+  ],
+  [heapFull().message, "KVS.Apply", "", "s1 s2 s2"],
+  ["Not ready to serve consistent reads", "KVS.Apply", "", "s1 s2 s2"],
+  [tokensNotReplicated().message, "KVS.Get", "", "s1 s2 s2"],
+  [new LimitError("memory_replies").message, "KVS.Get", "", "s1 s2 s2"],
+  [new LimitError("memory_replies").message, "Txn.Apply", "", "s1 s2"],
+  ["rpc error getting client: i/o timeout", "KVS.Apply", "dc1", "s1 s2 s2"],
+  ["rpc error getting client: i/o timeout", "KVS.Apply", "dc2", "s1 s1"],
+  ["rpc error making call: keepalive timeout", "KVS.Get", "", "s1 s2 s2"],
+  ["rpc error making call: keepalive timeout", "KVS.Apply", "", "s1 s2"],
+  [new LimitError("storage").message, "KVS.Apply", "", "s1 s1"],
+  ["Permission denied", "KVS.Get", "", "s1 s1"],
+])("after the error %j, %s in %j goes to %s", async (text, method, Datacenter, expected) => {
+  const { called, call } = startClient(
+    (name) => name === "s1" && Promise.reject(errorOfText(text)),
+  );
+  for (let count = 0; count < 2; count += 1) await call(method, { Datacenter }).catch(() => {});
+  expect(called.join(" ")).toBe(expected);
+});
+
+test("tries another server after a connection timeout that is longer than rpc_hold_timeout", async () => {
+  const { call } = startClient(async (name, wait) => {
+    if (name !== "s1") return name;
+    await wait(10_000);
+    throw notSent("i/o timeout");
+  });
+  expect(await call("KVS.Apply")).toBe("s2");
+});
+
+test("leaves a server with an outdated state only for a current one, and not in an election", async () => {
+  const { clock, servers, current, probed, interrupted, call } = startClient(() => ({
+    meta: { Index: 1, KnownLeader: false, LastContactMs: 1000 },
+  }));
+  await call("KVS.Get", { Consistency: "stale" });
+  await clock.run(5000);
+  current.add("s1").add("s2");
+  await clock.run(10_000);
+  expect([probed, interrupted]).toEqual([["s1"], []]);
+  current.clear();
+  await call("KVS.Get", { Consistency: "stale" });
+  await clock.run(20_000);
+  expect([servers.current?.name, interrupted]).toEqual(["s1", []]);
+  current.add("s2");
+  await clock.run(30_000);
+  expect([servers.current?.name, interrupted]).toEqual(["s2", ["s1"]]);
+});
+
+test("interrupts the calls to a server that gossip removes, unless it is the last one", () => {
+  const { servers, interrupted } = startClient(() => {});
+  for (const name of ["c1", "s1", "s2"]) servers.remove(name);
+  expect(interrupted).toEqual(["s1"]);
 });
 
 test("reports the missing servers that a server without a quorum names", async () => {
-  const { clock, random } = simPlatform({ seed: "client" });
-  using servers = new ServerList({ clock, random, memberCount: () => 3, ping: async () => {} });
-  servers.add({ name: "s1", address: "s1:8300" });
   const text = "No cluster leader: 1 of 3 voters are alive, quorum is 2; missing: s2, s3";
-  const delegate = clientDelegate({
-    clock,
-    random,
-    logger: noLogger,
-    holdTimeoutMs: 7000,
-    servers,
-    pool: { call: () => Promise.reject(errorOfText(text)) },
-    isLeaving: () => false,
-  });
-  const args = { Datacenter: "dc1", Node: "n1", ServiceID: "", CheckID: "" };
-  await expect(clock.until(delegate.call("Catalog.Deregister", args))).rejects.toMatchObject({
+  const { call } = startClient(() => Promise.reject(errorOfText(text)), [server("s1")]);
+  await expect(call("Catalog.Deregister")).rejects.toMatchObject({
     code: "raft/no-leader",
     message: text,
   });
@@ -65,23 +122,9 @@ test.each([
 ] as const)(
   "a client that reads from a replica sends %s %j to the %s",
   async (method, args, to) => {
-    const { clock, random } = simPlatform({ seed: "client" });
-    using servers = new ServerList({ clock, random, memberCount: () => 3, ping: async () => {} });
-    const voter = { name: "voter", address: "voter:8300" };
-    servers.add({ name: "replica", address: "replica:8300", tags: { NonVoter: true } });
-    servers.add(voter);
-    servers.demote(voter);
-    const called: string[] = [];
-    const delegate = clientDelegate({
-      clock,
-      random,
-      logger: noLogger,
-      holdTimeoutMs: 7000,
-      servers,
-      pool: { call: async ({ name }) => void called.push(name) },
-      isLeaving: () => false,
-    });
-    await clock.until(delegate.call(method, args as never));
+    const replica = { ...server("replica"), tags: { NonVoter: true } };
+    const { called, call } = startClient(() => {}, [replica, server("voter")]);
+    await call(method, args);
     expect(called).toEqual([to]);
   },
 );

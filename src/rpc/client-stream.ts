@@ -88,6 +88,11 @@ export class ClientStream implements StreamEvents {
     });
   }
 
+  /** Fails the call in progress, unless its reply has begun to arrive. */
+  interrupt(reason: unknown): void {
+    if (this.#reply === undefined) this.#pending?.onError(unknownOutcome(reason));
+  }
+
   /** Whether another call may be sent. */
   get isUsable(): boolean {
     return !this.#isClosed;

@@ -1,6 +1,6 @@
 /** RPC between servers and agents: the method table, connections, and snapshots. */
 export { UNKNOWN_HEALTH } from "./methods/operator.ts";
-export { DEFAULT_QUERY, toPeer } from "./methods/query.ts";
+export { DEFAULT_QUERY, isOutdated, outdatedMetaOf, toPeer } from "./methods/query.ts";
 export type { Answer, NodeQuery, PeerQuery, QueryMeta, QueryOptions } from "./methods/query.ts";
 export type {
   AclRecordQuery,
@@ -29,12 +29,22 @@ export type {
 } from "./methods/server-hooks.ts";
 export { PEERING, type GrpcCounterpart } from "./methods/peering.ts";
 export type { Sessions } from "./methods/session.ts";
-export { changesPermissions, consulNameOf, priorityOf, routingOf } from "./methods/table.ts";
+export {
+  changesPermissions,
+  consulNameOf,
+  isRepeatable,
+  priorityOf,
+  routingOf,
+} from "./methods/table.ts";
 export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";
 export { AclClient } from "./acl-client.ts";
 export {
   agentRateLimited,
+  interruptionOf,
   isLeaderRateLimited,
+  isSilence,
+  serverFaultOf,
+  tokensNotReplicated,
   serverRateLimited,
   isNoLeader,
   unknownOutcome,
@@ -44,7 +54,8 @@ export {
   outcomeOf,
 } from "./call-failure.ts";
 export type { CallOptions } from "./client-connection.ts";
-export { clientDelegate, ServerList } from "./client-delegate.ts";
+export { clientDelegate } from "./client-delegate.ts";
+export { ServerList } from "./server-list.ts";
 export type { ClientDelegateOptions } from "./client-delegate.ts";
 export { isForNewClients, type NewClientMethod } from "./methods/new-client.ts";
 export {
@@ -65,7 +76,7 @@ export {
   type SecuredConnection,
 } from "./rpc-tls.ts";
 export type { KnownServer, PoolMember, RemoteServer } from "./known-server.ts";
-export { callWithLeaderRetry } from "./leader-retry.ts";
+export { callWithLeaderRetry, returningEarly } from "./leader-retry.ts";
 export type { LeaderRetryOptions } from "./leader-retry.ts";
 export { AgentCache, ANY_AGE, type CacheControl } from "./agent-cache.ts";
 export { followQuery } from "./follow-query.ts";

@@ -1,12 +1,14 @@
 /** The last reply to a query, and its age. It stays available while no server responds. */
 import { pause, type Clock } from "../platform/index.ts";
 import { followQuery } from "./follow-query.ts";
-import type { Answer, QueryOptions } from "./methods/query.ts";
+import { isOutdated, type Answer, type QueryOptions } from "./methods/query.ts";
 
-/** A server without a leader is asked this often, because an election does not end a blocking query. */
+/** A server with an outdated state is asked this often, because an election does not end a blocking query. */
 const NO_LEADER_WAIT_MS = 5000;
 /** Minimum time between two queries that report no change. */
 const UNCHANGED_INTERVAL_MS = 1000;
+/** With the default settings, a blocking query fails at most this long after its server has stopped receiving changes. */
+const FAILURE_DELAY_MAX_MS = 30_000;
 
 export type Wait = Pick<QueryOptions, "MinQueryIndex" | "MaxQueryTimeMs">;
 
@@ -17,6 +19,7 @@ export class LastReply<R> implements Disposable {
   #reply: R;
   /** The last time at which the reply was known to be current; undefined while a blocking query keeps it current. */
   #currentAt: number | undefined;
+  #repliedAt = 0;
 
   constructor(clock: Clock, first: R) {
     this.#clock = clock;
@@ -61,15 +64,15 @@ export class LastReply<R> implements Disposable {
       },
       onError: () => {
         hasFailed = true;
-        this.#currentAt ??= clock.now();
+        this.#currentAt ??= Math.max(this.#repliedAt, clock.now() - FAILURE_DELAY_MAX_MS);
       },
     });
   }
 
   #replace<A extends Answer<object>>(this: LastReply<A>, answer: A): void {
-    const { KnownLeader, LastContactMs } = answer.meta;
     this.#reply = answer;
-    this.#currentAt = KnownLeader ? undefined : this.#clock.now() - LastContactMs;
+    this.#repliedAt = this.#clock.now() - answer.meta.LastContactMs;
+    this.#currentAt = isOutdated(answer.meta) ? this.#repliedAt : undefined;
     for (const listener of this.#listeners) listener();
   }
 

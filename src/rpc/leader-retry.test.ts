@@ -3,6 +3,7 @@ import type { Clock } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import {
   errorOfText,
+  interruptionOf,
   isLeaderRateLimited,
   notSent,
   plainErrorOfText,
@@ -21,7 +22,8 @@ function resultOf(method: MethodName, attempt: Attempt): Promise<unknown> {
     clock,
     random,
     holdTimeoutMs: 7000,
-    isRateLimited: isLeaderRateLimited,
+    faultOf: (error: unknown) => (isLeaderRateLimited(error) ? "not sent" : interruptionOf(error)),
+    isOverloaded: isLeaderRateLimited,
     isLeaving: () => false,
     onChange: () => ({ [Symbol.dispose]: () => {} }),
     noLeader: () => errorOfText("No cluster leader"),

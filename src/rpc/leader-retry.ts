@@ -1,15 +1,16 @@
 /**
  * Repeats calls while there is no leader, instead of failing at once (Consul: `rpc_hold_timeout`). A blocking query that loses
- * its connection returns early, with the current state.
+ * its server returns early, with the current state.
  */
 import type { RollcallError } from "../errors/index.ts";
 import type { Clock, Random } from "../platform/index.ts";
 import {
   hasUnknownEffect,
-  isLeadershipLost,
   isNoLeader,
+  isSilence,
   outcomeOf,
   withUnknownEffect,
+  type Outcome,
 } from "./call-failure.ts";
 import type { QueryOptions } from "./methods/query.ts";
 import { isRepeatable, routingOf, type MethodName, type Methods } from "./methods/table.ts";
@@ -29,15 +30,22 @@ export interface LeaderRetryOptions {
   readonly onChange: (listener: () => void) => Disposable;
   /** Whether this agent is shutting down: calls must not wait. */
   readonly isLeaving: () => boolean;
-  /** Whether the error is a rate limit that this agent waits for, with pauses that double. Only one agent on the way of a call does. */
-  readonly isRateLimited: (error: unknown) => boolean;
+  /** Returns the outcome of a failed attempt, if another one may succeed. */
+  readonly faultOf: (error: unknown, args: { readonly Datacenter?: string }) => Outcome | undefined;
+  /** Whether the pauses double after this error. They do on only one agent on the way of a call. */
+  readonly isOverloaded: (error: unknown) => boolean;
   /** Creates the error after the timeout, from that of the last attempt, if any. */
   readonly noLeader: (failure: unknown) => RollcallError;
 }
 
 const RETRIES_PER_TIMEOUT = 16;
-/** 0 would be the server's default. */
-const RETURN_EARLY_MS = 1;
+
+/** Returns the arguments for the repetition of a call: a blocking query has waited already. */
+export function returningEarly<A>(args: A): A {
+  const { MinQueryIndex = 0 } = args as Partial<QueryOptions>;
+  // 0 would be the server's default.
+  return MinQueryIndex > 0 ? { ...args, MaxQueryTimeMs: 1 } : args;
+}
 
 /** @throws the error of the last attempt; `noLeader`; the signal's reason */
 export async function callWithLeaderRetry<M extends MethodName>(
@@ -48,6 +56,7 @@ export async function callWithLeaderRetry<M extends MethodName>(
   const { method, signal, attempt } = call;
   let { args } = call;
   let deadline = clock.now() + holdTimeoutMs;
+  let hasRestarted = false;
   const isWrite = routingOf(method) === "leader";
   /** The last error after which a write may have taken effect. */
   let unknown: unknown;
@@ -60,13 +69,18 @@ export async function callWithLeaderRetry<M extends MethodName>(
       if (reply !== undefined) return await reply;
     } catch (error) {
       if (isWrite && hasUnknownEffect(error)) unknown = error;
-      if (options.isRateLimited(error)) pauseMaxMs *= 2;
-      else if (!mayRetry(method, error)) throw error === unknown ? withUnknownEffect(error) : error;
+      if (!mayRetry(method, options.faultOf(error, args))) {
+        throw error === unknown ? withUnknownEffect(error) : error;
+      }
+      if (options.isOverloaded(error)) pauseMaxMs *= 2;
       failure = error;
-      const { MinQueryIndex = 0, MaxQueryTimeMs } = args as Partial<QueryOptions>;
-      const wasBlocking = MinQueryIndex > 0 && MaxQueryTimeMs !== RETURN_EARLY_MS;
-      if (wasBlocking && outcomeOf(error) === "unknown") {
-        args = { ...args, MaxQueryTimeMs: RETURN_EARLY_MS };
+      const { MinQueryIndex = 0 } = args as Partial<QueryOptions>;
+      const mayHaveBlocked =
+        MinQueryIndex > 0 && (outcomeOf(error) === "unknown" || clock.now() >= deadline);
+      // Such an attempt can use up the time, so that no other server would be tried.
+      if (!hasRestarted && (mayHaveBlocked || isSilence(error))) {
+        hasRestarted = true;
+        args = returningEarly(args);
         deadline = clock.now() + holdTimeoutMs;
       }
     }
@@ -85,13 +99,8 @@ export async function callWithLeaderRetry<M extends MethodName>(
 }
 
 /** Whether the call was certainly not executed, or may be executed twice. */
-function mayRetry(method: MethodName, error: unknown): boolean {
-  if (isNoLeader(error)) return true;
-  if (isLeadershipLost(error)) return isRepeatable(method);
-  const outcome = outcomeOf(error);
-  if (outcome === undefined) return false;
-  return outcome === "not sent" || isRepeatable(method);
-}
+const mayRetry = (method: MethodName, outcome: Outcome | undefined): boolean =>
+  outcome === "not sent" || (outcome === "unknown" && isRepeatable(method));
 
 /** Waits until the leader may have changed, at most for `pauseMs`. */
 function pauseFor(

@@ -92,6 +92,7 @@ async function startPool(
     scheduler,
     logger,
     datacenter: "dc1",
+    blocking: { maxQueryTimeMs: 600_000, rpcHoldTimeoutMs: 7000 },
     dial: (_address, _datacenter, signal) => network.connect(PORT, { signal }),
   });
   scope.use(pool);
@@ -385,6 +386,32 @@ test("aborts a call after its timeout, with an unknown outcome", async () => {
   expect(outcomeOf(error)).toBe("unknown");
   await clock.run(10);
   expect(isAborted).toBe(true);
+});
+
+test("ends a blocking query that a server with a working connection never answers", async () => {
+  const { clock, pool } = await startPool(() => new Promise(() => {}));
+  const since = clock.now();
+  const args = { ...query("k", 7), MaxQueryTimeMs: 16_000 };
+  const error = await clock.until(errorOf(pool.call(SERVER, "KVS.Get", args)), 60_000);
+  expect(Math.round((clock.now() - since) / 1000)).toBe(16 + 1 + 7 + 2);
+  expect([error.message, outcomeOf(error)]).toEqual([
+    "rpc error making call: i/o deadline reached",
+    "unknown",
+  ]);
+});
+
+test("interrupts the calls to a server that may be repeated, and lets other writes finish", async () => {
+  let finish = (): void => {};
+  const finished = new Promise<boolean>((resolve) => (finish = () => resolve(true)));
+  const { clock, pool, call } = await startPool(() => finished);
+  const reading = errorOf(call());
+  const request: KvsRequest = { Datacenter: "", Op: "set", DirEnt: ZERO_KV_ENTRY };
+  const writing = pool.call(SERVER, "KVS.Apply", request);
+  await clock.run(100);
+  pool.interrupt(SERVER, "replaced");
+  expect((await reading).message).toBe("rpc error making call: replaced");
+  finish();
+  expect(await clock.until(writing)).toBe(true);
 });
 
 test("does not connect for an aborted call", async () => {

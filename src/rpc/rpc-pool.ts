@@ -15,14 +15,16 @@ export interface RpcPoolOptions {
   readonly logger: Logger;
   /** Opens a connection to the RPC port of a server. */
   readonly dial: DialServer;
-  /** Called when a server asks this client to reconnect: it may be about to stop. */
-  readonly onGoAway?: (server: RemoteServer) => void;
+  /** Called when a connection fails, and when a server asks this client to reconnect: it may be about to stop. */
+  readonly onUnavailable?: (server: RemoteServer) => void;
   /** Called when a server closes a connection before its first reply: it may not accept the certificate. */
   readonly onRefused?: RpcTls["refused"];
   /** The caller's own: replaces an empty datacenter in the arguments. */
   readonly datacenter: string;
   /** Returns the timeout of calls that have none and do not wait for a change. 0 or absent: none. */
   readonly timeoutMs?: () => number;
+  /** The settings from which the deadlines of blocking queries follow. Absent: they have none. */
+  readonly blocking?: { readonly maxQueryTimeMs: number; readonly rpcHoldTimeoutMs: number };
 }
 
 /**
@@ -45,6 +47,11 @@ function waitsForChange(args: unknown): boolean {
   const { MinQueryIndex = 0, WaitMs = 0 } = args as Readonly<Record<string, number>>;
   return MinQueryIndex > 0 || WaitMs > 0;
 }
+
+/** Servers extend the wait of a query by up to this fraction. */
+const JITTER_FRACTION = 1 / 16;
+/** A server that finds no leader says so after `rpc_hold_timeout`. That error must arrive before the deadline. */
+const ERROR_DELAY_MS = 2000;
 
 export class RpcPool implements AsyncDisposable {
   readonly #options: RpcPoolOptions;
@@ -86,6 +93,13 @@ export class RpcPool implements AsyncDisposable {
       const canRetry = wasOpen && outcomeOf(error) === "not sent" && !this.#isClosed;
       if (!canRetry) throw error;
       return this.#connection(server, method, args).call(method, args, options, isConsul(server));
+    }
+  }
+
+  /** Fails the calls to a server that may be sent to another one, because it is no longer their target. */
+  interrupt({ name }: Pick<RemoteServer, "name">, reason: string): void {
+    for (const { connection, server } of this.#connections.values()) {
+      if (server.name === name) connection.interrupt(reason);
     }
   }
 
@@ -147,7 +161,7 @@ export class RpcPool implements AsyncDisposable {
   }
 
   #newConnection(key: string, server: RemoteServer): ClientConnection {
-    const { clock, logger, dial, datacenter, onGoAway, onRefused } = this.#options;
+    const { clock, logger, dial, datacenter, onUnavailable, onRefused } = this.#options;
     const serverDatacenter = server.datacenter ?? datacenter;
     const connection: ClientConnection = new ClientConnection({
       clock,
@@ -157,13 +171,23 @@ export class RpcPool implements AsyncDisposable {
       incomplete: this.#incomplete,
       dial: (signal, type) =>
         dial(server.address, serverDatacenter, signal, { name: server.name, type }),
-      onGoAway: () => onGoAway?.(server),
+      waitMaxMs: (args) => this.#waitMaxMs(args),
+      onGoAway: () => onUnavailable?.(server),
+      onLost: () => onUnavailable?.(server),
       onRefused: (error) => onRefused?.(server.address, error),
       onClosed: () => {
         if (this.#connections.get(key)?.connection === connection) this.#connections.delete(key);
       },
     });
     return connection;
+  }
+
+  #waitMaxMs(args: unknown): number | undefined {
+    const { blocking } = this.#options;
+    if (blocking === undefined || !waitsForChange(args)) return undefined;
+    const { MaxQueryTimeMs = 0, WaitMs = 0 } = args as Readonly<Record<string, number>>;
+    const waitMs = MaxQueryTimeMs || WaitMs || blocking.maxQueryTimeMs;
+    return waitMs * (1 + JITTER_FRACTION) + blocking.rpcHoldTimeoutMs + ERROR_DELAY_MS;
   }
 
   #closeOldest(): void {

@@ -2,7 +2,7 @@ import { Duplex, PassThrough } from "node:stream";
 import { assert, asyncProperty, uint8Array } from "fast-check";
 import { expect, test, vi } from "vitest";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { noLogger } from "../platform/index.ts";
+import { noLogger, pause } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import {
   requestRestore,
@@ -114,7 +114,9 @@ test("restores an archive up to the end of the stream", async () => {
   const archive = Buffer.alloc(300_000, "backup");
   const { platform, connect, restored } = await startTransfer(archive);
   const stream = await platform.clock.until(connect());
-  await platform.clock.until(requestRestore(stream, DEFAULT, slices(archive, 1000)));
+  await platform.clock.until(
+    requestRestore(stream, DEFAULT, slices(archive, 1000), platform.clock),
+  );
   expect(restored.map((bytes) => bytes.equals(archive))).toEqual([true]);
 });
 
@@ -124,7 +126,12 @@ test("throws the error of the server", async () => {
     "stale not allowed for restore",
   );
   const stream = await platform.clock.until(connect());
-  const outcome = requestRestore(stream, DEFAULT, slices(Buffer.alloc(100_000))).catch(String);
+  const outcome = requestRestore(
+    stream,
+    DEFAULT,
+    slices(Buffer.alloc(100_000)),
+    platform.clock,
+  ).catch(String);
   expect(await platform.clock.until(outcome)).toContain("stale not allowed for restore");
   const { platform: other, connect: connectToOther } = await startTransfer(
     Buffer.alloc(0),
@@ -189,7 +196,7 @@ test("disconnects a client that does not complete its request", async () => {
 test("a refused restore closes its connection without waiting for the archive", async () => {
   const { platform, connect } = await startTransfer(new Uint8Array(), "Permission denied");
   const stream = await platform.clock.until(connect());
-  const failure = requestRestore(stream, DEFAULT, new PassThrough()).catch(String);
+  const failure = requestRestore(stream, DEFAULT, new PassThrough(), platform.clock).catch(String);
   await platform.clock.run(1000);
   expect(stream.destroyed).toBe(true);
   expect(await failure).toContain("Permission denied");
@@ -228,7 +235,9 @@ test.each([
 ])("reports an unknown effect if the connection of a restore %s", async (_, interrupt) => {
   const stream = new Duplex({ read: () => {}, write: (_chunk, _encoding, done) => done() });
   stream.once("finish", () => interrupt(stream));
-  await expect(requestRestore(stream, DEFAULT, slices(Buffer.alloc(100)))).rejects.toMatchObject({
+  await expect(
+    requestRestore(stream, DEFAULT, slices(Buffer.alloc(100)), simPlatform({ seed: 1 }).clock),
+  ).rejects.toMatchObject({
     status: 500,
     message: expect.stringContaining("may have taken effect") as string,
   });
@@ -244,9 +253,30 @@ test.each([
   const wait = () => new Promise<void>((resolve) => clock.after(1000, resolve));
   const stream = await clock.until(connect());
   const archive = { [Symbol.asyncIterator]: open };
-  const outcome = requestRestore(stream, DEFAULT, archive, wait).catch(messageOf);
+  const outcome = requestRestore(stream, DEFAULT, archive, platform.clock, wait).catch(messageOf);
   await clock.run(2000);
   expect(await outcome).toBe(refusal);
   expect(open).toHaveBeenCalledTimes(count);
   expect(restored).toHaveLength(count);
+});
+
+test("closes a transfer after ten minutes of silence on either side, and not a slow one", async () => {
+  const { platform, restored, connect } = await startTransfer(Buffer.alloc(0));
+  const { clock, network } = platform;
+  const { signal } = new AbortController();
+  async function* pausing(pauseMs: number): AsyncGenerator<Uint8Array, void> {
+    for (let count = 0; count < 3; count += 1) {
+      yield Buffer.from("x");
+      await pause(clock, pauseMs, signal);
+    }
+  }
+  await clock.until(requestRestore(await connect(), DEFAULT, pausing(500_000), clock), 2_000_000);
+  expect(restored).toHaveLength(1);
+  const stoppedClock = simPlatform({ seed: 2 }).clock;
+  const stalled = requestRestore(await connect(), DEFAULT, pausing(Infinity), stoppedClock);
+  await expect(clock.until(stalled, 700_000)).rejects.toThrow("may have taken effect");
+  const silent = { ...ADDRESS, port: 8301 };
+  await network.listen(silent, (stream) => void (stream.allowHalfOpen = true));
+  const saving = requestSnapshot(await network.connect(silent, { signal }), DEFAULT, clock);
+  await expect(clock.until(saving, 700_000)).rejects.toThrow("rpc error making call");
 });

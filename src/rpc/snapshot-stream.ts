@@ -21,7 +21,7 @@ import {
   type Codec,
   type ValueOf,
 } from "../msgpack/index.ts";
-import { clientMessageOf, type Clock, type Logger } from "../platform/index.ts";
+import { clientMessageOf, every, type Clock, type Logger } from "../platform/index.ts";
 import {
   hasUnknownEffect,
   plainErrorOfText,
@@ -83,7 +83,22 @@ const HEAD_BYTES_MAX = 65_536;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Time for a client to finish its upload and read the refusal. */
 const REFUSAL_TIMEOUT_MS = 60_000;
+/** A server is silent while it encodes or restores a state, which can take minutes for gigabytes. */
+const SILENCE_MAX_MS = 600_000;
+/** The event of a stream whose bytes were read or written. */
+const TRANSFERRED = Symbol("transferred");
 const NANOSECONDS = 1_000_000;
+
+/** Closes the stream if it transfers nothing for a long time. TCP keepalive does not detect a paused process. */
+function closeAfterSilence(stream: Duplex, clock: Clock): void {
+  if (stream.destroyed) return;
+  let activeAt: number = clock.now();
+  const note = (): void => void (activeAt = clock.now());
+  const timer = every(clock, SILENCE_MAX_MS / 10, () => {
+    if (clock.now() - activeAt >= SILENCE_MAX_MS) stream.destroy();
+  });
+  stream.on(TRANSFERRED, note).once("close", () => timer[Symbol.dispose]());
+}
 
 export interface SnapshotServerOptions {
   readonly clock: Clock;
@@ -96,6 +111,7 @@ export async function serveSnapshot(stream: Duplex, options: SnapshotServerOptio
   const { clock, logger } = options;
   // The client ends its side after the archive, and still expects a response.
   stream.allowHalfOpen = true;
+  closeAfterSilence(stream, clock);
   const timeout = clock.after(REQUEST_TIMEOUT_MS, () => stream.destroy());
   try {
     const { value: request, rest } = await readHead(stream, requestCodec);
@@ -192,6 +208,7 @@ export async function requestSnapshot(
   options: SnapshotOptions,
   clock: Clock,
 ): Promise<SavedSnapshot> {
+  closeAfterSilence(stream, clock);
   using _ending = clock.after(END_DELAY_MS, () => stream.end());
   try {
     await write(stream, requestOf(stream, "save", options));
@@ -220,8 +237,10 @@ export async function requestRestore(
   stream: Duplex,
   options: SnapshotOptions,
   archive: AsyncIterable<Uint8Array>,
+  clock: Clock,
   beforeUpload?: () => Promise<void>,
 ): Promise<void> {
+  closeAfterSilence(stream, clock);
   const response = readResponse(stream);
   const upload = async (): Promise<void> => {
     await write(stream, requestOf(stream, "restore", options));
@@ -230,7 +249,7 @@ export async function requestRestore(
     stream.end();
   };
   try {
-    // The server may refuse the archive while its sender pauses, which can last forever.
+    // The server may refuse the archive while its sender pauses.
     await Promise.all([upload(), response]);
   } catch (error) {
     throw hasUnknownEffect(error) ? withUnknownEffect(error) : error;
@@ -290,7 +309,7 @@ async function readHead<T>(
     try {
       const from = new MsgpackReader(head);
       const value = codec.read(from);
-      return { value, rest: restOf(head.subarray(from.offset), parts) };
+      return { value, rest: restOf(stream, head.subarray(from.offset), parts) };
     } catch (error) {
       const isIncomplete = error instanceof TruncatedError && head.length < HEAD_BYTES_MAX;
       if (!isIncomplete) throw error;
@@ -299,6 +318,7 @@ async function readHead<T>(
 }
 
 async function* restOf(
+  stream: Duplex,
   first: Uint8Array,
   parts: AsyncIterator<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void> {
@@ -306,12 +326,14 @@ async function* restOf(
   for (;;) {
     const { done, value } = await parts.next();
     if (done === true) return;
+    stream.emit(TRANSFERRED);
     yield value;
   }
 }
 
 /** Resolves when more data can be written. @throws {RollcallError} `net/dial` if the connection is closed */
 async function write(stream: Duplex, bytes: Uint8Array): Promise<void> {
+  stream.emit(TRANSFERRED);
   if (!stream.destroyed && stream.write(bytes)) return;
   if (!stream.destroyed) {
     await new Promise<void>((resolve) => {

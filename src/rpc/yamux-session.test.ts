@@ -255,7 +255,7 @@ test("opens at most 256 streams that the peer has not accepted", async () => {
   const { clock, session, frames, send } = startWithManualPeer("dialer");
   const opened = Array.from({ length: 300 }, () => open(session));
   for (const { stream } of opened) stream?.write(Buffer.from("x"));
-  await clock.run(5000);
+  await clock.run(3000);
   const opens = (): number => frames.filter(({ flags }) => (flags & syn) !== 0).length;
   expect(opens()).toBe(256);
   await send(windowUpdate, ack, 1, 0);
@@ -393,25 +393,27 @@ test("replies to a ping with its ID", async () => {
   expect(frames).toMatchObject([{ type: ping, flags: ack, streamId: 0, length: 0xdeadbeef }]);
 });
 
-test("sends a ping every 30 s, and closes the session after 10 s without a reply", async () => {
-  const { clock, frames, send, session, whyClosed } = startWithManualPeer("dialer");
-  const opened = open(session);
-  await clock.run(29_990);
-  const pings = (): YamuxHeader[] => frames.filter(({ type }) => type === ping);
-  expect(pings()).toEqual([]);
-  await clock.run(500);
-  expect(pings()).toMatchObject([{ flags: syn, length: 0 }]);
-  await send(ping, ack, 0, 0);
-  await clock.run(39_000);
-  expect(whyClosed()).toBeUndefined();
-  await clock.run(1000);
-  expect(pings()).toMatchObject([{ length: 0 }, { flags: syn, length: 1 }]);
-  // The reply must have the ID of the ping.
-  await send(ping, ack, 0, 7);
-  await clock.run(10_000);
-  expect(whyClosed()).toBe("keepalive timeout");
-  expect(opened.end).toEqual({ error: "keepalive timeout" });
-});
+test.each([
+  ["dialer", 4000, 6000],
+  ["acceptor", 30_000, 10_000],
+] as const)(
+  "the %s sends a ping after %i ms of silence, and closes the session after %i ms more",
+  async (role, silenceMs, timeoutMs) => {
+    const { clock, frames, send, session, whyClosed } = startWithManualPeer(role);
+    const opened = open(session);
+    const pings = (): YamuxHeader[] => frames.filter(({ type }) => type === ping);
+    await clock.run(silenceMs - 10);
+    expect(pings()).toEqual([]);
+    await clock.run(timeoutMs - 500);
+    expect(pings()).toMatchObject([{ flags: syn }]);
+    // The reply can wait behind other data.
+    await send(windowUpdate, 0, 77, 0);
+    await clock.run(silenceMs + timeoutMs - 500);
+    expect([pings().length, whyClosed()]).toEqual([2, undefined]);
+    await clock.run(1000);
+    expect(opened.end).toEqual({ error: "keepalive timeout" });
+  },
+);
 
 test("opens no streams after a go-away, and keeps existing ones", async () => {
   const { clock, dialer, acceptor, accepted, closed } = pair();

@@ -27,8 +27,14 @@ const UNACKNOWLEDGED_MAX = 256;
 /** Twice the number that Consul and `UNACKNOWLEDGED_MAX` allow, since a peer may replace streams that it closes. */
 const BACKLOG_MAX = 512;
 const QUEUED_MAX = 16_384;
-const KEEPALIVE_EVERY_MS = 30_000;
-const KEEPALIVE_TIMEOUT_MS = 10_000;
+/**
+ * A side that has received nothing for `silenceMs` sends a ping, and closes the session if it receives nothing for `timeoutMs` more. The
+ * acceptor has the times of Consul. The calls of the dialer must reach another server before sessions expire.
+ */
+const KEEPALIVE = {
+  dialer: { silenceMs: 4000, timeoutMs: 6000 },
+  acceptor: { silenceMs: 30_000, timeoutMs: 10_000 },
+} as const;
 
 export interface YamuxOptions {
   readonly clock: Clock;
@@ -64,7 +70,7 @@ export class YamuxSession implements Disposable {
   #isLastPayload = false;
 
   #keepalive: Disposable;
-  #pingId = 0;
+  #receivedAt: number;
   #isPingOpen = false;
   #hasPeerGoAway = false;
   #hasSentGoAway = false;
@@ -88,7 +94,8 @@ export class YamuxSession implements Disposable {
       waitForRoom: (stream) => this.#output.waitForRoom(stream),
       remove: (stream) => this.#remove(stream),
     };
-    this.#keepalive = this.#scheduleKeepalive();
+    this.#receivedAt = clock.now();
+    this.#keepalive = clock.after(KEEPALIVE[options.role].silenceMs, () => this.#checkSilence());
     connection.on("data", (chunk: Uint8Array) => this.#read(chunk));
     connection.on("end", () => this.#close(new RollcallError("net/dial", "EOF")));
     connection.on("close", () =>
@@ -165,6 +172,8 @@ export class YamuxSession implements Disposable {
 
   #read(chunk: Uint8Array): void {
     if (this.#isClosed) return;
+    this.#receivedAt = this.#options.clock.now();
+    this.#isPingOpen = false;
     try {
       this.#decoder.read(chunk, {
         header: (header) => this.#onHeader(header),
@@ -273,8 +282,6 @@ export class YamuxSession implements Disposable {
   #onPing({ flags, length }: YamuxHeader): void {
     if ((flags & YAMUX_FLAG.syn) !== 0) {
       this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.ack, 0, length);
-    } else if (length === this.#pingId) {
-      this.#isPingOpen = false;
     }
   }
 
@@ -288,20 +295,16 @@ export class YamuxSession implements Disposable {
     this.#close(new RollcallError("net/dial", `go away from peer: ${why}`));
   }
 
-  #scheduleKeepalive(): Disposable {
-    const { clock } = this.#options;
-    return clock.after(KEEPALIVE_EVERY_MS, () => {
-      this.#isPingOpen = true;
-      this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, this.#pingId);
-      this.#keepalive = clock.after(KEEPALIVE_TIMEOUT_MS, () => {
-        if (this.#isPingOpen) {
-          this.#close(new RollcallError("net/dial", "keepalive timeout"));
-          return;
-        }
-        this.#pingId = (this.#pingId + 1) % WINDOW_MAX_BYTES;
-        this.#keepalive = this.#scheduleKeepalive();
-      });
-    });
+  #checkSilence(): void {
+    const { clock, role } = this.#options;
+    const { silenceMs, timeoutMs } = KEEPALIVE[role];
+    if (this.#isPingOpen) return this.#close(new RollcallError("net/dial", "keepalive timeout"));
+    const leftMs = Math.ceil(this.#receivedAt + silenceMs - clock.now());
+    this.#isPingOpen = leftMs <= 0;
+    this.#keepalive = clock.after(this.#isPingOpen ? timeoutMs : leftMs, () =>
+      this.#checkSilence(),
+    );
+    if (this.#isPingOpen) this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, 0);
   }
 
   #sendGoAway(code: number): void {

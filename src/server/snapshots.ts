@@ -110,7 +110,7 @@ export class ServerSnapshots implements Snapshots {
       const ended = new AbortController();
       const waitForRefusal = () => pause(clock, UNAUTHORIZED_DELAY_MS, ended.signal);
       return this.#forward(options, (stream, sent, isAuthorized) =>
-        requestRestore(stream, sent, archive, isAuthorized ? undefined : waitForRefusal),
+        requestRestore(stream, sent, archive, clock, isAuthorized ? undefined : waitForRefusal),
       ).finally(() => ended.abort());
     }
     const isStale = options.consistency === "stale";

@@ -2,9 +2,13 @@
  * Waits for the replication of new tokens. A follower applies a write some time after the leader has acknowledged it, and a secondary
  * datacenter later still. Until then, they cannot tell a new token from an unknown one.
  */
-import { RollcallError } from "../errors/index.ts";
 import type { Clock } from "../platform/index.ts";
-import { changesPermissions, DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
+import {
+  changesPermissions,
+  DEFAULT_QUERY,
+  tokensNotReplicated,
+  type Delegate,
+} from "../rpc/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { Store } from "./state/index.ts";
 
@@ -61,7 +65,7 @@ export class TokenCatchUp {
   async #waitFor(secret: string): Promise<void> {
     const isCurrent = await this.waitForLeader();
     if (this.#has(secret)) return;
-    if (!isCurrent) throw notReplicated();
+    if (!isCurrent) throw tokensNotReplicated();
     let replicating = this.#replicating.get(secret);
     if (replicating === undefined) {
       replicating = this.#waitForPrimary(secret).finally(() => this.#replicating.delete(secret));
@@ -82,7 +86,7 @@ export class TokenCatchUp {
       // A deleted token must stay unknown while the primary datacenter is unreachable.
       () => false,
     );
-    if (isGlobal && !(await this.#waitUntil(() => this.#has(secret)))) throw notReplicated();
+    if (isGlobal && !(await this.#waitUntil(() => this.#has(secret)))) throw tokensNotReplicated();
   }
 
   #has(secret: string): boolean {
@@ -98,12 +102,6 @@ export class TokenCatchUp {
     return isDone();
   }
 }
-
-const notReplicated = (): RollcallError =>
-  new RollcallError(
-    "request/overloaded",
-    "This server has not replicated the latest tokens yet. Retry later.",
-  );
 
 /** Delays the reply to a change of permissions until this server has applied it: its next request may need them. */
 export function withAppliedPermissions(delegate: Delegate, catchUp: TokenCatchUp): Delegate {

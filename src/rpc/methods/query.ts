@@ -72,6 +72,20 @@ export interface QueryMeta {
   readonly IsRepeatedOnLeader?: boolean;
 }
 
+/** Two election timeouts with `raft_multiplier = 1`. The state of a follower that keeps up is about 50 ms old. */
+const CURRENT_AGE_MAX_MS = 2000;
+
+/** Whether a result may lack changes because its server has no leader, or does not keep up with it. */
+export const isOutdated = ({ KnownLeader, LastContactMs }: QueryMeta): boolean =>
+  !KnownLeader || LastContactMs >= CURRENT_AGE_MAX_MS;
+
+/** Returns the metadata of an outdated reply to a stale query; undefined for all other replies. */
+export function outdatedMetaOf(args: unknown, reply: unknown): QueryMeta | undefined {
+  if ((args as Partial<QueryOptions>).Consistency !== "stale") return undefined;
+  const { meta } = (reply ?? {}) as Partial<Answer<object>>;
+  return meta !== undefined && isOutdated(meta) ? meta : undefined;
+}
+
 /**
  * The result of a query. `value` is the same object for as long as the result has not changed, so that callers can
  * cache its encoded bytes. Its fields must not be changed.

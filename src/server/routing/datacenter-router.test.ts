@@ -1,11 +1,20 @@
 /** Routing of requests to other datacenters. */
 import { expect, test, vi } from "vitest";
+import { RollcallError } from "../../errors/index.ts";
+import { heapFull } from "../../limits/index.ts";
 import type { NetworkCoordinate } from "../../model/index.ts";
 import { Metrics, noLogger } from "../../platform/index.ts";
 import { simPlatform, SimRandom } from "../../platform/sim/index.ts";
-import { DEFAULT_QUERY, notSent, type KeyringRequest, type PoolMember } from "../../rpc/index.ts";
+import {
+  DEFAULT_QUERY,
+  notSent,
+  unknownOutcome,
+  type KeyringRequest,
+  type PoolMember,
+} from "../../rpc/index.ts";
 import { serverTags } from "../../rpc/wire/index.ts";
 import {
+  datacenterForwardingDelegate,
   DatacenterRouter,
   forwardKeyringRequest,
   forwardToDatacenter,
@@ -105,6 +114,38 @@ test("skips unresponsive servers and follows changes of the WAN pool", async () 
   await expect(call("a.dc2")).rejects.toThrow("No path to datacenter");
   expect(datacenters.isKnown("dc2")).toBe(false);
 });
+
+const HEAP_FULL = heapFull();
+const LOST = unknownOutcome("keepalive timeout");
+
+test.each([
+  ["KVS.Get", LOST, 2],
+  ["KVS.Apply", LOST, 1],
+  ["KVS.Apply", HEAP_FULL, 2],
+  ["KVS.Get", new RollcallError("raft/no-leader"), 1],
+  ["KVS.Get", "an outdated state", 1],
+] as const)(
+  "%s after %s makes %i attempts, and leaves that server",
+  async (method, fault, count) => {
+    const { datacenters, forwarding } = setup(
+      ["a.dc1", "a.dc2", "b.dc2"].map((one) => member(one)),
+    );
+    const faulty = datacenters.serverIn("dc2")?.name;
+    let attemptCount = 0;
+    const callRemote = async ({ name }: { readonly name: string }) => {
+      attemptCount += 1;
+      if (name === faulty && fault instanceof Error) throw fault;
+      return { meta: { KnownLeader: name !== faulty, LastContactMs: 0 } } as never;
+    };
+    const local = { call: () => Promise.reject(new Error("not used")) };
+    const delegate = datacenterForwardingDelegate({ ...forwarding, callRemote }, local);
+    const args = { Datacenter: "dc2", Consistency: "stale" } as never;
+    // Two failures must not move on twice, back to the same server.
+    await Promise.allSettled([delegate.call(method, args), delegate.call(method, args)]);
+    expect(attemptCount).toBe(2 * count);
+    expect(datacenters.serverIn("dc2")?.name).not.toBe(faulty);
+  },
+);
 
 test("stores nothing for unknown datacenter names", async () => {
   const { forwarding, random } = setup([member("a.dc1"), member("a.dc2")]);

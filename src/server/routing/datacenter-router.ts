@@ -5,7 +5,11 @@
 import { distanceNs, type NetworkCoordinate, type NodeCoordinate } from "../../model/index.ts";
 import type { Logger, Meter, Random } from "../../platform/index.ts";
 import {
-  outcomeOf,
+  isNoLeader,
+  isRepeatable,
+  outdatedMetaOf,
+  returningEarly,
+  serverFaultOf,
   knownServer,
   type CallOptions,
   type DatacenterMap,
@@ -88,8 +92,9 @@ export class DatacenterRouter implements Disposable {
     return this.#byName().has(datacenter);
   }
 
-  /** Moves on to the datacenter's next server, because the current one did not respond. */
-  markFailed(datacenter: string): void {
+  /** Moves on to the datacenter's next server, if this is the current one: many calls can fail together. */
+  markFailed(datacenter: string, { name }: RemoteServer): void {
+    if (this.serverIn(datacenter)?.name !== name) return;
     this.#offsets.set(datacenter, this.#offsetOf(datacenter) + 1);
   }
 
@@ -200,15 +205,23 @@ export function datacenterForwardingDelegate(
       const { Datacenter = "" } = args;
       const isHere = Datacenter === "" || Datacenter === forwarding.datacenter;
       if (isHere) return local.call(method, args, options);
-      return forwardToDatacenter(forwarding, Datacenter, (server) =>
-        forwarding.callRemote(server, method, args, options),
-      );
+      let attemptCount = 0;
+      const call = async (server: RemoteServer) => {
+        const current = attemptCount++ === 0 ? args : returningEarly(args);
+        const reply = await forwarding.callRemote(server, method, current, options);
+        if (outdatedMetaOf(args, reply) !== undefined)
+          forwarding.datacenters.markFailed(Datacenter, server);
+        return reply;
+      };
+      const repetition = isRepeatable(method) ? "harmless" : "harmful";
+      return forwardToDatacenter(forwarding, Datacenter, call, repetition);
     },
   };
 }
 
 /**
- * Calls the datacenter's servers one after the other, each once, until one of them receives the request.
+ * Calls the datacenter's servers one after the other, each once, until one of them handles the request.
+ * @param repetition of a request whose outcome is unknown
  * @throws {RollcallError} `dc/unknown`; `request/refused` if no server is reachable; the error of the server that
  *   responded
  */
@@ -216,6 +229,7 @@ export async function forwardToDatacenter<R>(
   { logger, meter, datacenters }: ForwardingContext,
   datacenter: string,
   call: (server: RemoteServer) => Promise<R>,
+  repetition: "harmless" | "harmful" = "harmful",
 ): Promise<R> {
   for (let attemptsLeft = datacenters.aliveCount(datacenter); ; attemptsLeft -= 1) {
     const server = datacenters.serverIn(datacenter);
@@ -228,15 +242,17 @@ export async function forwardToDatacenter<R>(
     try {
       return await call(server);
     } catch (error) {
-      const outcome = outcomeOf(error);
+      const outcome = serverFaultOf(error, "own");
       if (outcome === undefined) throw error;
       logger.error("RPC failed to server in DC", {
         datacenter,
         server: server.address,
         error: messageOf(error),
       });
-      datacenters.markFailed(datacenter);
-      if (outcome !== "not sent" || attemptsLeft <= 1) throw error;
+      datacenters.markFailed(datacenter, server);
+      const mayRepeat = outcome === "not sent" || repetition === "harmless";
+      // Each server would wait for a leader again.
+      if (!mayRepeat || isNoLeader(error) || attemptsLeft <= 1) throw error;
     }
   }
 }

@@ -7,8 +7,10 @@ import { RollcallError } from "../../errors/index.ts";
 import { clientOfToken, type Clock, type Random, type Scheduler } from "../../platform/index.ts";
 import {
   callWithLeaderRetry,
+  interruptionOf,
   isLeaderRateLimited,
   isNoLeader,
+  isSilence,
   outcomeOf,
   priorityOf,
   routingOf,
@@ -65,7 +67,12 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
   const { localReads, scheduler } = forwarding;
   const retryOptions: LeaderRetryOptions = {
     ...forwarding,
-    isRateLimited: isLeaderRateLimited,
+    faultOf: (error) => {
+      if (isLeaderRateLimited(error)) return "not sent";
+      // The leader is still the same, or the call would have been interrupted. A client agent can try another server.
+      return isSilence(error) ? undefined : interruptionOf(error);
+    },
+    isOverloaded: isLeaderRateLimited,
     onChange: (listener) =>
       consensus.subscribe(() => {
         if (consensus.leader !== undefined) listener();

@@ -49,12 +49,29 @@ function toDatacenter({ logger, meter, config }: ServerSetup, { wan }: CallPathO
 }
 
 function toLeader(
-  { platform: { clock, scheduler, random }, memory, config, tls, rules, lookup }: ServerSetup,
+  {
+    platform: { clock, scheduler, random },
+    memory,
+    config,
+    tls,
+    rules,
+    lookup,
+    scope,
+  }: ServerSetup,
   { endpoints: { store, acl }, raft, rpc, leaderLoop, tokenCatchUp, isLeaving }: CallPathOptions,
 ): Wrapper {
   // A development agent is always the leader.
   if (config.devMode) return (next) => next;
   const { consensus } = raft;
+  let target = raft.remoteLeader();
+  scope.use(
+    consensus.subscribe(() => {
+      const previous = target;
+      target = raft.remoteLeader();
+      if (previous !== undefined && previous.address !== target?.address)
+        rpc.interrupt(previous, "the server is no longer the leader");
+    }),
+  );
   const callRemote: RpcPool["call"] = (server, method, args, options) => {
     if (!isForNewClients(method)) return rpc.call(server, method, args, options);
     // As in Consul, the leader accepts the call of a new client agent only on a connection for such agents.

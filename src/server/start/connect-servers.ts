@@ -51,6 +51,7 @@ export function createRpcPool(setup: ServerSetup, store: Store): RpcPool {
       datacenter: config.datacenter,
       dial: serverDial(setup),
       onRefused: tls.refused,
+      blocking: config,
       timeoutMs: () => currentConfig().limits.rpcClientTimeoutMs,
     }),
   );

@@ -63,3 +63,17 @@ test.each<
   for (const [commit, before, atMs] of reports) catchUp.report(commit, before, atMs as Instant);
   expect(catchUp.hasCaughtUp(applied) && catchUp.isApplying(applied)).toBe(expected);
 });
+
+test("a state is as old as the last message of the leader whose index it has", () => {
+  const catchUp = new CatchUp(1000);
+  for (const index of [10, 11, 12]) catchUp.receive(index, 0, (index * 100) as Instant);
+  expect([9, 10, 11].map((applied) => catchUp.currentAt(applied))).toEqual([undefined, 1000, 1100]);
+});
+
+test("messages that may have waited during a pause do not make a state current", () => {
+  const catchUp = new CatchUp(1000);
+  for (const atMs of [0, 30_000, 30_001]) catchUp.receive(10, 10, atMs as Instant);
+  expect(catchUp.currentAt(10)).toBe(0);
+  catchUp.receive(10, 10, 30_100 as Instant);
+  expect(catchUp.currentAt(10)).toBe(30_100);
+});

@@ -9,6 +9,7 @@ import { expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform, SimRandom, type SimPlatform } from "../../platform/sim/index.ts";
 import { openWal, type Wal } from "./index.ts";
+import { FILL } from "./segment-format.ts";
 import {
   contentOf,
   EMPTY_LOG,
@@ -117,7 +118,7 @@ class CrashingLog {
     if (segments.length === 0) return "nothing";
     const path = `/wal/${segments[this.#random.between(0, segments.length - 1)]}`;
     const bytes = (await disk.read(path)) ?? new Uint8Array();
-    const end = bytes.findLastIndex((byte) => byte !== 0);
+    const end = bytes.findLastIndex((byte) => byte !== 0 && byte !== FILL);
     const [offset, bit] = [this.#random.between(0, end), this.#random.between(0, 7)];
     disk.flipBit(path, offset, bit);
     return `${path} ${offset}.${bit}`;

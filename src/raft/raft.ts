@@ -53,12 +53,12 @@ import {
   SnapshotReceiver,
   writeSnapshotWhile,
 } from "./snapshot-stream.ts";
-import { CatchUp } from "./catch-up.ts";
-import { conditionOf, type Condition } from "./condition.ts";
+import { ConditionTracker } from "./condition-tracker.ts";
+import type { Condition } from "./condition.ts";
 import type { DamageMark } from "./damage-mark.ts";
 import { Repair } from "./repair.ts";
 import { Snapshotter } from "./snapshotter.ts";
-import { readLastContact, saveLastContact, type LastContact } from "./last-contact.ts";
+import { readLastContact, type LastContact } from "./last-contact.ts";
 import { readSkippedEntries, readStoredLog } from "./stored-log.ts";
 import type { WalState } from "./wal/index.ts";
 
@@ -69,15 +69,11 @@ const PENDING_MAX = 65_536;
  * servers can commit them.
  */
 const DISK_OUTAGE_MS = 1000;
-/** A state that lacks entries of this age, in election timeouts, is behind. Rollcall 1.0.0 confirms an idle follower once in each. */
-const OLD_TIMEOUTS = 2;
 /** For clients. The log has the reason with the file. */
 const DISK_TEXTS = {
   full: "no space left on device",
   failed: "the disk of the leader accepts no writes",
 } as const;
-
-const STALL_TEXTS = { full: "its disk is full", failed: "its disk fails or hangs" } as const;
 
 /**
  * @param options the state machine must be empty
@@ -155,7 +151,7 @@ class RaftServer<Result> implements Raft<Result> {
   readonly #batch: CallBatch;
   readonly #followerReads: FollowerReads;
   readonly #pendingRpcs = new Map<RpcId, PendingRpc>();
-  readonly #catchUp: CatchUp;
+  readonly #tracker: ConditionTracker;
   readonly #repair: Repair;
   #nextRpc = 1;
   /** The backup that belongs to the current step of the core, for the effects of that step. */
@@ -163,19 +159,11 @@ class RaftServer<Result> implements Raft<Result> {
   #timer: Disposable | undefined;
   #outageTimer: Disposable | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
-  /** A cause of a stall that the owner has reported. */
-  #stall: string | undefined;
   #announced: Condition;
   /** The effects of a step are being performed. No other step must start before the last one. */
   #isStepping = false;
   /** Prepares the files for the next start, after this server has stopped for a repair. */
   #restarting: Promise<void> | undefined;
-  /** The last contact with a leader before this start. */
-  readonly #earlierContact: LastContact | undefined;
-  /** Whether this server has found no leader for an election timeout since its start. */
-  #hasCampaigned = false;
-  /** The last `ledUntil` of the core that `#catchUp` knows. */
-  #ledUntil = Number.NEGATIVE_INFINITY;
   #stopped: RaftError | undefined;
 
   constructor(
@@ -184,8 +172,6 @@ class RaftServer<Result> implements Raft<Result> {
     { contact: earlierContact, mark, skipped }: StoredFiles,
   ) {
     this.#options = options;
-    this.#earlierContact = earlierContact;
-    this.#catchUp = new CatchUp(options.electionTimeoutMs, earlierContact?.commitIndex);
     this.#core = core;
     const { clock, scheduler, wal, snapshots, stateMachine, transport, logger, random } = options;
     const onFailure = (error: Error): void => this.#fail(error);
@@ -218,18 +204,23 @@ class RaftServer<Result> implements Raft<Result> {
       stateMachine,
       intervalMs: options.snapshotIntervalMs,
       threshold: options.snapshotThreshold,
-      applied: () => (this.#isStateCorrect ? this.#applier.applied : BEFORE_FIRST),
+      applied: () => (this.#tracker.isStateCorrect ? this.#applier.applied : BEFORE_FIRST),
       log: core.state.log,
       onTaken: (snapshot) => this.#step({ kind: "snapshotTaken", snapshot }),
     });
     const parts = { core, applier: this.#applier, snapshotter: this.#snapshotter };
     this.#repair = new Repair(options, { ...parts, restart: (work) => this.#restart(work) }, mark);
+    this.#tracker = new ConditionTracker(options, {
+      ...parts,
+      repair: this.#repair,
+      earlierContact,
+    });
     this.#announced = this.condition;
     this.#serving = transport.serve((request, body) => {
       if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
       // The request was meant for the previous owner of this address, so it must not be answered.
       if (senderOf(request) === options.id) return Promise.reject(new RaftError("notLeader"));
-      this.#reportRequest(request);
+      this.#tracker.onRequest(request);
       return new Promise((resolve, reject) => {
         const rpc = this.#nextRpc++;
         this.#pendingRpcs.set(rpc, { resolve, reject, body });
@@ -267,69 +258,15 @@ class RaftServer<Result> implements Raft<Result> {
   }
 
   get lastContactMs(): number | undefined {
-    const { role, lastContactAt } = this.#core;
-    if (role === "leader") return 0;
-    if (lastContactAt !== undefined) return this.#options.clock.now() - lastContactAt;
-    return this.#msSinceEarlierContact();
+    return this.#tracker.lastContactMs;
   }
 
   get stateAgeMs(): number | undefined {
-    const { clock, heartbeatTimeoutMs } = this.#options;
-    const { role, state } = this.#core;
-    const now = clock.now();
-    if (role === "leader") {
-      // A leader that was paused has not noticed yet that it has lost its majority.
-      const isLate = now - this.#timerAt > heartbeatTimeoutMs / 2;
-      return isLate ? now - Math.max(state.acceptedAt, state.leadership?.since ?? 0) : 0;
-    }
-    const at = this.#catchUp.currentAt(this.#applier.applied.index);
-    return at === undefined ? this.#msSinceEarlierContact() : now - at;
+    return this.#tracker.stateAgeMs;
   }
 
   get condition(): Condition {
-    const { wal, electionTimeoutMs } = this.#options;
-    const { state } = wal;
-    const isWritable = state === "ok" || state.kind === "corrupt";
-    const isRestarting = this.#restarting !== undefined;
-    return conditionOf({
-      damage: this.#repair.damage ?? (isRestarting ? "a stored file is corrupt" : undefined),
-      stall: isWritable ? this.#stall : STALL_TEXTS[state.kind],
-      hasState: !isRestarting && this.#hasState,
-      hasLeader: this.#core.leader !== undefined,
-      isOld: (this.stateAgeMs ?? Infinity) > OLD_TIMEOUTS * electionTimeoutMs,
-    });
-  }
-
-  get #isStateCorrect(): boolean {
-    return this.#applier.hasState && !this.#repair.isStateWrong;
-  }
-
-  /** A server that has stopped applying leaves stale reads to its leader, as long as there is one. */
-  get #hasState(): boolean {
-    const { index } = this.#applier.applied;
-    if (!this.#isStateCorrect || !this.#catchUp.hasCaughtUp(index)) return false;
-    const { leader, refusedLeader, term } = this.#core.state;
-    const hasLeader = leader !== undefined || (refusedLeader?.term ?? -1) >= term;
-    return !hasLeader || this.#catchUp.isApplying(index);
-  }
-
-  /** A request counts also if the core refuses its entries. */
-  #reportRequest(request: Request): void {
-    if (request.kind !== "appendEntries" && request.kind !== "installSnapshot") return;
-    if (request.term < this.#core.term) return;
-    const { index } = this.#applier.applied;
-    const now = this.#options.clock.now();
-    // Later entries can have been committed since the snapshot.
-    if (request.kind === "installSnapshot") this.#catchUp.report(request.lastIndex, index, now);
-    else this.#catchUp.receive(request.readIndex ?? request.commitIndex, index, now);
-  }
-
-  /** Returns undefined while a leader may still respond, or the state of that time is not restored yet. */
-  #msSinceEarlierContact(): number | undefined {
-    const contact = this.#earlierContact;
-    if (contact === undefined || !this.#hasCampaigned) return undefined;
-    if (this.#applier.applied.index < contact.commitIndex) return undefined;
-    return Math.max(0, this.#options.clock.wallMs() - contact.wallMs);
+    return this.#tracker.condition;
   }
 
   get lastTerm(): Term {
@@ -359,7 +296,7 @@ class RaftServer<Result> implements Raft<Result> {
   }
 
   setStall(reason: string | undefined): void {
-    this.#stall = reason;
+    this.#tracker.stall = reason;
     this.#review();
   }
 
@@ -427,7 +364,7 @@ class RaftServer<Result> implements Raft<Result> {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop(new RaftError("shutdown"));
-    await (this.#restarting ?? Promise.all([this.#saveLastContact(), this.#repair.idle]));
+    await (this.#restarting ?? Promise.all([this.#tracker.saveLastContact(), this.#repair.idle]));
   }
 
   /** @throws {RaftError} if the log cannot accept this many bytes now */
@@ -471,10 +408,7 @@ class RaftServer<Result> implements Raft<Result> {
   /** Tells the core and the listeners about a change of the condition, and continues a repair. */
   #review(): void {
     if (this.#stopped !== undefined || this.#isStepping) return;
-    const { condition } = this;
-    const isStateDamaged = this.#repair.isStateWrong || this.#applier.failure !== undefined;
-    const stalled = condition.kind === "stalled" ? "stalled" : undefined;
-    const impairment = isStateDamaged ? "damaged" : stalled;
+    const { condition, impairment } = this.#tracker;
     if (impairment !== this.#core.state.impairment) {
       return this.#step({ kind: "impairment", impairment });
     }
@@ -508,6 +442,7 @@ class RaftServer<Result> implements Raft<Result> {
   #restart(prepare: () => Promise<void>): void {
     if (this.#stopped !== undefined) return;
     this.#stop(new RaftError("notLeader"));
+    this.#tracker.isRestarting = true;
     const idle = [this.#writer.idle, this.#snapshotter.idle(), this.#repair.idle];
     this.#restarting = Promise.all([...idle, this.#applier.idle])
       .then(async () => {
@@ -546,7 +481,8 @@ class RaftServer<Result> implements Raft<Result> {
       case "load":
         return void this.#load(effect);
       case "commit":
-        return this.#commit(effect.index);
+        this.#tracker.onCommit(effect.index);
+        return this.#applier.commit(effect.index);
       case "compact":
         return this.#compact(effect.through);
       case "accepted":
@@ -560,12 +496,6 @@ class RaftServer<Result> implements Raft<Result> {
       default:
         return unreachable(effect);
     }
-  }
-
-  #commit(index: Index): void {
-    const { role, state } = this.#core;
-    if (role === "leader") this.#catchUp.report(index, this.#applier.applied.index, state.now);
-    this.#applier.commit(index);
   }
 
   #restore(effect: EffectOf<"restore">): void {
@@ -682,15 +612,7 @@ class RaftServer<Result> implements Raft<Result> {
   #onRoleChange({ role, term, leader }: EffectOf<"role">): void {
     this.#followerReads.reset();
     if (role !== "leader") this.#applier.rejectPending("leadershipLost");
-    const { ledUntil, commitIndex } = this.#core.state;
-    if (ledUntil > this.#ledUntil) {
-      this.#ledUntil = ledUntil;
-      this.#catchUp.confirm(commitIndex, ledUntil, this.#applier.applied.index);
-    }
-    if (role === "preCandidate" || role === "candidate") {
-      this.#hasCampaigned = true;
-      void this.#saveLastContact();
-    }
+    this.#tracker.onRole(role);
     this.#options.logger.info("role changed", { role, term, leader: leader ?? "" });
     this.#notify({ kind: "status", role, term, leader });
   }
@@ -736,22 +658,6 @@ class RaftServer<Result> implements Raft<Result> {
     const now: Instant = this.#options.clock.now();
     if (now >= this.#core.nextDueAt) this.#step({ kind: "tick" });
     else this.#scheduleTick();
-  }
-
-  /** Keeps the earlier file if there was no contact since the start, or the server has not caught up. */
-  async #saveLastContact(): Promise<void> {
-    const { clock, logger } = this.#options;
-    const { commitIndex, state } = this.#core;
-    const ageMs = this.stateAgeMs;
-    if (this.#core.role !== "leader" && this.#core.lastContactAt === undefined) return;
-    if (ageMs === undefined || !this.#hasState) return;
-    const wallMs = clock.wallMs() - ageMs;
-    const { index, term } = state.log.last;
-    try {
-      await saveLastContact(this.#options, { commitIndex, last: { index, term }, wallMs });
-    } catch (error) {
-      logger.warn("failed to write last-contact.json", { error: messageOf(error) });
-    }
   }
 
   #notify(event: RaftEvent): void {

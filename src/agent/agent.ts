@@ -373,6 +373,7 @@ function startMetrics(
     readGauges: () => [...readGauges(), ...collector.readGauges()],
     declared: keyMetrics(loaded.config.server),
     naming: metricsNaming(telemetry, platform.host.hostname),
+    retentionMs: telemetry.prometheusRetentionMs,
   });
   const collector = scope.use(new CollectorMetrics(platform, metrics));
   scope.use(platform.scheduler.reportTo(metrics));

@@ -406,7 +406,7 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     enable_syslog: "Also sends the log to syslog, with the program `logger`.",
     syslog_facility: "Syslog facility: `LOCAL0` to `LOCAL7`, `DAEMON` and so on.",
     "telemetry.prometheus_retention_time":
-      "A value above 0 enables `/v1/agent/metrics?format=prometheus`.",
+      "A value above 0 enables `/v1/agent/metrics?format=prometheus`. A metric with many label sets loses those that are idle for this long.",
     "telemetry.metrics_prefix": "Prefix of all metric names.",
     "telemetry.disable_hostname": "Omits the hostname from the names of gauges.",
     "telemetry.prefix_filter":

@@ -1155,7 +1155,7 @@ export interface Settings {
     readonly filter_default?: boolean;
     /** Prefix of all metric names. Default: "consul". */
     readonly metrics_prefix?: string;
-    /** A value above 0 enables `/v1/agent/metrics?format=prometheus`. Default: "0s". */
+    /** A value above 0 enables `/v1/agent/metrics?format=prometheus`. A metric with many label sets loses those that are idle for this long. Default: "0s". */
     readonly prometheus_retention_time?: string;
     /** `host:port` of a DogStatsD server. */
     readonly dogstatsd_addr?: string;

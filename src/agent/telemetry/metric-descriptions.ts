@@ -43,6 +43,7 @@ rpc.query counter Read requests answered from this server's own state.
 rpc.queries_blocking gauge Number of blocking queries that are waiting on this server.
 rpc.cross-dc counter Requests sent to other datacenters. The label \`datacenter\` is the destination.
 limits.exceeded counter Refusals because of one of the [limits](limits.md). The label \`limit\` is its name.
+metrics.dropped counter Measurements that were dropped because the \`metric\` has too many label sets. Those of a metric with more than 64 expire when idle for \`telemetry.prometheus_retention_time\`.
 state.size_bytes gauge Estimated memory of the data of this server, in bytes.
 state.quota_bytes gauge Size of the data at which this server, as the leader, refuses to add more.
 state.* gauge Number of \`nodes\`, \`services\`, \`service_instances\`, \`billable_service_instances\`, \`kv_entries\`, and \`connect_instances\` by \`kind\`.

@@ -112,12 +112,39 @@ test("adds the prefix to names and the host to gauges, and ignores filtered name
 });
 
 describe("memory is limited", () => {
-  test("by the number of labels, separately from names without labels", () => {
+  const query = (metrics: Metrics, from: number, to: number): void => {
+    for (let i = from; i < to; i++) metrics.count("query", 1, [["service", `s${i}`]]);
+  };
+  const named = (metrics: Metrics, wanted: string) =>
+    metrics.total().counters.filter(({ name }) => name === wanted);
+
+  test("by the labels of each metric, which displace no other metric; drops are counted", () => {
     const { metrics } = underTest();
-    for (let i = 0; i < 5000; i++) metrics.count("one", 1, [["service", `s${i}`]]);
-    metrics.count("other");
-    expect(metrics.measured().counters).toHaveLength(2049);
-    expect(metrics.measured().counters.at(-1)?.name).toBe("other");
+    query(metrics, 0, 2100);
+    metrics.count("limits.exceeded", 1, [["limit", "name_length"]]);
+    expect(named(metrics, "query")).toHaveLength(2048);
+    expect(named(metrics, "limits.exceeded")).toHaveLength(1);
+    expect(named(metrics, "metrics.dropped")).toMatchObject([
+      { labels: [["metric", "query"]], sum: 52 },
+    ]);
+    expect(metrics.measured().counters).toHaveLength(2050);
+  });
+
+  test("by the expiry of idle label sets, except in metrics that have few", () => {
+    const { clock } = simPlatform({ seed: 1 });
+    const metrics = new Metrics({ clock, readGauges: () => [], retentionMs: 20_000 });
+    query(metrics, 0, 2100);
+    metrics.count("limits.exceeded", 1, [["limit", "name_length"]]);
+    clock.advance(20_000);
+    query(metrics, 0, 1);
+    expect(named(metrics, "query")).toHaveLength(2048);
+    clock.advance(10_000);
+    query(metrics, 3000, 3001);
+    expect(named(metrics, "query")).toMatchObject([
+      { labels: [["service", "s0"]], sum: 2 },
+      { labels: [["service", "s3000"]], sum: 1 },
+    ]);
+    expect(named(metrics, "limits.exceeded")).toHaveLength(1);
   });
 
   test("by the number of labels of one measurement", () => {
@@ -128,7 +155,10 @@ describe("memory is limited", () => {
         1,
         Array.from({ length }, () => ["tag", "a"] as const),
       );
-    expect(metrics.measured().counters).toMatchObject([{ name: "n16" }]);
+    expect(metrics.measured().counters).toMatchObject([
+      { name: "metrics.dropped" },
+      { name: "n16" },
+    ]);
   });
 
   test("by the number of names and sample values", () => {
@@ -136,7 +166,8 @@ describe("memory is limited", () => {
     for (let i = 0; i < 10_000; i++) metrics.count(`name-${i}`);
     for (let i = 0; i < 10_000; i++) metrics.sample("one", i);
     const { counters, samples } = metrics.measured();
-    expect(counters).toHaveLength(4096);
+    expect(counters.filter(({ name }) => name !== "metrics.dropped")).toHaveLength(4096);
+    expect(counters[0]).toMatchObject({ name: "metrics.dropped" });
     expect(samples).toMatchObject([{ count: 10_000, max: 9999 }]);
     expect(samples[0]?.values).toHaveLength(256);
   });

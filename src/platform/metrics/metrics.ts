@@ -3,15 +3,21 @@
  * (Consul docs: "Telemetry"). Listeners receive each measurement immediately.
  *
  * Names are never freed, so they must come from a finite set, such as routes or methods, and never from user input. Labels
- * can contain user input. Both have a limit, and measurements beyond it are ignored.
+ * can contain user input, so each metric has its own limit for them, and its idle label sets expire. Measurements beyond a limit
+ * are dropped, and counted in `metrics.dropped`.
  */
 import { secondsTimestamp } from "../log/log-timestamp.ts";
 import type { Clock } from "../platform.ts";
 
 export const METRICS_INTERVAL_MS = 10_000;
 const NAMES_MAX = 4096;
-const LABELED_MAX = 2048;
-/** Measurements with a longer label, or with more labels, are ignored. */
+/** The labels in all label sets of one metric. */
+const METRIC_LABELS_MAX = 2048;
+/** A metric with no more label sets keeps idle ones: Prometheus sees no increase in the first value of a series, so alerts would miss it. */
+const PERMANENT_SETS_MAX = 64;
+const DEFAULT_RETENTION_MS = 60_000;
+const DROPPED = "metrics.dropped";
+/** Measurements with a longer label, or with more labels, are dropped. */
 const LABEL_MAX_CHARS = 512;
 const LABELS_MAX = 16;
 /** Samples per name and interval that are kept for quantiles. */
@@ -111,12 +117,15 @@ export interface MetricsOptions {
   readonly naming?: MetricsNaming;
   /** Only `total` has them. */
   readonly declared?: readonly DeclaredMetric[];
+  /** The idle time after which a label set can leave `total`. Default, also for 0: a minute. */
+  readonly retentionMs?: number;
 }
 
 export class Metrics implements Meter {
   readonly #clock: Clock;
   readonly #readGauges: MetricsOptions["readGauges"];
   readonly #declared: readonly DeclaredMetric[];
+  readonly #retentionMs: number;
   readonly #listeners: MeasurementListener[] = [];
   #naming: MetricsNaming;
   /** Published names by internal name; undefined for metrics that are filtered out. */
@@ -125,7 +134,8 @@ export class Metrics implements Meter {
   #last: Interval | undefined;
   readonly #sinceStart = new Interval(0, 0);
 
-  constructor({ clock, readGauges, naming = PLAIN, declared = [] }: MetricsOptions) {
+  constructor({ clock, readGauges, naming = PLAIN, declared = [], retentionMs }: MetricsOptions) {
+    this.#retentionMs = retentionMs || DEFAULT_RETENTION_MS;
     this.#clock = clock;
     this.#readGauges = readGauges;
     this.#naming = naming;
@@ -196,11 +206,16 @@ export class Metrics implements Meter {
 
   #measure(kind: "counter" | "sample", internalName: string, value: number, labels: Labels): void {
     const name = this.#publishedName(internalName);
-    if (name === undefined || labels.length > LABELS_MAX) return;
-    if (labels.some(([, text]) => text.length > LABEL_MAX_CHARS)) return;
+    if (name === undefined) return;
     const list = kind === "counter" ? "counters" : "samples";
-    this.#currentInterval()[list].add(name, labels, value);
-    if (!this.#sinceStart[list].add(name, labels, value)) return;
+    const current = this.#currentInterval();
+    const isValid =
+      labels.length <= LABELS_MAX && labels.every(([, text]) => text.length <= LABEL_MAX_CHARS);
+    if (isValid) current[list].add(name, labels, value, current.beginAt);
+    if (!isValid || !this.#sinceStart[list].add(name, labels, value, current.beginAt)) {
+      if (internalName !== DROPPED) this.count(DROPPED, 1, [["metric", name]]);
+      return;
+    }
     for (const listener of this.#listeners) listener({ kind, name, value, labels });
   }
 
@@ -255,6 +270,9 @@ export class Metrics implements Meter {
       ? this.#current
       : new Interval(next.beginAt - METRICS_INTERVAL_MS, next.beginWallMs - METRICS_INTERVAL_MS);
     this.#current = next;
+    const idleUntil = next.beginAt - METRICS_INTERVAL_MS - this.#retentionMs;
+    this.#sinceStart.counters.expire(idleUntil);
+    this.#sinceStart.samples.expire(idleUntil);
     return next;
   }
 }
@@ -281,6 +299,8 @@ interface RunningAggregate extends MetricId {
   min: number;
   max: number;
   readonly values: number[];
+  /** The start of the interval with the last measurement. */
+  usedAt: number;
 }
 
 function emptyAggregate(name: string, labels: Labels): RunningAggregate {
@@ -293,25 +313,54 @@ function emptyAggregate(name: string, labels: Labels): RunningAggregate {
     min: Infinity,
     max: -Infinity,
     values: [],
+    usedAt: 0,
   };
 }
 
-/** A node of the tree of metrics: the aggregate of its path, and the children with further labels. */
+/** A node of the tree of a metric: the aggregate of its path, and the children with further labels. */
 interface TreeNode {
   running?: RunningAggregate;
   next?: Map<string, TreeNode>;
 }
 
-class Aggregates {
-  /** A path has the name, then the name and value of each label. Building one string key would cost more. */
+/** The aggregates of one metric. */
+class LabelSets {
+  /** The one without labels is first. */
+  readonly all: RunningAggregate[] = [];
+  labelCount = 0;
+  /** A path has the name and value of each label. Building one string key would cost more. */
   readonly #root: TreeNode = {};
-  readonly #plain: RunningAggregate[] = [];
-  readonly #labelled: RunningAggregate[] = [];
+
+  find(labels: Labels): RunningAggregate | undefined {
+    let at: TreeNode | undefined = this.#root;
+    for (const [label, value] of labels) at = at?.next?.get(label)?.next?.get(value);
+    return at?.running;
+  }
+
+  insert(running: RunningAggregate): RunningAggregate {
+    let at = this.#root;
+    for (const part of running.labels.flat()) {
+      at.next ??= new Map();
+      const next: TreeNode = at.next.get(part) ?? {};
+      at.next.set(part, next);
+      at = next;
+    }
+    at.running = running;
+    if (running.labels.length === 0) this.all.unshift(running);
+    else this.all.push(running);
+    this.labelCount += running.labels.length;
+    return running;
+  }
+}
+
+class Aggregates {
+  readonly #metrics = new Map<string, LabelSets>();
 
   /** @returns false if the limit of names or labels is reached */
-  add(name: string, labels: Labels, value: number): boolean {
-    const running = this.#find(name, labels) ?? this.#start(name, labels);
+  add(name: string, labels: Labels, value: number, usedAt: number): boolean {
+    const running = this.#metrics.get(name)?.find(labels) ?? this.#start(name, labels);
     if (running === undefined) return false;
+    running.usedAt = usedAt;
     running.count += 1;
     running.sum += value;
     running.sumOfSquares += value * value;
@@ -321,33 +370,36 @@ class Aggregates {
     return true;
   }
 
+  /** Deletes the label sets whose last measurement is in an interval that began until this instant. */
+  expire(idleUntil: number): void {
+    for (const [name, { all }] of this.#metrics) {
+      if (all.length <= PERMANENT_SETS_MAX) continue;
+      const used = all.filter(({ usedAt }) => usedAt > idleUntil);
+      if (used.length === all.length) continue;
+      const sets = new LabelSets();
+      for (const running of used) sets.insert(running);
+      this.#metrics.set(name, sets);
+    }
+  }
+
   valuesOf({ name, labels }: MetricId): readonly number[] {
-    return this.#find(name, labels)?.values ?? [];
+    return this.#metrics.get(name)?.find(labels)?.values ?? [];
   }
 
   snapshot(): SampleAggregate[] {
-    return [...this.#plain, ...this.#labelled].map((running) => ({ ...running })).toSorted(byName);
-  }
-
-  #find(name: string, labels: Labels): RunningAggregate | undefined {
-    let at = this.#root.next?.get(name);
-    for (const [label, value] of labels) at = at?.next?.get(label)?.next?.get(value);
-    return at?.running;
+    return [...this.#metrics.values()]
+      .flatMap(({ all }) => all)
+      .map((running) => ({ ...running }))
+      .toSorted(byName);
   }
 
   #start(name: string, labels: Labels): RunningAggregate | undefined {
-    const [all, max] =
-      labels.length === 0 ? [this.#plain, NAMES_MAX] : [this.#labelled, LABELED_MAX];
-    if (all.length >= max) return undefined;
-    let at = this.#root;
-    for (const part of [name, ...labels.flat()]) {
-      at.next ??= new Map();
-      const next: TreeNode = at.next.get(part) ?? {};
-      at.next.set(part, next);
-      at = next;
-    }
-    at.running = emptyAggregate(name, labels);
-    all.push(at.running);
-    return at.running;
+    const known = this.#metrics.get(name);
+    if (known === undefined && this.#metrics.size >= NAMES_MAX && !name.endsWith(DROPPED))
+      return undefined;
+    const sets = known ?? new LabelSets();
+    if (sets.labelCount + labels.length > METRIC_LABELS_MAX) return undefined;
+    this.#metrics.set(name, sets);
+    return sets.insert(emptyAggregate(name, labels));
   }
 }

@@ -1,6 +1,12 @@
 import { expect, test } from "vitest";
-import { SYSTEM_METADATA, ZERO_INTENTION } from "../model/index.ts";
+import {
+  SYSTEM_METADATA,
+  ZERO_INTENTION,
+  type Command,
+  type OpaqueRecord,
+} from "../model/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
+import { kvs } from "./endpoints/testkit.ts";
 import { FeatureGates, servesReadIndex } from "./feature-gates.ts";
 import {
   finishMigrationCommand,
@@ -47,14 +53,13 @@ test("a gate stays open once the state uses it, and then names what an old Consu
   expect(gates.featureMissingOn(old)).toBeUndefined();
   store.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
   expect(gates.isOpen("virtual IPs")).toBe(true);
-  expect(gates.featureMissingOn(old)).toBe("system metadata");
+  expect(gates.featureMissingOn(old)?.feature).toBe("system metadata");
   expect(gates.featureMissingOn(server("b", "1.8.7", { pv: 1 }, "1.0.0"))).toBeUndefined();
 });
 
 test.each([
   "config entries of Consul 1.16",
   "config entries after Consul 1.16",
-  "file-system-certificate",
   "unvalidated config entries",
   "templated policies",
   "default weights",
@@ -69,7 +74,7 @@ test("Rollcall 0.1.0 cannot join, or receive a snapshot, once the state has late
   const { gates, store } = gatesOf([old]);
   expect(gates.featureMissingOn(old)).toBeUndefined();
   store.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
-  expect(gates.featureMissingOn(old)).toBe("system metadata");
+  expect(gates.featureMissingOn(old)?.feature).toBe("system metadata");
   expect(() => gates.requireRestorable(store.view())).toThrow("a-name with Rollcall 0.1.0");
 });
 
@@ -95,7 +100,7 @@ test("Consul 1.16 cannot join while the intentions table has permissions", () =>
   const { gates, store } = gatesOf([]);
   const Permissions = [{ Action: "allow", HTTP: null, JWT: null }] as const;
   store.apply(1, legacyIntentionCommand("create", { ...ZERO_INTENTION, ID: "a", Permissions }));
-  const missingOn = (version: string) => gates.featureMissingOn(server("a", version));
+  const missingOn = (version: string) => gates.featureMissingOn(server("a", version))?.feature;
   expect(["1.8.7", "1.16.4"].map(missingOn)).toEqual([
     undefined,
     "permissions in the intentions table",
@@ -104,13 +109,68 @@ test("Consul 1.16 cannot join while the intentions table has permissions", () =>
   expect(gates.featureMissingOn(server("a", "1.16.4", { si: 1 }))).toBeUndefined();
 });
 
-test("Consul 1.16 cannot join while a file-system-certificate exists", () => {
-  const { gates, store } = gatesOf([]);
-  const Entry = { Kind: "file-system-certificate", Name: "a" };
-  store.apply(1, { type: "ConfigEntry", body: { Datacenter: "", Op: "upsert", Entry } });
-  const missingOn = (version: string) => gates.featureMissingOn(server("a", version));
-  expect(["1.16.4", "1.19.0"].map(missingOn)).toEqual(["file-system-certificate", undefined]);
+const upsert = (Entry: OpaqueRecord): Command => ({
+  type: "ConfigEntry",
+  body: { Datacenter: "", Op: "upsert", Entry },
 });
+const withHeader = (Header: OpaqueRecord): Command =>
+  upsert({
+    Kind: "service-intentions",
+    Name: "db",
+    Sources: [{ Name: "web", Permissions: [{ Action: "deny", HTTP: { Header: [Header] } }] }],
+  });
+const TemplatedPolicies = [{ TemplateName: "builtin/dns" }];
+
+test.each<[record: string, refused: string, accepted: string | undefined, ...Command[]]>([
+  ["service-intentions db (Contains)", "1.16.4", "1.22.0", withHeader({ Contains: "ops" })],
+  ["service-intentions db (IgnoreCase)", "1.16.4", "1.22.0", withHeader({ IgnoreCase: true })],
+  [
+    "file-system-certificate a (file-system-certificate)",
+    "1.16.4",
+    "1.22.0",
+    upsert({ Kind: "file-system-certificate", Name: "a" }),
+  ],
+  ["mesh mesh (mesh)", "1.8.7", "1.16.4", upsert({ Kind: "mesh", Name: "mesh" })],
+  [
+    "token a (TemplatedPolicies)",
+    "1.16.4",
+    "1.17.0",
+    {
+      type: "ACLTokenSet",
+      body: { Tokens: [{ AccessorID: "a", SecretID: "s", TemplatedPolicies }] },
+    },
+  ],
+  [
+    "role r (TemplatedPolicies)",
+    "1.16.4",
+    "1.17.0",
+    { type: "ACLRoleSet", body: { Roles: [{ ID: "a", Name: "r", TemplatedPolicies }] } },
+  ],
+  [
+    "binding rule a (BindType policy)",
+    "1.16.4",
+    "1.17.0",
+    { type: "ACLAuthMethodSet", body: { AuthMethods: [{ Name: "m", Type: "jwt" }] } },
+    {
+      type: "ACLBindingRuleSet",
+      body: { BindingRules: [{ ID: "a", AuthMethod: "m", BindType: "policy" }] },
+    },
+  ],
+  ['keys with a TTL, such as "k"', "1.22.0", undefined, kvs("set", "k", { ExpiresAt: 1 })],
+])(
+  "%s keeps Consul %s from joining, and from restoring",
+  (record, refused, accepted, ...commands) => {
+    const old = server("a", refused);
+    const { gates, store } = gatesOf([old]);
+    expect(gates.featureMissingOn(old)).toBeUndefined();
+    for (const command of commands) store.apply(store.lastIndex + 1, command);
+    const missing = gates.featureMissingOn(old);
+    expect(missing?.record).toBe(record);
+    expect(gates.isOpen(missing?.feature ?? "default weights")).toBe(false);
+    expect(() => gatesOf([old]).gates.requireRestorable(store.view())).toThrow(record);
+    expect(gates.featureMissingOn(accepted ? server("b", accepted) : ROLLCALL)).toBeUndefined();
+  },
+);
 
 test.each([
   ["Consul", server("a", "1.16.4"), false],

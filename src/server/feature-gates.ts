@@ -2,19 +2,35 @@
  * Feature gates: what the servers of a cluster may use, given the versions and feature tags of all of them. No other file of the
  * server reads these tags.
  *
- * To add a gate, add a row. A gate with `openedBy` stays open once the state has that mark, as in Consul.
+ * To add a gate, add a row. It guards writes, and with `usedBy` also joins and restores.
  */
 import { refused } from "../errors/index.ts";
 import { isAtLeast, SYSTEM_METADATA, VERSION } from "../model/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
-import type { ReadView, Store } from "./state/index.ts";
+import {
+  entriesAfterConsul116,
+  entriesAfterConsul18,
+  keysWithTtl,
+  recordsWithTemplatedPolicies,
+  type ReadView,
+  type RecordFinder,
+  type Store,
+} from "./state/index.ts";
 
 type ServerTags = KnownServer["tags"];
 
 interface Gate {
   readonly isMetBy: (server: ServerTags) => boolean;
-  /** Returns whether the state has records that need the feature. */
-  readonly openedBy?: (view: ReadView) => boolean;
+  /** Names the records of a state that need the feature. */
+  readonly usedBy: RecordFinder;
+  /** The gate is open for any servers once the state uses the feature, as in Consul. */
+  readonly staysOpen?: true;
+}
+
+/** A feature that a server lacks, and a record that needs it. */
+export interface MissingFeature {
+  readonly feature: GateName;
+  readonly record: string;
 }
 
 const since =
@@ -22,9 +38,12 @@ const since =
   ({ Version }: ServerTags): boolean =>
     isAtLeast(Version, version);
 const hasKey =
-  (key: string) =>
-  (view: ReadView): boolean =>
-    view.systemMetadata(key) !== undefined;
+  (key: string): RecordFinder =>
+  (view) =>
+    view.systemMetadata(key) === undefined ? [] : [`system metadata ${key}`];
+const hasAnyKey: RecordFinder = (view) => (view.hasSystemMetadata() ? ["system metadata"] : []);
+/** For a gate that only selects the form of commands. Their records are the same with and without it. */
+const noRecord: RecordFinder = () => [];
 const isRollcall = ({ Features }: ServerTags): boolean => Features["pv"] !== undefined;
 const rollcallVersionOf = (tags: ServerTags): string => tags.RollcallVersion ?? "0.1.0";
 const sinceRollcall =
@@ -36,47 +55,64 @@ const isRollcall1 = sinceRollcall("1.0.0");
 
 const GATES = {
   /** Consul has no such gate. Consul 1.8 stops at a log command or snapshot record of type 31. */
-  "system metadata": { isMetBy: since("1.9.0"), openedBy: (view) => view.hasSystemMetadata() },
-  "virtual IPs": { isMetBy: since("1.11.0"), openedBy: hasKey(SYSTEM_METADATA.virtualIps) },
+  "system metadata": { isMetBy: since("1.9.0"), usedBy: hasAnyKey, staysOpen: true },
+  "virtual IPs": {
+    isMetBy: since("1.11.0"),
+    usedBy: hasKey(SYSTEM_METADATA.virtualIps),
+    staysOpen: true,
+  },
   "virtual IPs of terminating gateways": {
     isMetBy: since("1.11.2"),
-    openedBy: hasKey(SYSTEM_METADATA.gatewayVirtualIps),
+    usedBy: hasKey(SYSTEM_METADATA.gatewayVirtualIps),
+    staysOpen: true,
   },
   /** A secondary datacenter also waits until the primary one has migrated its intentions. */
   "service-intentions": {
     isMetBy: ({ Features }) => Features["si"] === 1,
-    openedBy: hasKey(SYSTEM_METADATA.intentionFormat),
+    usedBy: hasKey(SYSTEM_METADATA.intentionFormat),
+    staysOpen: true,
   },
   /** The migration of a Consul leader would replace them by `deny`. */
   "permissions in the intentions table": {
     isMetBy: (tags) => !since("1.9.0")(tags),
-    openedBy: ({ intentions }) =>
-      intentions.origin === "legacy" && intentions.all().some((one) => one.Permissions?.length),
+    usedBy: ({ intentions }) =>
+      (intentions.origin === "legacy" ? intentions.all() : [])
+        .filter(({ Permissions }) => Permissions?.length)
+        .map((one) => `intention ${one.SourceName} => ${one.DestinationName}`),
+    staysOpen: true,
   },
   /** Consul 1.8 stops at an unknown kind of config entry, and drops unknown fields. */
   "config entries of Consul 1.16": {
     isMetBy: (tags) => isRollcall1(tags) || since("1.16.0")(tags),
+    usedBy: entriesAfterConsul18,
   },
   /** Earlier versions search the private key of the CA under another ID, and create another root if it is not there. */
-  "ID of the CA's key": { isMetBy: since("1.11.0") },
+  "ID of the CA's key": {
+    isMetBy: since("1.11.0"),
+    // Leaders write this mark beside the same versions.
+    usedBy: hasKey(SYSTEM_METADATA.virtualIps),
+  },
+  /** Consul 1.16 drops unknown fields, such as conditions of intentions, and stops at a `file-system-certificate`. */
   "config entries after Consul 1.16": {
     isMetBy: (tags) => isRollcall1(tags) || since("1.22.0")(tags),
-  },
-  /** Earlier versions stop at this kind of config entry. */
-  "file-system-certificate": {
-    isMetBy: (tags) => isRollcall1(tags) || since("1.19.0")(tags),
-    openedBy: (view) => view.configEntries.list("file-system-certificate").length > 0,
+    usedBy: entriesAfterConsul116,
   },
   /** Consul's state machine refuses an entry that contradicts others, also in a secondary datacenter. */
-  "unvalidated config entries": { isMetBy: isRollcall1 },
+  "unvalidated config entries": { isMetBy: isRollcall1, usedBy: noRecord },
   /** Legacy tokens no longer exist, and leaders write the token of the servers and the policy `builtin/global-read-only`. */
-  "ACLs of Consul 1.16": { isMetBy: since("1.9.0"), openedBy: (view) => view.hasSystemMetadata() },
+  "ACLs of Consul 1.16": { isMetBy: since("1.9.0"), usedBy: hasAnyKey, staysOpen: true },
   /** Earlier versions drop them from tokens and roles, and fail logins whose binding rules name a policy. */
-  "templated policies": { isMetBy: (tags) => isRollcall1(tags) || since("1.17.0")(tags) },
+  "templated policies": {
+    isMetBy: (tags) => isRollcall1(tags) || since("1.17.0")(tags),
+    usedBy: recordsWithTemplatedPolicies,
+  },
   /** The state machine of Rollcall 0.1.0 stores missing weights as 0. */
-  "default weights": { isMetBy: (tags) => !isRollcall(tags) || isRollcall1(tags) },
+  "default weights": {
+    isMetBy: (tags) => !isRollcall(tags) || isRollcall1(tags),
+    usedBy: noRecord,
+  },
   /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
-  "key TTL": { isMetBy: isRollcall },
+  "key TTL": { isMetBy: isRollcall, usedBy: keysWithTtl },
 } as const satisfies Readonly<Record<string, Gate>>;
 
 export type GateName = keyof typeof GATES;
@@ -110,7 +146,7 @@ export class FeatureGates implements Gates {
   blockerOf(name: GateName): string | undefined {
     const { store, ownId, servers, peerIds } = this.#options;
     const gate: Gate = GATES[name];
-    if (gate.openedBy?.(store.view()) === true) return undefined;
+    if (gate.staysOpen && gate.usedBy(store.view()).length > 0) return undefined;
     const known = servers();
     // A development agent does not advertise pre-votes.
     const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
@@ -123,22 +159,26 @@ export class FeatureGates implements Gates {
     );
   }
 
-  /** Returns a feature of the state at which this server would stop, or diverge. Rollcall 1.0 refuses such records by itself. */
-  featureMissingOn({ tags }: KnownServer, view = this.#options.store.view()): GateName | undefined {
+  /** Returns a feature of the state that this server would lose, or stop at. Rollcall 1.0 refuses such records by itself. */
+  featureMissingOn(
+    { tags }: KnownServer,
+    view = this.#options.store.view(),
+  ): MissingFeature | undefined {
     if (isRollcall1(tags)) return undefined;
-    return (Object.keys(GATES) as GateName[]).find((name) => {
-      const gate: Gate = GATES[name];
-      return gate.openedBy?.(view) === true && !gate.isMetBy(tags);
-    });
+    for (const [feature, gate] of Object.entries(GATES) as [GateName, Gate][]) {
+      const [record] = gate.isMetBy(tags) ? [] : gate.usedBy(view);
+      if (record !== undefined) return { feature, record };
+    }
+    return undefined;
   }
 
   /** @throws {RollcallError} `request/refused` if a server of this datacenter could not restore the state */
   requireRestorable(state: ReadView): void {
     for (const server of this.#options.servers()) {
-      const feature = this.featureMissingOn(server, state);
-      if (feature === undefined) continue;
+      const missing = this.featureMissingOn(server, state);
+      if (missing === undefined) continue;
       throw refused(
-        `The snapshot uses ${feature}, which the server ${server.name} with ${programOf(server)} does not know. Replace that server first.`,
+        `The snapshot uses ${missing.feature}, which the server ${server.name} with ${programOf(server)} does not know: ${missing.record}. Replace that server first.`,
       );
     }
   }

@@ -204,6 +204,18 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
     "difference jwt: a",
   ],
   [
+    entry({
+      Kind: "service-intentions",
+      Name: "db",
+      Sources: [{ Name: "web", Permissions: [{ HTTP: { Header: [{ Contains: "ops" }] } }] }],
+    }),
+    "difference later-records: service-intentions db (Contains)",
+  ],
+  [
+    record(23, { ID: "a", Name: "r", TemplatedPolicies: [{ TemplateName: "builtin/dns" }] }),
+    "difference later-records: role r (TemplatedPolicies)",
+  ],
+  [
     record(17, { SecretID: "s", Bound: "x", Empty: "" }),
     "blocker unknown-restrictions: ACLToken: Bound",
   ],

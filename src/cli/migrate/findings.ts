@@ -232,6 +232,11 @@ const DIFFERENCES: readonly Row[] = [
     versions((version) => isBetween(version, "1.9.0", "1.16.0")),
   ],
   [
+    "later-records",
+    "Consul 1.16 would lose these parts, so a Rollcall leader adds no such server. Remove them before you go back to it.",
+    ({ snapshot }) => snapshot.laterRecords,
+  ],
+  [
     "way-back-to-1.8",
     'These servers lack api_compatibility = "1.8". When no server has it or runs Consul 1.8, there is no way back to that version.',
     (facts) =>

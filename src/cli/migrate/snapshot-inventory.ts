@@ -28,7 +28,15 @@ import {
 } from "../../model/index.ts";
 import { MsgpackReader } from "../../msgpack/index.ts";
 import { decodeArchive, readArchive } from "../../server/snapshot/index.ts";
-import { decodeSnapshot, snapshotRecords, type SnapshotRecord } from "../../server/state/index.ts";
+import {
+  decodeSnapshot,
+  entriesAfterConsul116,
+  keysWithTtl,
+  ReadView,
+  recordsWithTemplatedPolicies,
+  snapshotRecords,
+  type SnapshotRecord,
+} from "../../server/state/index.ts";
 import { versionIn } from "./read-cluster.ts";
 
 export class SnapshotInventory {
@@ -52,6 +60,8 @@ export class SnapshotInventory {
   readonly sessionNodes = new Set<string>();
   readonly policies: AclPolicy[] = [];
   readonly authMethods: AclAuthMethod[] = [];
+  /** The records for which a leader refuses a server of Consul 1.16. */
+  laterRecords: readonly string[] = [];
   ca: Pick<CaConfiguration, "Provider" | "Config"> = { Provider: "consul", Config: null };
 }
 
@@ -71,8 +81,14 @@ export async function takeInventory(archive: Uint8Array): Promise<SnapshotInvent
   const write = async (slice: Uint8Array): Promise<void> => records.push(Uint8Array.from(slice));
   await readArchive([archive], { write }).then(records.end).catch(addFault);
   // A server does the same.
-  if (inventory.unknownTypes.size === 0)
-    await decodeArchive([archive], decodeSnapshot).catch(addFault);
+  if (inventory.unknownTypes.size > 0) return inventory;
+  try {
+    const view = new ReadView((await decodeArchive([archive], decodeSnapshot)).content.tables);
+    const finders = [entriesAfterConsul116, recordsWithTemplatedPolicies, keysWithTtl];
+    inventory.laterRecords = finders.flatMap((find) => find(view));
+  } catch (error) {
+    addFault(error);
+  }
   return inventory;
 }
 

@@ -119,7 +119,8 @@ test("does not add a server that would stop at the records of the state", async 
     logger: noLogger,
     consensus: consensus as Consensus,
     ownId: "own",
-    featureMissingOn: ({ id }) => (id === "old" ? "system metadata" : undefined),
+    featureMissingOn: ({ id }) =>
+      id === "old" ? { feature: "system metadata", record: "system metadata" } : undefined,
     servers: () => [],
   });
   for (const id of ["old", "new"]) await reconciler.reconcile(server(id, id));

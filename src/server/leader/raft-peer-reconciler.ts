@@ -7,6 +7,7 @@ import { messageOf } from "../../errors/index.ts";
 import type { Clock, Logger } from "../../platform/index.ts";
 import type { KnownServer } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus.ts";
+import type { MissingFeature } from "../feature-gates.ts";
 
 /**
  * Time between the leave of a server and its removal, in which the server can refute a forged message. A leaving server
@@ -22,7 +23,7 @@ export interface RaftPeerReconcilerOptions {
   /** All servers of the LAN pool that have not left. */
   readonly servers: () => readonly KnownServer[];
   /** Returns a feature of the state that the server does not know. */
-  readonly featureMissingOn: (server: KnownServer) => string | undefined;
+  readonly featureMissingOn: (server: KnownServer) => MissingFeature | undefined;
 }
 
 export class RaftPeerReconciler implements Disposable {
@@ -71,14 +72,22 @@ export class RaftPeerReconciler implements Disposable {
   async #add(server: KnownServer): Promise<void> {
     const { name, id, address, tags } = server;
     const { consensus, logger, servers, featureMissingOn } = this.#options;
-    const feature = featureMissingOn(server);
-    if (feature !== undefined) {
-      const text =
-        feature === "permissions in the intentions table"
-          ? "The server would remove the permissions of intentions, and is not added as a Raft peer. First run all other servers with this version of Rollcall, without api_compatibility."
-          : "The server is too old for the state of this cluster, and is not added as a Raft peer. Upgrade it.";
-      logger.error(text, { name, version: tags.Version, feature });
-      return;
+    const missing = featureMissingOn(server);
+    if (missing !== undefined) {
+      const fields = { name, version: tags.Version, ...missing };
+      if (!consensus.members.some((member) => member.id === id)) {
+        const text =
+          missing.feature === "permissions in the intentions table"
+            ? "The server would remove the permissions of intentions, and is not added as a Raft peer. First run all other servers with this version of Rollcall, without api_compatibility."
+            : "The server is too old for the state of this cluster, and is not added as a Raft peer. Upgrade it, or remove the feature from all records.";
+        logger.error(text, fields);
+        return;
+      }
+      // A removal could cost the quorum, and versions between 1.16 and 1.22 know some of the features.
+      logger.warn(
+        "A Raft peer may be too old for the state of this cluster, and then loses data. Upgrade it, or remove it.",
+        fields,
+      );
     }
     if (tags.Bootstrap && this.#isSecondBootstrap(id)) return;
     for (const other of consensus.members) {

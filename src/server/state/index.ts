@@ -20,6 +20,13 @@ export {
   legacyIntentionCommand,
   legacyIntentionsCommand,
 } from "./legacy-intention-commands.ts";
+export {
+  entriesAfterConsul116,
+  entriesAfterConsul18,
+  keysWithTtl,
+  recordsWithTemplatedPolicies,
+  type RecordFinder,
+} from "./later-records.ts";
 export { decodeCommand, encodeCommand, faultOfCommand } from "./log-command.ts";
 export { requireQuerySession } from "./prepared-query-write.ts";
 export { compileQuery, isTemplate } from "./query-template.ts";

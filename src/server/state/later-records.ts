@@ -1,0 +1,39 @@
+/** Finds the records of a state that some versions of Consul would drop, or stop at. Each result names a record and its feature. */
+import { laterFieldOf, newestFieldOf } from "../../connect/config-entries/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { oncePer, type ConfigEntry } from "../../model/index.ts";
+import type { ReadView } from "./read-view.ts";
+
+export type RecordFinder = (view: ReadView) => readonly string[];
+
+function entriesWith(findField: (entry: ConfigEntry) => string | undefined): RecordFinder {
+  // A leader repeats the search each minute.
+  const fieldOf = oncePer(findField);
+  return ({ configEntries }) =>
+    configEntries.stored().flatMap((entry) => {
+      const field = fieldOf(entry);
+      return field === undefined ? [] : [`${entry.Kind} ${entry.Name} (${field})`];
+    });
+}
+
+export const entriesAfterConsul18 = entriesWith(laterFieldOf);
+export const entriesAfterConsul116 = entriesWith(newestFieldOf);
+
+export const recordsWithTemplatedPolicies: RecordFinder = ({ acl }) => [
+  ...acl
+    .roles()
+    .filter(({ TemplatedPolicies }) => TemplatedPolicies?.length)
+    .map(({ Name }) => `role ${Name} (TemplatedPolicies)`),
+  ...acl
+    .bindingRules()
+    .filter(({ BindType }) => BindType.endsWith("policy"))
+    .map(({ ID, BindType }) => `binding rule ${ID} (BindType ${BindType})`),
+  ...acl
+    .tokens()
+    .filter(({ TemplatedPolicies }) => TemplatedPolicies?.length)
+    .map(({ AccessorID }) => `token ${AccessorID} (TemplatedPolicies)`),
+];
+
+/** Has one result for all keys: there can be millions. */
+export const keysWithTtl: RecordFinder = (view) =>
+  view.expiredKeys(Infinity, 1).map(({ Key }) => `keys with a TTL, such as ${goQuote(Key)}`);

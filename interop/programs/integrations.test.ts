@@ -205,7 +205,7 @@ describe("a secure cluster", () => {
   );
 
   test(
-    "Vault keeps its data through a change of the leader, and of its active instance",
+    "Vault keeps its data through a change of the leader, and of its active instance while the KV store is full",
     { tags: ["vault"] },
     async () => {
       const token = await machine.createToken("vault");
@@ -259,8 +259,14 @@ describe("a secure cluster", () => {
       await machine.until("one instance is active", async () => /^\d+$/.test(await readActive()));
       const [stopped, remaining] =
         (await readActive()) === "8200" ? ports : ([8210, 8200] as const);
+      const expectFull = await machine.fillKeys();
       await machine.signal(`vault-${stopped}`, "TERM");
       await machine.until("the standby becomes active", readActive, String(remaining));
+      await machine.until("Vault returns a secret", async () =>
+        (await vault(remaining, "secret/before")).startsWith("200"),
+      );
+      await expectFull();
+      await machine.api("txn", [{ KV: { Verb: "delete-tree", Key: "logs/" } }]);
       await store(remaining, "last");
       for (const key of ["before", "after", "last"]) {
         expect(await vault(remaining, `secret/${key}`)).toContain(`"data":{"key":"${key}"}`);

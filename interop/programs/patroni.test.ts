@@ -1,6 +1,7 @@
 /**
  * Tests Rollcall as the store of Patroni (Debian's package), which manages two PostgreSQL servers. The primary holds a lock
- * in the key/value store, and has a DNS name. When all processes of its machine are killed, the other one becomes primary.
+ * in the key/value store, and has a DNS name. When all processes of its machine are killed, the other one becomes primary,
+ * although another token has filled the store.
  * Patroni's token has the policy of docs/integrations.md.
  * @module-tag patroni
  * @module-tag dig
@@ -13,12 +14,21 @@ import {
   createDirectory,
   eventually,
   findProgram,
+  http,
   nextAddress,
   Program,
   run,
   startCluster,
 } from "../harness/index.ts";
-import { ACL_FLAG, ROOT, ToolToken, waitForManagementToken, type Rule } from "./tool-policies.ts";
+import { fillKeys, SMALL_QUOTA } from "./fill-keys.ts";
+import {
+  ACL_FLAG,
+  putAsRoot,
+  ROOT,
+  ToolToken,
+  waitForManagementToken,
+  type Rule,
+} from "./tool-policies.ts";
 
 const SERVER = nextAddress();
 const MACHINES = { pg1: nextAddress(), pg2: nextAddress() } as const;
@@ -119,11 +129,12 @@ describe("PostgreSQL under Patroni", () => {
       await run(["dig", "+short", `@${SERVER}`, "-p", "8600", "master.demo.service.consul"])
     ).stdout.trim();
 
-  test("the other database becomes primary when the machine of the primary fails", async () => {
+  test("the other database becomes primary when the machine of the primary fails, while the KV store is full", async () => {
     await using cluster = await startCluster({
       servers: [{ address: SERVER, flags: [`-hcl=acl { tokens { dns = "${ROOT}" } }`] }],
       clients: Object.entries(MACHINES).map(([name, address]) => ({ name, address })),
       flags: [ACL_FLAG],
+      serverFlags: [`-hcl=${SMALL_QUOTA}`],
     });
     await waitForManagementToken(SERVER);
     token = await ToolToken.create(SERVER, "patroni");
@@ -149,10 +160,24 @@ describe("PostgreSQL under Patroni", () => {
       (result) => result === "42",
     );
 
+    const expectFull = await fillKeys({
+      putAsRoot: (path, body) => putAsRoot(SERVER, `/v1/${path}`, body),
+      put: async (path, secret, body) => {
+        const headers = { "X-Consul-Token": secret };
+        const response = await http(SERVER, `/v1/${path}`, { method: "PUT", body, headers });
+        return `${response.status} ${response.body}`;
+      },
+    });
     await Promise.all([killDatabase("pg1"), cluster.agent("pg1").kill("SIGKILL")]);
     await waitForPrimary("pg2");
     await waitForPrimaryRole("pg2", true);
     expect(await query("pg2", "insert into numbers values (43) returning number")).toContain("43");
+    await eventually(
+      "Patroni has added its key for the new timeline",
+      () => http(SERVER, "/v1/kv/service/demo/history", { headers: { "X-Consul-Token": ROOT } }),
+      ({ status }) => status === 200,
+    );
+    await expectFull();
     // Without its keys, Patroni no longer holds the lock of the primary.
     await token.without(keys, async () => void (await waitForPrimaryRole("pg2", false)));
   });

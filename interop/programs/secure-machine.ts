@@ -14,6 +14,7 @@ import {
   run,
   type CommandResult,
 } from "../harness/index.ts";
+import { fillKeys, SMALL_QUOTA } from "./fill-keys.ts";
 
 const SERVERS = ["127.0.0.2", "127.0.0.3", "127.0.0.4"] as const;
 /** The address of the interface `eth0`, which leads nowhere. */
@@ -62,7 +63,11 @@ export class SecureMachine implements AsyncDisposable {
     const environment = readFileSync(this.#path("secure/operator/environment.sh"), "utf8");
     this.#managementToken = /CONSUL_HTTP_TOKEN='(.*)'/.exec(environment)?.[1] ?? "";
     for (const [i, address] of SERVERS.entries()) {
-      this.#startAgent(`server-${i + 1}`, address, "performance { raft_multiplier = 3 }");
+      this.#startAgent(
+        `server-${i + 1}`,
+        address,
+        `performance { raft_multiplier = 3 }\n${SMALL_QUOTA}`,
+      );
     }
     this.#startAgent("client", "127.0.0.1", 'node_name = "client"');
     await this.until("the cluster has its management token", () => this.api("acl/token/self"));
@@ -136,14 +141,25 @@ export class SecureMachine implements AsyncDisposable {
   /** Sends a request with the management token to the client agent; with a body, a PUT. @throws {Error} if it fails */
   async api<T>(path: string, body?: object | string): Promise<T> {
     const text = typeof body === "object" ? JSON.stringify(body) : body;
-    const response = await this.request(
-      `https://127.0.0.1:8501/v1/${path}`,
-      ...CERTIFICATE_FLAGS,
-      `-HX-Consul-Token:${this.#managementToken}`,
-      ...(text === undefined ? [] : ["-XPUT", "--data-raw", text]),
-    );
+    const response = await this.#send(path, this.#managementToken, text);
     if (!response.startsWith("200")) throw new Error(`${path}: ${response}`);
     return JSON.parse(response.slice(4) || "null") as T;
+  }
+
+  #send(path: string, token: string, body: string | undefined): Promise<string> {
+    return this.request(
+      `https://127.0.0.1:8501/v1/${path}`,
+      ...CERTIFICATE_FLAGS,
+      `-HX-Consul-Token:${token}`,
+      ...(body === undefined ? [] : ["-XPUT", "--data-raw", body]),
+    );
+  }
+
+  fillKeys(): ReturnType<typeof fillKeys> {
+    return fillKeys({
+      putAsRoot: (path, body) => this.api(path, body),
+      put: (path, token, body) => this.#send(path, token, body),
+    });
   }
 
   /** Waits until `read` returns the expected text; without one, any true value. */

@@ -65,7 +65,7 @@ groups:
         expr: max(consul_state_size_bytes / consul_state_quota_bytes) > 0.8
         labels: { severity: page }
         annotations:
-          summary: The data uses more than 80 % of the storage quota; at 100 %, writes fail
+          summary: The data uses more than 80 % of the storage quota; new keys fail at 90 %, sessions and registrations at 100 %
           runbook: docs/runbooks/full-cluster.md
       - alert: RollcallLimitExceeded
         expr: sum by (instance, limit) (increase(consul_limits_exceeded[15m])) > 0

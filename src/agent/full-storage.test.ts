@@ -18,6 +18,7 @@ test("limits.storage_max_bytes makes all agents refuse new data with status 507,
   const ttl = (CheckID: string) => ({ CheckID, TTL: "1h", Status: "passing" });
   for (const Name of ["web", "db"])
     await send(client, "PUT", "agent/service/register", { Name, Check: ttl(Name) });
+  await send(client, "PUT", "agent/service/register", { Name: "moved", Port: 80 });
   expect(await read("operator/autopilot/health")).not.toHaveProperty("Storage");
 
   let count = 0;
@@ -25,11 +26,25 @@ test("limits.storage_max_bytes makes all agents refuse new data with status 507,
     const put = () => send(leader, "PUT", `kv/data/${(count += 1)}`, "x".repeat(length));
     while ((await put()).status === 200);
   }
+  expect(await read("operator/storage")).toMatchObject({ SizeBytes: expect.closeTo(90_000, -3) });
+  for (const length of [200, 0]) {
+    const put = () =>
+      send(leader, "PUT", "catalog/register", {
+        Node: `x${(count += 1)}`,
+        Address: "10.9.9.9",
+        NodeMeta: { a: "x".repeat(length) },
+      });
+    while ((await put()).status === 200);
+  }
   for (const agent of [...cluster.agents, client]) {
     const refusals = [
       await send(agent, "PUT", "kv/new", "value"),
       await send(agent, "PUT", "txn", [{ KV: { Verb: "set", Key: "new", Value: "eA==" } }]),
-      await send(agent, "PUT", "catalog/register", { Node: "new", Address: "10.9.9.9" }),
+      await send(agent, "PUT", "catalog/register", {
+        Node: "new-node",
+        Address: "10.9.9.9",
+        NodeMeta: { a: "b" },
+      }),
       await send(agent, "PUT", "config", { Kind: "service-defaults", Name: "new" }),
       await send(agent, "PUT", "session/create", {}),
     ];
@@ -43,24 +58,93 @@ test("limits.storage_max_bytes makes all agents refuse new data with status 507,
   await clock.run(10_000);
   const metrics = leader.agent.dumpMetrics();
   expect(metrics).toMatch(/limits\.exceeded.*storage/);
-  expect(metrics).toMatch(/state\.size_bytes': 99\d{3}\b/);
+  expect(metrics).toMatch(/state\.size_bytes': 9[89]\d{3}\b/);
   expect(metrics).toMatch(/state\.quota_bytes': 100000\b/);
 
   // The new tag and the new check are refused. The status of the known check is not.
+  const Tags = ["new".repeat(500)];
   const Checks = [ttl("web"), ttl("second")];
-  await send(client, "PUT", "agent/service/register", { Name: "web", Tags: ["new"], Checks });
+  await send(client, "PUT", "agent/service/register", { Name: "web", Tags, Checks });
   await send(client, "PUT", "agent/check/fail/web");
   await clock.run(1000);
   expect(await read("health/checks/web")).toMatchObject([{ CheckID: "web", Status: "critical" }]);
   // Maintenance needs a new check, so the agent removes the instance instead.
   await send(client, "PUT", "agent/service/maintenance/db?enable=true");
   expect(await read("health/service/db?passing")).toEqual([]);
+  // The catalog cannot get the new port, so the agent removes the instance with the old one.
+  expect(await read("catalog/service/moved")).toHaveLength(1);
+  await send(client, "PUT", "agent/service/register", {
+    Name: "moved",
+    Port: 81,
+    Tags: ["x".repeat(5000)],
+  });
+  await clock.run(1000);
+  expect(await read("catalog/service/moved")).toEqual([]);
 
   expect(await send(client, "DELETE", "kv/data/?recurse")).toMatchObject({ status: 200 });
   expect(await send(client, "PUT", "kv/new", "value")).toMatchObject({ status: 200 });
   await clock.run(120_000);
-  expect(await read("health/service/web")).toMatchObject([{ Service: { Tags: ["new"] } }]);
+  expect(await read("health/service/web")).toMatchObject([{ Service: { Tags } }]);
   expect(await read("health/checks/db")).toHaveLength(2);
+  expect(await read("catalog/service/moved")).toMatchObject([{ ServicePort: 81 }]);
+});
+
+test("a cluster whose KV store a token has filled still locks, registers and takes access away", async () => {
+  const acl =
+    'acl { enabled = true default_policy = "deny" tokens { initial_management = "root" default = "root" } }';
+  await using running = await startTestAgent(`${acl} limits { storage_max_bytes = 500000 }`);
+  const send = (method: string, path: string, body: unknown = "") =>
+    running.platform.clock.until(
+      running.send({ method, path: `/v1/${path}`, body: JSON.stringify(body) }),
+    );
+  const put = async (path: string, body: unknown = "") => {
+    const response = await send("PUT", path, body);
+    expect(response, path).toMatchObject({ status: 200 });
+    return JSON.parse(response.body || "{}") as Record<"ID" | "SecretID", string>;
+  };
+  const rules = (policy: string) => ({
+    Name: "logs",
+    Rules: `key_prefix "logs/" { policy = "${policy}" } session_prefix "" { policy = "write" }`,
+  });
+  const intend = (source: string, Action: string) =>
+    put(`connect/intentions/exact?source=${source}&destination=pg`, { Action });
+  const policy = await put("acl/policy", rules("write"));
+  const filler = (await put("acl/token", { Policies: [{ ID: policy.ID }] })).SecretID;
+  await put("agent/service/register", { Name: "pg", Port: 5432, Tags: ["primary"] });
+  await intend("web", "allow");
+  const [first, second] = [
+    await put("session/create", { Behavior: "delete", LockDelay: "0s" }),
+    await put("session/create", {}),
+  ];
+  await put(`kv/service/pg/leader?acquire=${first.ID}`, "pg1");
+
+  const own = await put(`session/create?token=${filler}`, {});
+  let count = 0;
+  for (const query of ["", `&acquire=${own.ID}`]) {
+    for (const length of [50_000, 2000, 0]) {
+      const fill = () =>
+        send("PUT", `kv/logs/${(count += 1)}?token=${filler}${query}`, "x".repeat(length));
+      while ((await fill()).status === 200);
+    }
+  }
+  expect(await send("PUT", `session/create?token=${filler}`, {})).toMatchObject({ status: 507 });
+
+  await put("session/create", {});
+  await put(`session/destroy/${first.ID}`);
+  expect(await put(`kv/service/pg/leader?acquire=${second.ID}`, "pg2")).toBe(true);
+  await put("agent/service/deregister/pg");
+  await put("agent/service/register", { Name: "pg", Port: 5433, Tags: ["replica", "sync"] });
+  await running.platform.clock.run(1000);
+  expect(await running.get("/v1/catalog/service/pg")).toMatchObject([{ ServicePort: 5433 }]);
+  await put("acl/token", {});
+
+  const fillCatalog = () =>
+    send("PUT", "catalog/register", { Node: `n${(count += 1)}`, Address: "10.9.9.9" });
+  while ((await fillCatalog()).status === 200);
+  expect(await send("PUT", "acl/token", {})).toMatchObject({ status: 507 });
+  await intend("web", "deny");
+  await intend("api", "deny");
+  await put(`acl/policy/${policy.ID}`, rules("read"));
 });
 
 test("a check reports to a full storage although the node of its agent has changed", async () => {

@@ -2,11 +2,16 @@ import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../connect/config-entries/index.ts";
 import {
   DEFAULT_SERVICE,
+  PreparedQuery,
+  zeroValue,
   ZERO_CHECK,
+  ZERO_INTENTION,
   ZERO_KV_ENTRY,
+  ZERO_SOURCE_INTENTION,
   type Command,
   type HealthCheck,
   type NodeService,
+  type OpaqueRecord,
   type TxnOp,
 } from "../model/index.ts";
 import { noLogger } from "../platform/index.ts";
@@ -20,6 +25,10 @@ import {
   decodeSnapshot,
   encodeCommand,
   encodeSnapshot,
+  finishMigrationCommand,
+  intentionCommand,
+  legacyIntentionCommand,
+  legacyIntentionsCommand,
   Store,
 } from "./state/index.ts";
 import { StorageQuota } from "./storage-quota.ts";
@@ -49,6 +58,41 @@ const checkOp = (check: Partial<HealthCheck>): Partial<TxnOp> => ({
 const entry = (op: "upsert" | "delete") =>
   configEntryCommand(op, decodeConfigEntry('{"Kind": "service-defaults", "Name": "web"}'));
 
+const upsert = (json: object) =>
+  configEntryCommand("upsert", decodeConfigEntry(JSON.stringify(json)));
+const sources = (Name: string, actions: Readonly<Record<string, string>>) =>
+  upsert({
+    Kind: "service-intentions",
+    Name,
+    Sources: Object.entries(actions).map(([source, Action]) => ({ Name: source, Action })),
+  });
+const intention = (Name: string, Action: "allow" | "deny", destination = "db") =>
+  intentionCommand("upsert", {
+    ID: "",
+    Destination: { Name: destination },
+    Source: { Name },
+    Value: { ...ZERO_SOURCE_INTENTION, Name, Action, Type: "consul" },
+  });
+const policy = (ID: string, Rules: string): Command => ({
+  type: "ACLPolicySet",
+  body: { Policies: [{ ID, Name: ID, Rules }] },
+});
+const role = (ID: string, fields: OpaqueRecord = {}): Command => ({
+  type: "ACLRoleSet",
+  body: { Roles: [{ ID, Name: ID, ...fields }] },
+});
+const token = (ID: string, fields: OpaqueRecord = {}): Command => ({
+  type: "ACLTokenSet",
+  body: { Tokens: [{ AccessorID: ID, SecretID: ID, ...fields }] },
+});
+const query = (ID: string, Name: string): Command => ({
+  type: "PreparedQuery",
+  body: { Datacenter: "dc1", Op: "update", Query: { ...zeroValue(PreparedQuery), ID, Name } },
+});
+const rule = (access: string, prefix = "") => `key_prefix "${prefix}" { policy = "${access}" }`;
+const sessionId = (i: number): string => SESSION.slice(0, -6) + String(i).padStart(6, "0");
+const createSession = (i: number) => session("create", { ID: sessionId(i), Node: "n1" });
+
 function quotaUnderTest() {
   const { clock } = simPlatform({ seed: 1 });
   const store = new Store();
@@ -59,6 +103,7 @@ function quotaUnderTest() {
     logger: { ...noLogger, warn: (text) => void warnings.push(text) },
     store,
     memoryLimitBytes: 400_000,
+    hasAcls: true,
     configuredBytes: () => settings.quotaBytes,
   });
   const commit = (command: Command) =>
@@ -73,6 +118,18 @@ function fullStorage() {
   parts.commit(session("create", { ID: SESSION, Node: "n1" }));
   parts.commit(kvs("set", "key", valueOf(1000)));
   parts.commit(kvs("lock", "lock", { Session: SESSION }));
+  for (const command of [
+    finishMigrationCommand(),
+    intention("web", "allow"),
+    sources("api", { web: "allow" }),
+    upsert({ Kind: "service-defaults", Name: "api", Protocol: "http" }),
+    upsert({ Kind: "terminating-gateway", Name: "gate", Services: [{ Name: "a" }, { Name: "b" }] }),
+    policy("p", rule("write")),
+    role("r"),
+    token("t"),
+    query(SESSION, "long"),
+  ])
+    expect(parts.commit(command).kind).toBe("done");
   parts.settings.quotaBytes = 1;
   return parts;
 }
@@ -95,6 +152,25 @@ test.each<[string, Command]>([
   ],
   ["a delete of a token", aclCommand.deleteTokens(SESSION)],
   ["a delete of a config entry", entry("delete")],
+  ["another port and tag", withCheck({}, { ...WEB, Port: 81, Tags: ["v2"] })],
+  ["another address of a node", register("n1", { address: "10.0.0.9" })],
+  [
+    "a config entry of the same size",
+    upsert({ Kind: "service-defaults", Name: "api", Protocol: "grpc" }),
+  ],
+  [
+    "a gateway with fewer services",
+    upsert({ Kind: "terminating-gateway", Name: "gate", Services: [{ Name: "a" }] }),
+  ],
+  ["a shorter prepared query", query(SESSION, "q")],
+  ["an intention that changes to deny", intention("web", "deny")],
+  ["a new intention that denies", intention("*", "deny", "new")],
+  ["a config entry that adds a denial", sources("api", { web: "allow", "*": "deny" })],
+  ["a policy that changes to read", policy("p", rule("read"))],
+  ["a policy that adds a denial", policy("p", rule("write") + rule("deny", "secret/"))],
+  ["a new policy that denies", policy("new", rule("deny"))],
+  ["a role with another policy", role("r", { Policies: [{ ID: "p" }] })],
+  ["a token with another role", token("t", { Roles: [{ ID: "r" }] })],
   ["a certificate", caCommand.incrementLeafIndex("dc1")],
 ])("a full storage accepts %s", async (_, command) => {
   const result = await fullStorage().apply(command);
@@ -123,6 +199,20 @@ test.each<[string, Command]>([
     txn({ Service: { Verb: "set", Node: "n1", Service: { ...DEFAULT_SERVICE, ID: "new" } } }),
   ],
   ["a config entry", entry("upsert")],
+  [
+    "another name of a service, which could get a virtual IP",
+    withCheck({}, { ...WEB, Service: "www" }),
+  ],
+  [
+    "another service of a gateway",
+    upsert({ Kind: "terminating-gateway", Name: "gate", Services: [{ Name: "c" }] }),
+  ],
+  ["a new intention that allows", intention("new", "allow")],
+  ["a config entry that adds an allowed source", sources("api", { web: "allow", new: "allow" })],
+  ["a new policy that allows", policy("new", rule("read"))],
+  ["a new role", role("new")],
+  ["a new token", token("new")],
+  ["a longer prepared query", query(SESSION, "longer")],
 ])("a full storage refuses %s", async (_, command) => {
   await expect(fullStorage().apply(command)).rejects.toMatchObject({
     status: 507,
@@ -131,7 +221,168 @@ test.each<[string, Command]>([
 });
 
 test("a full storage accepts a write that its handler marks as a delete", async () => {
-  expect(await fullStorage().apply(entry("upsert"), "delete")).toMatchObject({ kind: "done" });
+  expect(await fullStorage().apply(entry("upsert"), { isDelete: true })).toMatchObject({
+    kind: "done",
+  });
+});
+
+test("a full storage accepts denials in the intentions table of Consul 1.8", async () => {
+  const { settings, apply } = quotaUnderTest();
+  settings.quotaBytes = 1;
+  const from = (ID: string, Action: "allow" | "deny") => ({
+    ...ZERO_INTENTION,
+    ID,
+    SourceName: ID,
+    Action,
+  });
+  await apply(legacyIntentionCommand("create", from("a", "deny")));
+  await apply(legacyIntentionsCommand({ current: [from("b", "deny")], removed: [] }));
+  await expect(apply(legacyIntentionCommand("create", from("c", "allow")))).rejects.toThrow("full");
+});
+
+test("denials exceed the quota only a little, and then changes of the same size still pass", async () => {
+  const { store, apply } = fullStorage();
+  const before = store.sizeBytes;
+  expect(await repeatUntilFull((i) => apply(intention("*", "deny", `db${i}`)))).toBeGreaterThan(5);
+  expect(store.sizeBytes - before).toBeLessThan(70_000);
+  await apply(intention("web", "deny"));
+  await apply(policy("p", rule("read")));
+});
+
+/** Returns the number of accepted writes. */
+async function repeatUntilFull(write: (i: number) => Promise<unknown>): Promise<number> {
+  for (let i = 0; i < 5000; i += 1) {
+    const error = await write(i).then(
+      () => undefined,
+      (reason: unknown) => reason,
+    );
+    if (error === undefined) continue;
+    expect(error).toMatchObject({ status: 507 });
+    return i;
+  }
+  throw new Error("the storage accepts all writes");
+}
+
+const QUOTA_BYTES = 1_000_000;
+const FILLER = { token: "filler" };
+
+/** Plain keys have used all that they may. */
+async function fullOfKeys() {
+  const parts = fullStorage();
+  parts.settings.quotaBytes = QUOTA_BYTES;
+  parts.commit(kvs("lock", "vault/core/lock", { Session: SESSION }));
+  for (const length of [100_000, 1000, 0])
+    await repeatUntilFull((i) =>
+      parts.apply(kvs("set", `logs/${length}/${i}`, valueOf(length)), FILLER),
+    );
+  expect(parts.store.sizeBytes / QUOTA_BYTES).toBeCloseTo(0.9, 3);
+  return parts;
+}
+
+const COORDINATION: readonly Command[] = [
+  createSession(0),
+  kvs("lock", "service/db/leader", { Session: sessionId(0), ...valueOf(100) }),
+  kvs("cas", "service/db/sync", valueOf(100)),
+  txn(keyOp("set", "vault/core/leader/id")),
+  kvs("unlock", "service/db/leader", { Session: sessionId(0), ...valueOf(1000) }),
+  register("n2", { service: WEB, checks: [CHECK] }),
+  withCheck({}, { ...WEB, Tags: ["primary", "master"] }),
+  intention("new", "allow"),
+  entry("upsert"),
+  token("login"),
+];
+
+async function expectCoordination(
+  { apply }: Awaited<ReturnType<typeof fullOfKeys>>,
+  secret = "other",
+) {
+  for (const command of COORDINATION) {
+    const result = await apply(command, { token: secret });
+    expect(result.kind).toBe("done");
+    expect(result).not.toMatchObject({ value: false });
+  }
+}
+
+test.each<[string, Command]>([
+  ["a key of another folder", kvs("set", "new/key")],
+  ["a compare-and-set", kvs("cas", "logs/new")],
+  ["a transaction", txn(keyOp("set", "logs/new"))],
+  ["a longer value", kvs("set", "logs/0/0", valueOf(1000))],
+  ["a key that is far from a lock", kvs("set", "vault/sys/expire/id")],
+  [
+    "a release with a long value",
+    kvs("unlock", "logs/0/0", { Session: SESSION, ...valueOf(1000) }),
+  ],
+  [
+    "a key beside a lock in its transaction",
+    txn(keyOp("lock", "logs/lock"), keyOp("set", "logs/new")),
+  ],
+  ["an imported node", { type: "Register", body: { ...registration("n2"), PeerName: "peer" } }],
+])("the reserve is closed to %s", async (_, command) => {
+  const { apply } = await fullOfKeys();
+  await expect(apply(command, FILLER)).rejects.toThrow("The last 10 % are reserved");
+});
+
+test("a storage that is full of keys coordinates, also while large updates are pending", async () => {
+  const parts = await fullOfKeys();
+  let release = (): void => {};
+  parts.settings.commit = new Promise((resolve) => (release = resolve));
+  const updates = [0, 1, 2].map((i) =>
+    parts.apply(kvs("set", `logs/100000/${i}`, valueOf(100_000))),
+  );
+  parts.settings.commit = Promise.resolve();
+  await expectCoordination(parts);
+  release();
+  await Promise.all(updates);
+});
+
+const lockOf = (key: string, length = 0) =>
+  kvs("lock", key, { Session: SESSION, ...valueOf(length) });
+
+test.each<[string, (i: number) => readonly Command[]]>([
+  ["locks", (i) => [lockOf(`logs/${i}/lock`, 100)]],
+  ["one growing lock", (i) => [lockOf("logs/lock", 500 * i)]],
+  ["keys near a lock", (i) => [lockOf("logs/lock"), kvs("set", `logs/${i}`)]],
+  [
+    "locks that it releases",
+    (i) => [lockOf(`logs/${i}`), kvs("unlock", `logs/${i}`, { Session: SESSION })],
+  ],
+  ["tombstones of locks", (i) => [lockOf(`logs/${i}`), kvs("delete", `logs/${i}`)]],
+  ["sessions", (i) => [createSession(i + 1)]],
+])("a writer of %s leaves two thirds of the reserve to the others", async (_, commandsOf) => {
+  const parts = await fullOfKeys();
+  await repeatUntilFull(async (i) => {
+    for (const command of commandsOf(i)) await parts.apply(command, FILLER);
+  });
+  // The keys that it has can grow a little more.
+  expect(parts.store.sizeBytes / QUOTA_BYTES).toBeLessThan(0.945);
+  await expectCoordination(parts);
+});
+
+test("concurrent locks of one writer stay within its share", async () => {
+  const { store, apply } = await fullOfKeys();
+  await Promise.allSettled(
+    Array.from({ length: 200 }, (_, i) => apply(lockOf(`logs/${i}`, 1000), FILLER)),
+  );
+  expect(store.sizeBytes / QUOTA_BYTES).toBeLessThan(0.935);
+});
+
+test("without tokens, each top-level folder has a share of the reserve", async () => {
+  const parts = await fullOfKeys();
+  await repeatUntilFull((i) => parts.apply(lockOf(`logs/${i}/lock`)));
+  await expectCoordination(parts, "");
+});
+
+test("sessions and locks that have ended, or were never acquired, use up no share", async () => {
+  const { apply } = await fullOfKeys();
+  for (let i = 0; i < 200; i += 1) {
+    const ID = sessionId(i);
+    await apply(session("create", { ID, Node: "n1", Behavior: "delete" }), FILLER);
+    await apply(kvs("lock", "db/leader", { Session: ID, ...valueOf(1000) }), FILLER);
+    await apply(session("destroy", { ID }), FILLER);
+    const late = await apply(kvs("lock", `db/${i}`, { Session: ID, ...valueOf(1000) }), FILLER);
+    expect(late.kind).toBe("refused");
+  }
 });
 
 const FAILED = { Status: "critical", Output: "x".repeat(4000), Type: "y".repeat(4000) } as const;
@@ -149,6 +400,13 @@ test.each<[string, Command]>([
   expect(store.sizeBytes).toBeLessThan(before + 300);
 });
 
+test("a full storage accepts another port together with a longer output", async () => {
+  const { store, apply } = fullStorage();
+  await apply(withCheck(FAILED, { ...WEB, Port: 81 }));
+  expect(store.view().service("n1", "web")?.Service.Port).toBe(81);
+  expect(store.view().check("n1", "c")?.Output).toHaveLength(256);
+});
+
 test("a full storage updates known coordinates, and adds none", async () => {
   const { store, commit, apply } = fullStorage();
   const at = (Segment: string, Height: number) => ({
@@ -163,7 +421,7 @@ test("a full storage updates known coordinates, and adds none", async () => {
 
 test("counts pending commands until they are applied or have failed", async () => {
   const { settings, apply } = quotaUnderTest();
-  const write = (i: number) => apply(kvs("set", `key${i}`, valueOf(30_000)));
+  const write = (i: number) => apply(kvs("set", `key${i}`, valueOf(29_000)));
   settings.commit = Promise.reject(new Error("leadership lost"));
   await Promise.allSettled([0, 1, 2].map(write));
   settings.commit = Promise.resolve();

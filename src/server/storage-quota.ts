@@ -1,26 +1,48 @@
 /**
  * The storage quota: the leader refuses commands that add data once the state needs too much memory. Model: etcd's quota.
  *
+ * Plain keys and imports stop early. The rest is a reserve, so that a program that fills the KV store stops neither locks nor discovery.
+ * `state/storage-demand.ts` assigns each command to a use.
+ *
  * No log command and no replicated alarm belongs to it, since Consul servers must understand the log. A follower applies all that its
  * leader commits, and only warns.
  */
 import { LimitError } from "../limits/index.ts";
-import { isNearlyFull, type StorageUsage } from "../model/index.ts";
+import { isNearlyFull, type Command, type StorageUsage } from "../model/index.ts";
 import { RepeatLimit, type Clock, type Logger } from "../platform/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { EndpointContext } from "./endpoints/index.ts";
-import { sizeOfCommand, withoutGrowth, type Store } from "./state/index.ts";
+import { ReserveShares, writerOf } from "./reserve-shares.ts";
+import {
+  sizeOfCommand,
+  STORAGE_USES,
+  storageDemandsOf,
+  withoutGrowth,
+  type ApplyResult,
+  type StorageDemand,
+  type StorageUse,
+  type Store,
+} from "./state/index.ts";
 
 /** A restore holds two states, and requests and garbage need memory too. */
 const MEMORY_SHARE = 1 / 4;
 /** A full cluster grows a little beyond its quota, and its own snapshot must still be restorable. */
 const RESTORE_FACTOR = 1.1;
+/** The part of the quota that is not the reserve. */
+const DATA_SHARE = 0.9;
+/** Each writer can acquire and release about 50 known keys beyond its share. */
+const HANDOVER_BYTES = 16_384;
+/** A leader accepts restrictions of this part of the quota beyond the quota, and at least a few dozen. */
+const OVERDRAFT_SHARE = 0.01;
+const OVERDRAFT_MIN_BYTES = 65_536;
 
 interface StorageQuotaOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;
   readonly memoryLimitBytes: number;
+  /** Without ACLs, any text is a token. */
+  readonly hasAcls: boolean;
   /** Returns `limits.storage_max_bytes`; 0 for the default. */
   readonly configuredBytes: () => number;
 }
@@ -31,15 +53,25 @@ export class StorageQuota {
   #sizeBytes = 0;
   /** Of the commands that were accepted, but are not applied yet. */
   #pendingBytes = 0;
+  /** Like `#pendingBytes`, but without what the commands replace: large updates in flight must not block the reserve. */
+  #pendingGrowthBytes = 0;
+  readonly #shares = new ReserveShares();
+  #overdraftBytes = 0;
 
   constructor(options: StorageQuotaOptions) {
     this.#options = options;
     this.#warnings = new RepeatLimit(options.clock);
-    const measure = (): boolean => {
-      this.#measure();
-      return false;
-    };
-    options.store.observe({ applied: measure, restored: measure });
+    options.store.observe({
+      applied: (tables, _index, changes) => {
+        this.#shares.settle(tables, changes);
+        this.#measure();
+        return false;
+      },
+      restored: () => {
+        this.#shares.clear();
+        this.#measure();
+      },
+    });
   }
 
   get quotaBytes(): number {
@@ -53,18 +85,81 @@ export class StorageQuota {
 
   /** Returns `apply`, extended to reject with the `LimitError` `storage`. */
   enforce(apply: Consensus["apply"]): EndpointContext["apply"] {
-    return (given, purpose) => {
-      if (purpose === "delete") return apply(given);
-      const bytes = sizeOfCommand(given);
-      const hasRoom = this.#sizeBytes + this.#pendingBytes + bytes <= this.quotaBytes;
-      const command = hasRoom ? given : withoutGrowth(given, this.#options.store.view());
-      if (command === undefined) return Promise.reject(this.#full(bytes));
-      const result = apply(command);
-      this.#pendingBytes += bytes;
-      const release = (): void => void (this.#pendingBytes -= bytes);
-      result.then(release, release);
-      return result;
+    const { store, hasAcls } = this.#options;
+    return (command, origin) => {
+      if (origin?.isDelete === true) return apply(command);
+      const bytes = sizeOfCommand(command);
+      if (bytes <= this.#dataRoomBytes) return this.#track(apply(command), bytes, bytes);
+      const demands = storageDemandsOf(command, store.tables);
+      const growthBytes = sumOf(demands);
+      if (growthBytes === 0 || growthBytes <= this.#dataRoomBytes)
+        return this.#track(apply(command), bytes, growthBytes);
+      const token = hasAcls ? (origin?.token ?? "") : "";
+      const use = STORAGE_USES.find((name) => demands.some((demand) => demand.use === name));
+      if (use !== undefined && this.#hasRoom(use, demands, token)) {
+        const result = this.#applyCharged(apply, command, { use, demands, token });
+        return this.#track(result, bytes, growthBytes);
+      }
+      const reduced = withoutGrowth(command, store.tables);
+      if (reduced === undefined) return Promise.reject(this.#full(use, growthBytes));
+      return this.#track(apply(reduced), bytes, 0);
     };
+  }
+
+  get #dataRoomBytes(): number {
+    return DATA_SHARE * this.quotaBytes - this.#sizeBytes - this.#pendingBytes;
+  }
+
+  get #freeBytes(): number {
+    return Math.max(0, this.quotaBytes - this.#sizeBytes - this.#pendingGrowthBytes);
+  }
+
+  /** @param use the first of `STORAGE_USES` among the demands */
+  #hasRoom(use: StorageUse, demands: readonly StorageDemand[], token: string): boolean {
+    const bytes = sumOf(demands);
+    // A writer stops at half of what is free, so it leaves two thirds to the others (Choudhury and Hahne: dynamic thresholds).
+    const shareBytes = this.#freeBytes / 2 + (use === "handover" ? HANDOVER_BYTES : 0);
+    const isWithinShare = demands.every(
+      ({ record }) =>
+        !record || this.#shares.bytesOf(writerOf(token, record)) + bytes <= shareBytes,
+    );
+    if (use === "data" || !isWithinShare) return false;
+    if (use === "handover" || bytes <= this.#freeBytes) return true;
+    const maxBytes = Math.max(OVERDRAFT_SHARE * this.quotaBytes, OVERDRAFT_MIN_BYTES);
+    return use === "restriction" && this.#overdraftBytes + bytes <= maxBytes;
+  }
+
+  /** Charges the command to its writer or to the overdraft, and refunds what it has not written. */
+  async #applyCharged(
+    apply: Consensus["apply"],
+    command: Command,
+    { use, demands, token }: { use: StorageUse; demands: readonly StorageDemand[]; token: string },
+  ): Promise<ApplyResult> {
+    const isOverdraft = use === "restriction" && sumOf(demands) > this.#freeBytes;
+    const overdraftBytes = isOverdraft ? sumOf(demands) : 0;
+    this.#overdraftBytes += overdraftBytes;
+    for (const { record, bytes } of demands)
+      if (record) this.#shares.charge(writerOf(token, record), record, bytes);
+    try {
+      const result = await apply(command);
+      if (result.kind === "refused" || result.value === false)
+        this.#overdraftBytes -= overdraftBytes;
+      return result;
+    } finally {
+      const records = demands.flatMap(({ record }) => (record ? [{ key: record.name }] : []));
+      this.#shares.settle(this.#options.store.tables, records);
+    }
+  }
+
+  #track(result: Promise<ApplyResult>, bytes: number, growthBytes: number): Promise<ApplyResult> {
+    this.#pendingBytes += bytes;
+    this.#pendingGrowthBytes += growthBytes;
+    const release = (): void => {
+      this.#pendingBytes -= bytes;
+      this.#pendingGrowthBytes -= growthBytes;
+    };
+    result.then(release, release);
+    return result;
   }
 
   /** @throws {LimitError} `storage` if a state of this size is too large to restore */
@@ -76,11 +171,13 @@ export class StorageQuota {
     );
   }
 
-  #full(bytes: number): LimitError {
-    const usedBytes = this.#sizeBytes + this.#pendingBytes;
+  #full(use: StorageUse | undefined, bytes: number): LimitError {
+    const usedBytes = this.#sizeBytes + this.#pendingGrowthBytes;
+    const hasReserve = bytes <= this.#freeBytes;
+    const reserve = use === "data" ? "The last 10 % are reserved" : "The rest is for other writers";
     return new LimitError(
       "storage",
-      `The storage of the servers is full: ${usedBytes} of ${this.quotaBytes} bytes are in use, and the write needs ${bytes}. Delete data, give the servers more memory, or raise limits.storage_max_bytes`,
+      `The storage of the servers is full: ${usedBytes} of ${this.quotaBytes} bytes are in use, and the write needs ${bytes}. ${hasReserve ? `${reserve}. ` : ""}Delete data, give the servers more memory, or raise limits.storage_max_bytes`,
     );
   }
 
@@ -88,10 +185,18 @@ export class StorageQuota {
     const { store, logger } = this.#options;
     this.#sizeBytes = store.sizeBytes;
     const { usage } = this;
-    if (!isNearlyFull(usage) || this.#warnings.admit("") === undefined) return;
+    if (!isNearlyFull(usage)) {
+      this.#shares.clear();
+      this.#overdraftBytes = 0;
+      return;
+    }
+    if (this.#warnings.admit("") === undefined) return;
     logger.warn(
-      "The storage is nearly full, and the leader refuses new data at its quota. Delete data, add memory, or raise limits.storage_max_bytes",
+      "The storage is nearly full, and the leader refuses new keys at 90 % of its quota. Delete data, add memory, or raise limits.storage_max_bytes",
       { size_bytes: usage.SizeBytes, quota_bytes: usage.QuotaBytes },
     );
   }
 }
+
+const sumOf = (demands: readonly StorageDemand[]): number =>
+  demands.reduce((sum, { bytes }) => sum + bytes, 0);

@@ -34,7 +34,7 @@ import {
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { groupsThatFit, withoutTags } from "./registration-size.ts";
 import { SyncSchedule } from "./sync-schedule.ts";
-import { unreportedFailuresOf, withdrawIfFailed } from "./withdraw-if-failed.ts";
+import { findOutdated, unreportedFailuresOf, withdrawIfWrong } from "./withdraw-if-wrong.ts";
 
 /** Maximum number of refused records that a sync logs. */
 const LOGGED_REFUSALS_MAX = 20;
@@ -59,7 +59,7 @@ export class AntiEntropy implements Disposable {
     service: new Map(),
     check: new Map(),
   };
-  /** IDs of services with a check that ACLs or a full storage have refused during this sync. */
+  /** IDs of services that a full storage has refused during this sync, or with a check that it or ACLs have refused. */
   readonly #blockedServices = new Set<string>();
   #isNodeRefused = false;
   /** Number of records that the servers refused during the current sync. */
@@ -259,8 +259,9 @@ export class AntiEntropy implements Disposable {
     await this.#syncAll(unsyncedServices, (id) => this.#registerService(info, id));
     await this.#syncAll(unsyncedChecks, (id) => this.#registerCheck(info, id));
     await deregisterChecks(safeRemovalsOf(state, checksToRemove));
+    const outdated = await findOutdated(this.#options, this.#blockedServices);
     await this.#syncAll(this.#blockedServices, async (id) => {
-      await withdrawIfFailed(this.#options, id);
+      await withdrawIfWrong(this.#options, id, outdated);
       this.#blockedServices.delete(id);
     });
     if (!this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
@@ -373,7 +374,10 @@ export class AntiEntropy implements Disposable {
     // If the catalog has an earlier version of a refused service, its checks are still reported.
     let groups = refusal === undefined || isForbidden(refusal) ? others : [first, ...others];
     // A full storage accepts the status of a known check, but not together with a new check.
-    if (isStorageFull(refusal)) groups = changed.map((check) => [check]);
+    if (isStorageFull(refusal)) {
+      groups = changed.map((check) => [check]);
+      this.#blockedServices.add(id);
+    }
     for (const checks of groups) {
       if (checks.length === 0) continue;
       refusal = await this.#registerChecks(info, { service: null, checks, token });

@@ -66,6 +66,7 @@ export function applyDeletion(
   context: EndpointContext,
   command: Command,
   instances: readonly (readonly [node: string, id: string])[],
+  token?: string,
 ): Promise<ApplyResult> {
   const seen = new Set<string>();
   for (const [node, id] of instances) {
@@ -74,10 +75,10 @@ export function applyDeletion(
     seen.add(key);
     for (const first of respellCheckCommands(context.store.view(), node, id)) {
       // After a failure, all servers refuse the deletion.
-      context.apply(first, "delete").catch(() => {});
+      context.apply(first, { isDelete: true }).catch(() => {});
     }
   }
-  return context.apply(command);
+  return context.apply(command, { token });
 }
 
 export const catalogHandlers: Handlers<"Catalog"> = {

@@ -57,17 +57,22 @@ export type Handlers<Prefix extends string> = {
   ]: Handler<M>;
 };
 
+/** What the storage quota cannot read from a command. */
+export interface CommandOrigin {
+  /** The command deletes by rewriting other records, and is always accepted. */
+  readonly isDelete?: boolean;
+  /** The secret of the caller that writes keys or sessions. */
+  readonly token?: string | undefined;
+}
+
 export interface EndpointContext {
   readonly platform: Pick<Platform, "clock" | "random" | "scheduler">;
   readonly memory: MemoryBudget;
   readonly store: Store;
   readonly datacenter: string;
   readonly limits: QueryLimits;
-  /**
-   * Appends a command to the Raft log; resolves when it was applied to this server's store.
-   * @param purpose marks a command that deletes by rewriting other records, so that the storage quota accepts it
-   */
-  readonly apply: (command: Command, purpose?: "delete") => Promise<ApplyResult>;
+  /** Appends a command to the Raft log; resolves when it was applied to this server's store. */
+  readonly apply: (command: Command, origin?: CommandOrigin) => Promise<ApplyResult>;
   readonly leadership: Leadership;
   readonly datacenters: Datacenters;
   /** The recent changes after an index. */

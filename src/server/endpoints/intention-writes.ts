@@ -166,7 +166,7 @@ async function writeByName(
   if (Value !== null) requireWithinLimits(context, next, Value);
   const hashed = { ...next, Hash: configEntryHash(next) };
   const command = configEntryCommand(entryOp, hashed, { isValidated: false });
-  valueOf(await context.apply(command, op === "delete" ? op : undefined));
+  valueOf(await context.apply(command, { isDelete: op === "delete" }));
 }
 
 function sourceByName(given: Intention, entry: ServiceIntentions | undefined): SourceIntention {

@@ -38,17 +38,17 @@ const FENCED_OPERATIONS: ReadonlySet<KvsOp> = new Set([
 ]);
 
 export const kvHandlers: Handlers<"KVS"> = {
-  "KVS.Apply": async (context, { Op, DirEnt }) => {
+  "KVS.Apply": async (context, { Op, DirEnt, Token: token }) => {
     checkWrite(context, Op, DirEnt);
-    if (Op === "lock") return acquireLock(context, DirEnt);
+    if (Op === "lock") return acquireLock(context, DirEnt, token);
     const body = { Datacenter: context.datacenter, Op, DirEnt };
-    return valueOf(await context.apply({ type: "KVS", body })) === true;
+    return valueOf(await context.apply({ type: "KVS", body }, { token })) === true;
   },
   "KVS.Acquire": async (context, { DirEnt, WaitMs, Token = "" }, signal) => {
     checkWrite(context, "lock", DirEnt);
     const { Key: key, Session: session } = DirEnt;
     const acquire = async (): Promise<LockReply> => {
-      const IsAcquired = await acquireLock(context, DirEnt);
+      const IsAcquired = await acquireLock(context, DirEnt, Token);
       const entry = context.store.view().key(key);
       const isHeld = IsAcquired && entry?.Session === session;
       return { IsAcquired, Fence: isHeld ? entry.ModifyIndex : 0 };
@@ -69,7 +69,7 @@ export const kvHandlers: Handlers<"KVS"> = {
       },
     });
   },
-  "KVS.ApplyFenced": async (context, { Op, DirEnt, Fence, Lock }) => {
+  "KVS.ApplyFenced": async (context, { Op, DirEnt, Fence, Lock, Token: token }) => {
     checkWrite(context, Op, DirEnt);
     // Locks have a delay, which the transaction below does not observe.
     if (!FENCED_OPERATIONS.has(Op)) throw refused(`Invalid operation ${goQuote(Op)} with a fence`);
@@ -78,14 +78,14 @@ export const kvHandlers: Handlers<"KVS"> = {
       if (lock === undefined || !context.lockFences.isCurrent(lock, Fence)) return false;
       const Ops = [txnOp("check-index", lock), txnOp(Op, DirEnt)];
       const body = { Datacenter: context.datacenter, Ops };
-      const value = valueOf(await context.apply({ type: "Txn", body }));
+      const value = valueOf(await context.apply({ type: "Txn", body }, { token }));
       const Errors = (value as TxnResponse).Errors ?? [];
       // If the lock's key was written since the view, its holder may be another session.
       if (!Errors.some(({ OpIndex }) => OpIndex === 0)) return Errors.length === 0;
     }
     throw refused(`the key ${goQuote(Lock)} of the lock is written too often; try again`);
   },
-  "KVS.ApplyExpiring": async (context, { Op, DirEnt: given, TtlMs }) => {
+  "KVS.ApplyExpiring": async (context, { Op, DirEnt: given, TtlMs, Token: token }) => {
     checkWrite(context, Op, given);
     if (TtlMs <= 0 || (Op !== "set" && Op !== "cas")) throw refused("Invalid ttl");
     const other = context.gates.blockerOf("key TTL");
@@ -94,7 +94,7 @@ export const kvHandlers: Handlers<"KVS"> = {
     }
     const DirEnt = { ...given, ExpiresAt: context.platform.clock.wallMs() + TtlMs };
     const body = { Datacenter: context.datacenter, Op, DirEnt };
-    return valueOf(await context.apply({ type: "KVS", body })) === true;
+    return valueOf(await context.apply({ type: "KVS", body }, { token })) === true;
   },
   "KVS.Get": queryHandler(({ Key }) => ({
     cacheKey: cacheKeyOf("KVS.Get", Key),
@@ -193,7 +193,11 @@ function checkWrite(context: EndpointContext, op: KvsOp, entry: DirEntry): void 
   if (fault !== undefined) throw new RollcallError("request/forbidden", fault);
 }
 
-async function acquireLock(context: EndpointContext, DirEnt: DirEntry): Promise<boolean> {
+async function acquireLock(
+  context: EndpointContext,
+  DirEnt: DirEntry,
+  token: string | undefined,
+): Promise<boolean> {
   const { Key, Session } = DirEnt;
   if (Session === "") throw refused("missing session");
   if (validateUuidPrefix(Session) !== undefined)
@@ -203,7 +207,7 @@ async function acquireLock(context: EndpointContext, DirEnt: DirEntry): Promise<
   // The state machine cannot check this, because only the leader measures lock delays.
   if (context.lockDelayMs(Key) > 0) return false;
   const body = { Datacenter: context.datacenter, Op: "lock", DirEnt } as const;
-  return valueOf(await context.apply({ type: "KVS", body })) === true;
+  return valueOf(await context.apply({ type: "KVS", body }, { token })) === true;
 }
 
 const txnOp = (Verb: string, DirEnt: DirEntry): TxnOp => ({

@@ -33,7 +33,7 @@ import {
   legacyIntentionsCommand,
 } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
-import { valueOf, type EndpointContext } from "./handler.ts";
+import { valueOf, type CommandOrigin, type EndpointContext } from "./handler.ts";
 
 type Args = Methods["Intention.Apply"]["args"];
 type Context = Pick<EndpointContext, "apply" | "platform" | "store">;
@@ -85,7 +85,7 @@ async function writeById(context: Context, { Op, Intention: given }: Args): Prom
   }
   const known = Op === "create" ? undefined : requireKnown(context, Op, given.ID);
   if (known !== undefined && Op === "delete") {
-    await applyAll(context, oneSiblingOf(context, known), [known], "delete");
+    await applyAll(context, oneSiblingOf(context, known), [known], { isDelete: true });
     return known.ID;
   }
   const intention = toRecord({
@@ -165,9 +165,9 @@ async function applyAll(
   { apply }: Context,
   current: readonly Intention[],
   removed: readonly Intention[],
-  purpose?: "delete",
+  origin?: CommandOrigin,
 ): Promise<void> {
-  const result = valueOf(await apply(legacyIntentionsCommand({ current, removed }), purpose));
+  const result = valueOf(await apply(legacyIntentionsCommand({ current, removed }), origin));
   const [error] =
     typeof result === "object" && result !== null && "Errors" in result
       ? (result.Errors ?? [])

@@ -14,13 +14,13 @@ const SESSION_RESULT = {
 };
 
 export const sessionHandlers: Handlers<"Session"> = {
-  "Session.Apply": async (context, { Op, Session: given }) => {
+  "Session.Apply": async (context, { Op, Session: given, Token: token }) => {
     if (Op === "create") validate(context, given);
     else if (validateUuidPrefix(given.ID) !== undefined) return given.ID;
     // Any client may destroy an unknown session, and must not fill the log with its other fields.
     const Session = Op === "create" ? withNewId(context, given) : { ...ZERO_SESSION, ID: given.ID };
     const body = { Datacenter: context.datacenter, Op, Session };
-    valueOf(await context.apply({ type: "Session", body }));
+    valueOf(await context.apply({ type: "Session", body }, { token }));
     return Session.ID;
   },
   "Session.Get": queryHandler(({ SessionID }) => ({

@@ -60,7 +60,7 @@ export const txnHandlers: Handlers<"Txn"> = {
     );
     for (let attempt = 1; ; attempt += 1) {
       const body = { Datacenter: context.datacenter, Ops: withoutGetOrEmpty(applied, exists) };
-      const value = valueOf(await applyDeletion(context, { type: "Txn", body }, deleted));
+      const value = valueOf(await applyDeletion(context, { type: "Txn", body }, deleted, Token));
       if (typeof value !== "object" || value === null || !("Errors" in value)) {
         throw new Error("the result of a transaction is not a response");
       }

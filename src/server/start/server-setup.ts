@@ -108,6 +108,7 @@ export function createState(setup: ServerSetup): LocalState {
       logger,
       store,
       memoryLimitBytes: platform.host.memoryLimitBytes,
+      hasAcls: config.acl.enabled,
       configuredBytes: () => currentConfig().limits.storageMaxBytes,
     }),
     changes,

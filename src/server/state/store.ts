@@ -99,6 +99,11 @@ export class Store {
     return this.#lastIndex;
   }
 
+  /** The current records. Only `apply` and `restore` may change them. */
+  get tables(): Tables {
+    return this.#tables;
+  }
+
   /** The estimated memory of all records. */
   get sizeBytes(): number {
     return sizeOfTables(this.#tables, this.#listed);

@@ -108,12 +108,13 @@ const checkTable = (): Table<HealthCheck, "byInstance" | "byService" | "byStatus
   });
 const NONE: readonly string[] = [];
 /** Its queue has the keys with a TTL, in the order of their expiry. */
-const kvTable = (): Table<DirEntry, "bySession"> =>
+const kvTable = (): Table<DirEntry, "bySession" | "locked"> =>
   new Table({
     key: (entry) => entry.Key,
     indexes: {
       bySession: (entry) =>
         entry.Session === "" ? NONE : [joinKey(foldCase(entry.Session), entry.Key)],
+      locked: (entry) => (entry.Session === "" ? NONE : [entry.Key]),
     },
     sizeOf: sizeOfEntry,
     keyOrder: new KeyComparator(),

@@ -1,7 +1,6 @@
-/** Decides for each log command whether a server with a full storage accepts it. It must still delete, detect failures and release locks. */
+/** Reduces commands to the statuses and coordinates of known records. A server with a full storage must still detect failures. */
 import {
   isGatewayVirtualIpTag,
-  isKvWrite,
   isSameCheck,
   isSameNode,
   isSameService,
@@ -10,123 +9,62 @@ import {
   VIRTUAL_IP_TAG,
   ZERO_CHECK,
   type Command,
-  type DirEntry,
   type HealthCheck,
   type NodeService,
-  type OpaqueRecord,
   type RegisterRequest,
   type TxnOp,
 } from "../../model/index.ts";
 import { nodeOf } from "./catalog-write.ts";
-import { getRecord, getText } from "./opaque-record.ts";
-import type { ReadView } from "./read-view.ts";
-
-type BodyOf<T, C = Command> = C extends Command ? (T extends C["type"] ? C["body"] : never) : never;
-/** Returns the body to propose; undefined if the command adds data. */
-type Rule<B> = (body: B, view: ReadView) => B | undefined;
-
-const accept = <B>(body: B): B => body;
-const refuse = (): undefined => undefined;
-const acceptIf =
-  <B>(isAccepted: (body: B, view: ReadView) => boolean): Rule<B> =>
-  (body, view) =>
-    isAccepted(body, view) ? body : undefined;
-const acceptDeletes = acceptIf<BodyOf<"ACL">>((body) => getText(body, "Op").startsWith("delete"));
-
-const RULES: { readonly [T in Command["type"]]: Rule<BodyOf<T>> } = {
-  Register: onlyStatuses,
-  Deregister: accept,
-  KVS: acceptIf(({ Op, DirEnt }, view) => keepsKeySize(Op, DirEnt, view)),
-  Session: acceptIf(({ Op }) => Op === "destroy"),
-  Tombstone: accept,
-  ExpireKeys: accept,
-  Txn: (body, view) => {
-    const Ops = mapAll(body.Ops, (op) => operationWithoutGrowth(op, view));
-    return Ops && { ...body, Ops };
-  },
-  CoordinateBatchUpdate: (batch, view) =>
-    (batch ?? []).filter(({ Node, Segment }) =>
-      view.coordinatesOfNode(Node).some((known) => known.Segment === Segment),
-    ),
-  PreparedQuery: acceptIf(({ Op }) => Op === "delete"),
-  Intention: acceptDeletes,
-  ConfigEntry: acceptDeletes,
-  FederationState: acceptDeletes,
-  UpdateVirtualIP: acceptIf(({ ManualIPs }) => (ManualIPs?.length ?? 0) === 0),
-  // These have few records, and certificates must not expire.
-  Autopilot: accept,
-  SystemMetadata: accept,
-  ConnectCA: accept,
-  ConnectCALeaf: accept,
-  // An operator may need this token to delete data.
-  ACLBootstrap: accept,
-  ACL: acceptDeletes,
-  ACLTokenSet: refuse,
-  ACLTokenDelete: accept,
-  ACLPolicySet: refuse,
-  ACLPolicyDelete: accept,
-  ACLRoleSet: refuse,
-  ACLRoleDelete: accept,
-  ACLBindingRuleSet: refuse,
-  ACLBindingRuleDelete: accept,
-  ACLAuthMethodSet: refuse,
-  ACLAuthMethodDelete: accept,
-  // Existing peerings continue, so that their deletions and the health of their instances arrive.
-  PeeringWrite: acceptIf(
-    ({ Peering }, view) => view.peerings.byId(Peering?.ID ?? "") !== undefined,
-  ),
-  PeeringDelete: accept,
-  PeeringTerminate: accept,
-  PeeringSecretsWrite: accept,
-  TrustBundleWrite: accept,
-  TrustBundleDelete: accept,
-  // Only Consul servers propose it.
-  Resource: refuse,
-};
+import { ReadView } from "./read-view.ts";
+import { SHORT_LENGTH, storageDemandsOf } from "./storage-demand.ts";
+import type { Tables } from "./tables.ts";
 
 /** Returns the command in a form that adds no data; undefined if it has none. Only the texts of checks can differ in its effect. */
-export function withoutGrowth({ type, body }: Command, view: ReadView): Command | undefined {
-  const accepted = (RULES[type] as Rule<Command["body"]>)(body, view);
-  return accepted === undefined ? undefined : ({ type, body: accepted } as Command);
+export function withoutGrowth({ type, body }: Command, tables: Tables): Command | undefined {
+  const view = new ReadView(tables);
+  if (type === "Register") {
+    const request = onlyStatuses(body, tables);
+    return request && { type, body: request };
+  }
+  if (type === "Txn") {
+    const Ops = mapAll(body.Ops, (op) => operationWithoutGrowth(op, tables));
+    return Ops && { type, body: { ...body, Ops } };
+  }
+  if (type !== "CoordinateBatchUpdate") return undefined;
+  const known = (body ?? []).filter(({ Node, Segment }) =>
+    view.coordinatesOfNode(Node).some((one) => one.Segment === Segment),
+  );
+  return { type, body: known };
 }
 
-/** The output of a check, and the value of a released key, may grow to this length. That adds less than half of their size. */
-const SHORT_LENGTH = 256;
+const addsNothing = (command: Command, tables: Tables): boolean =>
+  storageDemandsOf(command, tables).length === 0;
 
-function keepsKeySize(verb: string, { Key, Value }: DirEntry, view: ReadView): boolean {
-  if (!isKvWrite(verb) || verb.startsWith("delete")) return true;
-  const known = view.key(Key);
-  const length = Value?.length ?? 0;
-  if (verb === "unlock" && (known === undefined || length <= SHORT_LENGTH)) return true;
-  return known !== undefined && length <= (known.Value?.length ?? 0);
-}
-
-function operationWithoutGrowth(op: TxnOp, view: ReadView): TxnOp | undefined {
+function operationWithoutGrowth(op: TxnOp, tables: Tables): TxnOp | undefined {
+  if (addsNothing({ type: "Txn", body: { Datacenter: "", Ops: [op] } }, tables)) return op;
   const { KV, Node, Service, Check } = op;
-  if (KV !== null) return keepsKeySize(KV.Verb, KV.DirEnt, view) ? op : undefined;
-  const verb =
-    (Node ?? Service ?? Check ?? op.Session)?.Verb ??
-    getText(getRecord(op as OpaqueRecord, "Intention"), "Op");
-  if (verb === "get" || verb.startsWith("delete")) return op;
-  if (Node !== null || Service !== null || Check === null) return undefined;
-  const check = withNewStatus(Check.Check, view);
+  if (KV !== null || Node !== null || Service !== null || Check === null) return undefined;
+  const check = withNewStatus(Check.Check, new ReadView(tables));
   return check && { ...op, Check: { ...Check, Check: check } };
 }
 
 /** Consul's agents send the node and the service with each status of a check. */
-function onlyStatuses(request: RegisterRequest, local: ReadView): RegisterRequest | undefined {
+function onlyStatuses(request: RegisterRequest, tables: Tables): RegisterRequest | undefined {
   const { Service, Check, Checks, PeerName = "" } = request;
+  const local = new ReadView(tables);
   const view = local.ofPeer(PeerName);
   const node = view.node(request.Node);
   if (node === undefined) return undefined;
   if (!request.SkipNodeUpdate && !isSameNode(node, nodeOf(request))) return undefined;
-  if (Service !== null && !isStored(node.Node, Service, view)) return undefined;
-  const given = Check === null ? Checks : [Check, ...(Checks ?? [])];
-  const checks = mapAll(given, (check) => withNewStatus(check, local));
   // The command creates the node again if a pending one deletes it.
   const ofNode = { NodeMeta: node.Meta, TaggedAddresses: node.TaggedAddresses };
-  const omitted = { SkipNodeUpdate: true, Service: null, Check: null };
-  return checks && { ...request, ...ofNode, ...omitted, Checks: checks };
+  const isChanged = Service !== null && !isStored(node.Node, Service, view);
+  const omitted = { SkipNodeUpdate: true, Service: isChanged ? Service : null, Check: null };
+  const body = { ...request, ...ofNode, ...omitted, Checks: null };
+  if (isChanged && !addsNothing({ type: "Register", body }, tables)) return undefined;
+  const given = Check === null ? Checks : [Check, ...(Checks ?? [])];
+  const checks = mapAll(given, (check) => withNewStatus(check, local));
+  return checks && { ...body, Checks: checks };
 }
 
 function isStored(node: string, service: NodeService, view: ReadView): boolean {

@@ -197,8 +197,8 @@ function StorageBanner() {
   const percent = Math.floor((100 * storage.SizeBytes) / storage.QuotaBytes);
   return (
     <p class="banner" role="alert">
-      <strong>The storage of the servers is {percent}% full.</strong> At 100%, they refuse new data.
-      Delete data, or give the servers more memory.
+      <strong>The storage of the servers is {percent}% full.</strong> At 90%, they refuse new keys,
+      and at 100% all new data. Delete data, or give the servers more memory.
     </p>
   );
 }

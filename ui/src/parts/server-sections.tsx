@@ -122,8 +122,8 @@ export function Storage() {
           <p>{`${sizeText(value.SizeBytes)} of ${sizeText(value.QuotaBytes)} are in use (${Math.floor(100 * share)}%).`}</p>
           <Bar share={share} class={share >= NEARLY_FULL ? "warning" : ""} />
           <p class="detail">
-            At 100%, the servers refuse new data. <code>limits.storage_max_bytes</code> sets the
-            quota.
+            At 90%, the servers refuse new keys, and at 100% all new data.{" "}
+            <code>limits.storage_max_bytes</code> sets the quota.
           </p>
         </div>
       </div>

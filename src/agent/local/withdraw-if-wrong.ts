@@ -1,0 +1,73 @@
+/** Removes an instance from the catalog if it has failed or moved, and the servers refuse to record that. Otherwise it would keep receiving traffic. */
+import { CONSUL_SERVICE, foldCase } from "../../model/index.ts";
+import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
+import type { CheckEntry, LocalState } from "./local-state.ts";
+import { isLasting, isStorageFull, refusalOf } from "./refusals.ts";
+import type { RegistrationContext } from "./registration-context.ts";
+
+/** Returns the critical checks of a service that ACLs or a full storage keep out of the catalog. */
+export function unreportedFailuresOf(state: LocalState, serviceId: string): readonly CheckEntry[] {
+  if (state.refusedChecks.size === 0) return [];
+  return state
+    .checksOfService(serviceId)
+    .filter(
+      ({ check }) =>
+        check.Status === "critical" && isLasting(state.refusedChecks.get(check.CheckID)),
+    );
+}
+
+type Context = RegistrationContext & { readonly delegate: Delegate };
+
+/**
+ * Returns those of the services of which a full storage keeps a version with another name, address or port, or with a tag that they have lost.
+ * @throws an outage
+ */
+export async function findOutdated(
+  { state, delegate, config, node }: Context,
+  ids: ReadonlySet<string>,
+): Promise<ReadonlySet<string>> {
+  const refused = [...ids].filter((id) => isStorageFull(state.refusedServices.get(id)));
+  if (refused.length === 0) return new Set();
+  const query = { ...DEFAULT_QUERY, Node: node().name, Token: config().tokens.agent };
+  const reply = await delegate.call("Catalog.NodeServices", query).catch((error: unknown) => {
+    if (isOutage(error)) throw error;
+  });
+  const catalog = new Map(Object.entries(reply?.value.NodeServices?.Services ?? {}));
+  return new Set(
+    refused.filter((id) => {
+      const [stored, current] = [catalog.get(id), state.services.get(id)?.service];
+      if (stored === undefined || current === undefined) return false;
+      const tags = new Set(current.Tags);
+      return (
+        (["Service", "Address", "Port"] as const).some((name) => stored[name] !== current[name]) ||
+        (stored.Tags ?? []).some((tag) => !tags.has(tag))
+      );
+    }),
+  );
+}
+
+/**
+ * Uses the agent's token, which may deregister everything on its node. It does not write the check with that token: a registration could
+ * then change records that its own token may not.
+ *
+ * @throws an outage
+ */
+export async function withdrawIfWrong(
+  { state, delegate, logger, config, node }: Context,
+  ServiceID: string,
+  outdated: ReadonlySet<string>,
+): Promise<void> {
+  const hasFailed = unreportedFailuresOf(state, ServiceID).length > 0;
+  if (!hasFailed && !outdated.has(ServiceID)) return;
+  // The leader registers this service.
+  if (foldCase(ServiceID) === CONSUL_SERVICE) return;
+  const { datacenter: Datacenter, name: Node } = node();
+  const request = { Datacenter, Node, ServiceID, CheckID: "", Token: config().tokens.agent };
+  if ((await refusalOf(delegate.call("Catalog.Deregister", request))) !== undefined) return;
+  logger.warn(
+    hasFailed
+      ? "Keeping a failed service out of the catalog, because the servers refuse its checks: register it with a valid token, or free their storage"
+      : "Keeping a changed service out of the catalog, because the servers refuse the change: free their storage",
+    { service: ServiceID },
+  );
+}

@@ -9,11 +9,14 @@ import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
 import { runCli, type Child, type ChildEnd, type ChildRequest, type CliHost } from "./cli/index.ts";
 import {
+  exitIfDiskHangs,
+  exitProcess,
   keepAdaptingHeap,
   nodePlatform,
   notifySystemd,
   originalEnv,
   signalGroup,
+  startThreadPool,
   startWatchdog,
   waitForGroup,
 } from "./platform/node/index.ts";
@@ -33,8 +36,10 @@ const IGNORED_SIGNALS = [
   "SIGPWR",
 ];
 for (const name of IGNORED_SIGNALS) process.on(name, () => {});
+const isAgent = process.argv[2] === "agent";
 // A request to reload can follow the start immediately, and loading the agent takes long. It reads its configuration afterwards.
-if (process.argv[2] === "agent") process.on("SIGHUP", () => {});
+if (isAgent) process.on("SIGHUP", () => {});
+if (isAgent) startThreadPool();
 
 /** bin/rollcall passes on its name, which child processes must not inherit. */
 const calledAs = isSea() ? process.argv0 : (process.env["ROLLCALL_CALLED_AS"] ?? "");
@@ -71,7 +76,7 @@ const host: CliHost = {
       stream.removeAllListeners("error").on("error", () => {});
     }
   },
-  exit: (code) => process.exit(code),
+  exit: exitProcess,
   startChild,
   notifySystemd,
 };
@@ -188,4 +193,5 @@ if (process.platform === "win32") openStreams();
 // Not awaited: the CommonJS bundle does not support top-level await.
 void runCli(process.argv.slice(2), host).then((code) => {
   process.exitCode = code;
+  if (isAgent) exitIfDiskHangs(code);
 });

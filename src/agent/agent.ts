@@ -12,8 +12,11 @@ import { LimitLog, MemoryBudget, monitorHeap, BUDGET_SHARE } from "../limits/ind
 import { consulVersionOf } from "../model/index.ts";
 import {
   KeyedQueue,
+  DISK_DEADLINE_MS,
   DisposableScope,
   Metrics,
+  waitAtMost,
+  withDiskDeadlines,
   type Gauge,
   type Logger,
   type Platform,
@@ -31,7 +34,7 @@ import { recordLastSeen, validateLastSeen } from "./last-seen.ts";
 import { restoreRegistrations } from "./local/load-registrations.ts";
 import { LocalState } from "./local/local-state.ts";
 import { FILE_FORMATS } from "./local/registration-codec.ts";
-import { openRegistrationStore } from "./local/registration-store.ts";
+import { openRegistrationStore } from "./local/disk-registration-store.ts";
 import { createRegistrations } from "./local/registrations.ts";
 import { serverAddresses } from "./pools/members.ts";
 import { loadNodeId } from "./node-info.ts";
@@ -83,7 +86,7 @@ export interface Agent extends AsyncDisposable {
 export async function startAgent(options: StartAgentOptions): Promise<Agent> {
   const scope = new DisposableScope();
   try {
-    return await start(options, scope);
+    return await start({ ...options, platform: withDiskDeadlines(options.platform) }, scope);
   } catch (error) {
     await scope[Symbol.asyncDispose]();
     throw error;
@@ -98,23 +101,23 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   // Loaded before the agent joins a pool: loading blocks the event loop, and members must answer probes in time.
   const serverModule = isServer ? await loadServer() : undefined;
   if (!devMode) await serverModule?.refuseConsulLog(platform.disk, dataDir);
+  const later: LaterParts = {};
   // First, so that it is released last.
-  if (!devMode) scope.use(await lockDataDir(platform, dataDir, onFailure));
+  if (!devMode) scope.defer(await lockDataDir(given, later));
   if (!devMode) await recordDataFormat(platform.disk, dataDir);
   const isDurableServer = given.loaded.config.server && !devMode;
-  if (isDurableServer) await validateLastSeen(platform, given.loaded.config);
+  if (isDurableServer) await validateLastSeen(platform, logger, given.loaded.config);
   const { metrics, setGauges } = startMetrics(given, scope, logger);
   const memory = startMemoryBudget(given, { logger, metrics, scope });
   const tls = await startTls(given, logger, memory);
   scope.use(new CertificateMonitor({ platform, logger: logger.named("tls"), tls }));
   scope.use(reportConnectionLimit(platform, logger.named("connections"), metrics));
-  const later: LaterParts = {};
   const autoConfig = await autoConfigure(given, { logger, memory, tls, later });
   const options = { ...given, ...autoConfig };
   const { loaded } = options;
   const config = await withPersistedTokens({ disk: platform.disk, logger }, loaded.config);
   const current = replaceableConfig(config);
-  const nodeId = await loadNodeId(platform, config);
+  const nodeId = await loadNodeId(platform, logger, config);
   for (const warning of loaded.warnings) logger.warn(warning);
 
   let certificates = autoConfig?.certificates;
@@ -136,17 +139,19 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   later.pools = pools;
   const rpcRate = new RpcRate(platform.clock, metrics, currentConfig);
   const shared = { platform, logger, memory, config, nodeId, pools, serverModule, rpcRate };
-  const role = scope.use(
-    await startRole({
-      ...shared,
-      tls: tls.rpc,
-      gateways,
-      currentConfig,
-      meter: metrics,
-      onFailure,
-      serverRules,
-    }),
-  );
+  const role = await startRole({
+    ...shared,
+    tls: tls.rpc,
+    gateways,
+    currentConfig,
+    meter: metrics,
+    onFailure,
+    serverRules,
+  });
+  scope.defer(() => {
+    later.roleClosed = role[Symbol.asyncDispose]();
+    return waitAtMost(platform.clock, DISK_DEADLINE_MS, later.roleClosed);
+  });
   if (isDurableServer) scope.use(recordLastSeen(platform, logger, config));
   const core = createCore({ ...shared, ...current, options, scope, metrics, role, tls });
   later.delegate = core.agentDelegate;
@@ -275,14 +280,20 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   };
 }
 
-/** @throws {RollcallError} `disk/failed` if another agent uses the directory */
+/**
+ * @returns a function that releases the directory. If the disk hangs, it gives up waiting, and the directory stays reserved until
+ *   Raft has closed its files
+ * @throws {RollcallError} `disk/failed` if another agent uses the directory
+ */
 async function lockDataDir(
-  { disk }: Platform,
-  dataDir: string,
-  onFailure: (message: string) => void,
-): Promise<AsyncDisposable> {
-  await disk.makeDirectory(dataDir);
-  return disk.lock(dataDir, onFailure);
+  { platform: { clock, disk }, loaded: { config }, onFailure }: StartAgentOptions,
+  later: LaterParts,
+): Promise<() => Promise<void>> {
+  await disk.makeDirectory(config.dataDir);
+  const lock = await disk.lock(config.dataDir, onFailure);
+  const release = (): PromiseLike<void> => lock[Symbol.asyncDispose]();
+  return () =>
+    waitAtMost(clock, DISK_DEADLINE_MS, later.roleClosed?.then(release, release) ?? release());
 }
 
 function reportConnectionLimit(
@@ -312,8 +323,9 @@ async function startTls(
   return new TlsConfigurator({ platform, logger, memory, config, loaded });
 }
 
-/** Parts that do not exist yet when the agent requests its certificate. */
+/** Parts that do not exist yet when the agent locks its directory, and requests its certificate. */
 interface LaterParts {
+  roleClosed?: PromiseLike<void>;
   pools?: Pools;
   delegate?: Delegate;
   reload?: () => Promise<void>;

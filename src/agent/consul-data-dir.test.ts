@@ -17,10 +17,14 @@ const registered = (records: unknown): unknown =>
       : value,
   );
 
-/** Without empty fields, and without the ID that Consul omits for the checks inside a service. */
+/** Without empty fields, the list of checks that Consul ignores, and the ID that Consul omits for the checks inside a service. */
 const meaningOf = (json: string): unknown =>
   JSON.parse(json.replace(/("ChkType":\{)"CheckID":"[^"]*",/, "$1"), (key, value: unknown) =>
-    key === "Output" || !value || value === "0s" || JSON.stringify(value) === "{}"
+    key === "Output" ||
+    key === "Checks" ||
+    !value ||
+    value === "0s" ||
+    JSON.stringify(value) === "{}"
       ? undefined
       : value,
   );

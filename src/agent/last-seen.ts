@@ -6,7 +6,13 @@ import { join } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../go/index.ts";
-import { every, type Logger, type Platform } from "../platform/index.ts";
+import {
+  every,
+  verifiedText,
+  withChecksum,
+  type Logger,
+  type Platform,
+} from "../platform/index.ts";
 
 const INTERVAL_MS = 3_600_000;
 const FILE_MODE = 0o600;
@@ -16,18 +22,35 @@ type Machine = Pick<Platform, "clock" | "disk">;
 const pathOf = ({ dataDir }: RuntimeConfig): string => join(dataDir, "server_metadata.json");
 
 /** @throws {RollcallError} `config/invalid` if the server was stopped for too long; `disk/failed` */
-export async function validateLastSeen(machine: Machine, config: RuntimeConfig): Promise<void> {
+export async function validateLastSeen(
+  machine: Machine,
+  logger: Logger,
+  config: RuntimeConfig,
+): Promise<void> {
   const path = pathOf(config);
-  const text = new TextDecoder().decode(await machine.disk.read(path));
-  const seconds = /"last_seen_unix":\s*(\d+)/.exec(text)?.[1];
-  if (seconds === undefined) return;
-  if (machine.clock.wallMs() - Number(seconds) * 1000 <= config.serverRejoinAgeMaxMs) return;
+  const bytes = await machine.disk.read(path);
+  if (bytes === undefined) return;
+  const seconds = parseSeconds(bytes);
+  if (seconds === undefined) {
+    logger.warn("A file is damaged; server_rejoin_age_max does not apply to this start", { path });
+    return;
+  }
+  if (machine.clock.wallMs() - seconds * 1000 <= config.serverRejoinAgeMaxMs) return;
   const age = formatDuration(config.serverRejoinAgeMaxMs * MILLISECOND);
   throw new RollcallError(
     "config/invalid",
     `refusing to rejoin cluster because server has been offline for more than the configured server_rejoin_age_max (${age}). ` +
       `If its data still belongs to the cluster, delete ${path}. Otherwise start it with an empty data directory`,
   );
+}
+
+function parseSeconds(bytes: Uint8Array): number | undefined {
+  try {
+    const { last_seen_unix: seconds } = JSON.parse(verifiedText(bytes)) as Record<string, unknown>;
+    return typeof seconds === "number" ? seconds : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Writes the time now and each hour, until the result is disposed. */
@@ -39,7 +62,7 @@ export function recordLastSeen(
   const write = (): Promise<void> => {
     const json = JSON.stringify({ last_seen_unix: Math.floor(clock.wallMs() / 1000) });
     return disk
-      .replace(pathOf(config), new TextEncoder().encode(json), { mode: FILE_MODE })
+      .replace(pathOf(config), withChecksum(json), { mode: FILE_MODE })
       .catch((error: unknown) => {
         logger.error("failed to write server metadata", { error: messageOf(error) });
       });

@@ -183,7 +183,7 @@ test.each([0, 36])("creates a node ID if its file contains only %i zero bytes", 
     expect(await readText(platform, "/data/node-id")).toBe(first.agent.nodeId);
   }
   // With another ID, the server would not be in its own Raft configuration.
-  await writeFile(platform, "/data/node-id", text);
+  for (const name of ["node-id", "raft/node-id"]) await writeFile(platform, `/data/${name}`, text);
   await expect(startTestAgent("", { platform, argv })).rejects.toThrow(
     /node-id is empty.*rollcall recover \/data/,
   );

@@ -1,40 +1,49 @@
 /** This agent's node: its ID and its record in the catalog. */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import type { RuntimeConfig } from "../config/index.ts";
-import { RollcallError } from "../errors/index.ts";
+import { readRaftNodeId, writeRaftNodeId, type RuntimeConfig } from "../config/index.ts";
+import { messageOf, RollcallError } from "../errors/index.ts";
 import { CONSUL_VERSION, createUuid, validateUuid, type Node } from "../model/index.ts";
-import type { Disk, Platform } from "../platform/index.ts";
+import type { Disk, Logger, Platform } from "../platform/index.ts";
 
 const FILE_MODE = 0o600;
 
-interface NodeIdSource {
-  readonly nodeId: string;
-  readonly dataDir: string;
-}
+type NodeIdSource = Pick<
+  RuntimeConfig,
+  "nodeId" | "dataDir" | "server" | "devMode" | "disableHostNodeId"
+>;
+
+const hasRaft = ({ server, devMode, dataDir }: NodeIdSource): boolean =>
+  server && !devMode && dataDir !== "";
+
+/** Returns "" if the file is missing. A crash can leave an empty file, or one of zero bytes. */
+const readIdFile = async (disk: Disk, dataDir: string): Promise<string> =>
+  new TextDecoder()
+    .decode(await disk.read(nodeIdPath(dataDir)))
+    .replaceAll("\0", "")
+    .trim();
 
 /**
- * Returns the configured node ID, or the one in `<data_dir>/node-id`. Undefined if there is none.
+ * Returns the configured node ID, that of the Raft data, or the one in `<data_dir>/node-id`. Undefined if there is none.
  * @throws {RollcallError} `config/invalid`, `disk/failed`
  */
-export async function readNodeId(
-  disk: Disk,
-  { nodeId, dataDir }: NodeIdSource,
-): Promise<string | undefined> {
+export async function readNodeId(disk: Disk, source: NodeIdSource): Promise<string | undefined> {
+  const { nodeId, dataDir } = source;
   if (nodeId !== "") return validateNodeId(nodeId, "specified NodeID is invalid");
   if (dataDir === "") return undefined;
+  const ofRaft = hasRaft(source) ? await readRaftNodeId(disk, dataDir) : undefined;
+  if (ofRaft !== undefined) return ofRaft;
   const path = nodeIdPath(dataDir);
-  const content = await disk.read(path);
-  if (content === undefined) return undefined;
-  // A crash can leave an empty file, or one of zero bytes.
-  const id = new TextDecoder().decode(content).replaceAll("\0", "").trim();
-  if (id !== "") return validateNodeId(id, `NodeID in ${path} is invalid`);
-  if ((await disk.list(join(dataDir, "raft"))) === undefined) return undefined;
-  throw new RollcallError(
-    "config/invalid",
-    `failed to setup node ID: ${path} is empty, but this server has Raft data: write its ID to the file. ` +
-      `"rollcall recover ${dataDir}" lists the IDs of all servers`,
-  );
+  const id = await readIdFile(disk, dataDir);
+  const hasLog =
+    hasRaft(source) && (await disk.read(join(dataDir, "raft", "wal", "hard-state"))) !== undefined;
+  const advice = hasLog
+    ? `This server has Raft data: write its ID to the file. "rollcall recover ${dataDir}" lists the IDs of all servers`
+    : "Delete the file, and the agent creates a new ID";
+  if (id !== "") return validateNodeId(id, `NodeID in ${path} is invalid`, `. ${advice}`);
+  if (!hasLog) return undefined;
+  const text = `failed to setup node ID: ${path} is empty or missing. ${advice}`;
+  throw new RollcallError("config/invalid", text);
 }
 
 /**
@@ -44,18 +53,44 @@ export async function readNodeId(
  */
 export async function loadNodeId(
   { disk, random }: Pick<Platform, "disk" | "random">,
-  source: NodeIdSource & { readonly disableHostNodeId?: boolean },
+  logger: Logger,
+  source: NodeIdSource,
 ): Promise<string> {
-  const known = await readNodeId(disk, source);
-  if (known !== undefined) return known;
-  const ofHost = source.disableHostNodeId === false ? await hostNodeId(disk) : undefined;
-  const created = ofHost ?? createUuid(random.bytes(16));
-  const { dataDir } = source;
-  if (dataDir === "") return created;
+  let id = await readNodeId(disk, source);
+  if (id === undefined) {
+    const ofHost = source.disableHostNodeId ? undefined : await hostNodeId(disk);
+    id = ofHost ?? createUuid(random.bytes(16));
+    if (source.dataDir !== "") await writeIdFile(disk, source.dataDir, id);
+  }
+  if (!hasRaft(source)) return id;
+  // A server starts with a full disk too.
+  await repairCopies(disk, logger, source, id).catch((error: unknown) =>
+    logger.warn("Could not store the node ID", { error: messageOf(error) }),
+  );
+  return id;
+}
+
+async function writeIdFile(disk: Disk, dataDir: string, id: string): Promise<void> {
   await disk.makeDirectory(dataDir);
-  const bytes = new TextEncoder().encode(created);
-  await disk.replace(nodeIdPath(dataDir), bytes, { mode: FILE_MODE });
-  return created;
+  await disk.replace(nodeIdPath(dataDir), new TextEncoder().encode(id), { mode: FILE_MODE });
+}
+
+/** Writes the ID of a server to each of its two files that lacks it. A configured ID is not written to `node-id`, as in Consul. */
+async function repairCopies(
+  disk: Disk,
+  logger: Logger,
+  { nodeId: configured, dataDir }: NodeIdSource,
+  id: string,
+): Promise<void> {
+  const previous = await readRaftNodeId(disk, dataDir);
+  if (previous !== id) {
+    if (previous !== undefined)
+      logger.warn("node_id differs from the ID with which the Raft data was written", { previous });
+    await writeRaftNodeId(disk, dataDir, id);
+  }
+  if (configured !== "" || (await readIdFile(disk, dataDir)).toLowerCase() === id) return;
+  logger.warn("The file node-id is damaged or missing; restoring the ID of the Raft data", { id });
+  await writeIdFile(disk, dataDir, id);
 }
 
 /** Files with an ID of a Linux machine, in Consul's order. Only root can read the first one. */
@@ -80,10 +115,13 @@ async function hostNodeId(disk: Disk): Promise<string | undefined> {
 
 const nodeIdPath = (dataDir: string): string => join(dataDir, "node-id");
 
-function validateNodeId(id: string, problem: string): string {
+function validateNodeId(id: string, problem: string, advice = ""): string {
   const fault = validateUuid(id);
   if (fault === undefined) return id.toLowerCase();
-  throw new RollcallError("config/invalid", `failed to setup node ID: ${problem}: ${fault}`);
+  throw new RollcallError(
+    "config/invalid",
+    `failed to setup node ID: ${problem}: ${fault}${advice}`,
+  );
 }
 
 /** The agent's own node as it is registered in the catalog. */

@@ -22,19 +22,22 @@ import {
   type ServiceDefinition,
   type ServiceNode,
 } from "../model/index.ts";
-import { lineLogger, noLogger, parseLogLevel, type Logger } from "../platform/index.ts";
+import {
+  lineLogger,
+  noLogger,
+  parseLogLevel,
+  withDiskDeadlines,
+  type Logger,
+} from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import { endpointsUnderTest, query } from "../server/endpoints/testkit.ts";
 import { startAgent, type Agent } from "./agent.ts";
+import { openRegistrationStore } from "./local/disk-registration-store.ts";
 import { restoreRegistrations, type ConfiguredRegistrations } from "./local/load-registrations.ts";
 import { LocalState } from "./local/local-state.ts";
 import { FILE_FORMATS, type FileFormat } from "./local/registration-codec.ts";
-import {
-  EMPTY_STORE,
-  openRegistrationStore,
-  type RegistrationStore,
-} from "./local/registration-store.ts";
+import { EMPTY_STORE, type RegistrationStore } from "./local/registration-store.ts";
 import { createRegistrations } from "./local/registrations.ts";
 import type { NodeInfo } from "./node-info.ts";
 import { loadServer } from "./role.ts";
@@ -220,7 +223,7 @@ export async function startTestAgent(
   }: { readonly platform?: SimPlatform; readonly argv?: readonly string[] } = {},
 ): Promise<TestAgent> {
   const readConfig = (received?: ReceivedSettings) =>
-    loadConfig({ argv: [...argv, `-hcl=${hcl}`], platform, received });
+    loadConfig({ argv: [...argv, `-hcl=${hcl}`], platform: withDiskDeadlines(platform), received });
   const loaded = await readConfig();
   const lines: string[] = [];
   const logger = lineLogger({

@@ -195,7 +195,7 @@ test.each(["", "\0\0", "null"])(
     const acl = 'enable_token_persistence = true tokens { initial_management = "root" }';
     await using agent = await startAclAgent({ platform, acl });
     await agent.setToken("dns", "x");
-    expect(await readText(platform, "/data/acl-tokens.json")).toBe('{"dns":"x"}');
+    expect(JSON.parse(await readText(platform, "/data/acl-tokens.json"))).toEqual({ dns: "x" });
   },
 );
 

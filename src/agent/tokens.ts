@@ -12,7 +12,8 @@ import {
 import { withTokens, type RuntimeConfig, type TokenSlots } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
-import type { Disk, Logger } from "../platform/index.ts";
+import { verifiedText, withChecksum, type Disk, type Logger } from "../platform/index.ts";
+import { ExpectedFile } from "./expected-file.ts";
 
 type Slot = keyof TokenSlots;
 
@@ -37,20 +38,34 @@ const fileOf = ({ acl, devMode, dataDir }: RuntimeConfig): string | undefined =>
     ? join(dataDir, "acl-tokens.json")
     : undefined;
 
-/** Returns the configuration with the tokens of the file, if there is one. */
+/**
+ * Returns the configuration with the tokens of the file, if there is one.
+ * @throws {RollcallError} `config/invalid` if the file was valid before, and is not now: its tokens may have replaced configured
+ *   ones that allow more
+ */
 export async function withPersistedTokens(
   { disk, logger }: TokenFileOptions,
   config: RuntimeConfig,
 ): Promise<RuntimeConfig> {
   const file = fileOf(config);
   if (file === undefined) return config;
-  let persisted: Partial<TokenSlots>;
-  try {
-    persisted = await readTokens(disk, file);
-  } catch (error) {
-    logger.warn("unable to load persisted tokens", { file, error: messageOf(error) });
+  const expected = new ExpectedFile(disk, config.dataDir, file);
+  let fault: string | undefined;
+  const persisted = await readTokens(disk, file).catch((error: unknown) => {
+    fault = messageOf(error);
+  });
+  if (persisted === undefined) {
+    if (await expected.hasExisted()) {
+      throw new RollcallError(
+        "config/invalid",
+        `unable to load persisted tokens from ${file}: ${fault ?? "the file is missing"}. ` +
+          `To use the tokens of the configuration, delete ${expected.marker}. Then set the others again with "rollcall acl set-agent-token"`,
+      );
+    }
+    if (fault !== undefined) logger.warn("unable to load persisted tokens", { file, error: fault });
     return config;
   }
+  await expected.record(logger);
   const configured = config.acl.tokens;
   for (const slot of SLOTS) {
     const token = persisted[slot];
@@ -72,25 +87,28 @@ export async function withNewToken(
 ): Promise<RuntimeConfig> {
   const file = fileOf(config);
   if (file !== undefined) {
-    // A damaged file is replaced. The start has logged it.
-    const known = await readTokens(disk, file).catch((error: unknown): Partial<TokenSlots> => {
+    const expected = new ExpectedFile(disk, config.dataDir, file);
+    const stored = await readTokens(disk, file).catch((error: unknown) => {
       if (error instanceof RollcallError) throw error;
-      return {};
     });
+    // The tokens in use replace a file that was damaged or lost after the start.
+    const known: Partial<TokenSlots> =
+      stored ?? ((await expected.hasExisted()) ? config.acl.tokens : {});
     const persisted = { ...known, [slot]: token };
     const entries = SLOTS.map((one) => [NAMES_IN_FILE[one][0], persisted[one] ?? ""] as const);
     const content = Object.fromEntries(entries.filter(([, value]) => value !== ""));
-    await disk.replace(file, new TextEncoder().encode(JSON.stringify(content)), { mode: 0o600 });
+    await disk.replace(file, withChecksum(JSON.stringify(content)), { mode: 0o600 });
+    await expected.record(logger);
   }
   logger.info("Updated agent's ACL token", { token: NAMES_IN_FILE[slot][0] });
   return withTokens(config, { ...config.acl.tokens, [slot]: token });
 }
 
-/** Returns the tokens of the file that are not empty. */
-async function readTokens(disk: Disk, file: string): Promise<Partial<TokenSlots>> {
+/** Returns the tokens of the file that are not empty; undefined if it is missing. */
+async function readTokens(disk: Disk, file: string): Promise<Partial<TokenSlots> | undefined> {
   const bytes = await disk.read(file);
-  if (bytes === undefined) return {};
-  const content = JSON.parse(new TextDecoder().decode(bytes)) as Readonly<Record<string, unknown>>;
+  if (bytes === undefined) return undefined;
+  const content = JSON.parse(verifiedText(bytes)) as Readonly<Record<string, unknown>>;
   const found: Partial<Record<Slot, string>> = {};
   for (const slot of SLOTS) {
     const values = NAMES_IN_FILE[slot].map((name) => content[name]);

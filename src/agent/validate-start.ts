@@ -16,7 +16,7 @@ import { validateDiscoveries } from "./pools/discover-addresses.ts";
 import { poolNodeName, poolsOf, poolTags } from "./pools/gossip-pool.ts";
 import { readKeyring } from "./pools/keyring-file.ts";
 import type { PersistedService } from "./local/registration-codec.ts";
-import { readStoredServices } from "./local/registration-store.ts";
+import { readStoredServices } from "./local/disk-registration-store.ts";
 import { validateRegistrations } from "./local/validate-registrations.ts";
 import { readNodeId } from "./node-info.ts";
 import { loadTls } from "../tls/index.ts";

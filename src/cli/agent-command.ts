@@ -17,6 +17,7 @@ import {
   lineLogger,
   openLogFile,
   parseLogLevel,
+  withDiskDeadlines,
   type LineLogger,
   type LogFile,
   type Platform,
@@ -42,7 +43,9 @@ export const agent: Command = {
   run,
 };
 
-async function run(context: CommandContext): Promise<number> {
+async function run(given: CommandContext): Promise<number> {
+  // The agent has queues of its own, so that a hung data directory does not stop the log file.
+  const context = { ...given, platform: withDiskDeadlines(given.platform) };
   const { platform, argv } = context;
   // The agent continues if the program that reads its log exits.
   context.ignoreReader();

@@ -11,7 +11,7 @@
 import { join } from "node:path";
 import { RollcallError } from "../errors/index.ts";
 import { VERSION } from "../model/index.ts";
-import type { Disk } from "../platform/index.ts";
+import { verifiedText, withChecksum, type Disk } from "../platform/index.ts";
 
 const FORMAT = 1;
 
@@ -33,7 +33,7 @@ const pathOf = (dataDir: string): string => join(dataDir, "data-format");
 export async function validateDataFormat(disk: Disk, dataDir: string): Promise<boolean> {
   const bytes = await disk.read(pathOf(dataDir));
   if (bytes === undefined) return false;
-  const stored = parseFormat(new TextDecoder().decode(bytes));
+  const stored = parseFormat(bytes);
   if (stored === undefined) {
     throw new RollcallError(
       "config/invalid",
@@ -52,12 +52,12 @@ export async function validateDataFormat(disk: Disk, dataDir: string): Promise<b
 export async function recordDataFormat(disk: Disk, dataDir: string): Promise<void> {
   if (await validateDataFormat(disk, dataDir)) return;
   const stored: StoredFormat = { format: FORMAT, written_by: VERSION };
-  await disk.replace(pathOf(dataDir), new TextEncoder().encode(`${JSON.stringify(stored)}\n`));
+  await disk.replace(pathOf(dataDir), withChecksum(JSON.stringify(stored)));
 }
 
-function parseFormat(text: string): StoredFormat | undefined {
+function parseFormat(bytes: Uint8Array): StoredFormat | undefined {
   try {
-    const stored = JSON.parse(text) as StoredFormat;
+    const stored = JSON.parse(verifiedText(bytes)) as StoredFormat;
     const isValid = Number.isInteger(stored.format) && typeof stored.written_by === "string";
     return isValid && stored.format >= 1 ? stored : undefined;
   } catch {

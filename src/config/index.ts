@@ -10,6 +10,7 @@ export {
   type LoadOptions,
   type ReceivedSettings,
 } from "./load-config.ts";
+export { readRaftNodeId, writeRaftNodeId } from "./raft-node-id.ts";
 export { keysNeedingRestart, withReloadableKeys } from "./reloadable-keys.ts";
 export { withTokens } from "./runtime-config.ts";
 export type * from "./runtime-config.ts";

@@ -13,6 +13,7 @@ import {
   hostPort,
   lineLogger,
   parseLogLevel,
+  withDiskDeadlines,
   DisposableScope,
   type Platform,
   type Network,
@@ -69,7 +70,7 @@ export async function startEmbedded(
   for (let attempt = 1; ; attempt += 1) {
     const found = ports === "free" ? await choosePorts(platform, options.settings) : {};
     try {
-      return await start(platform, options, mode, found);
+      return await start(withDiskDeadlines(platform), options, mode, found);
     } catch (error) {
       const isPortInUse = error instanceof RollcallError && error.code === "net/bind";
       if (ports === "standard" || !isPortInUse || attempt === ATTEMPTS_MAX) throw error;

@@ -152,10 +152,12 @@ async function join(portions: readonly Buffer[], pause: Pause): Promise<Buffer> 
   return bytes;
 }
 
-/** Each compression needs its body and 256 KiB, and delays the file operations that use the same threads. */
+/** Each compression needs its body and 256 KiB. */
 const COMPRESSIONS_MAX = 32;
-/** The running compressions of the whole process, which has one pool of threads. */
+/** The waiting and running compressions of the whole process, which has one pool of threads. */
 let compressionCount = 0;
+/** The last compression of each queue. More threads would take the processors from the event loop, and delay disk calls. */
+const compressionQueues: Promise<unknown>[] = Array.from({ length: 4 }, () => Promise.resolve());
 
 function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
   if (bytes.length < GZIP_ASYNC_MIN_BYTES) return encodedBytes(gzipSync(bytes));
@@ -168,11 +170,16 @@ async function compressInThread(bytes: Uint8Array): Promise<Encoded> {
   compressionCount += 1;
   try {
     // A constant of this module would load zlib at each start.
-    return encodedBytes(await promisify(gzip)(bytes));
+    const start = (): Promise<Buffer> => promisify(gzip)(bytes);
+    const compressed = (compressionQueues.shift() as Promise<unknown>).then(start);
+    compressionQueues.push(compressed.then(ignore, ignore));
+    return encodedBytes(await compressed);
   } finally {
     compressionCount -= 1;
   }
 }
+
+function ignore(): void {}
 
 function encodedBytes(data: Uint8Array): Encoded {
   return { data, sizeBytes: data.length };

@@ -22,6 +22,8 @@ const ERRNO_TEXTS: Readonly<Record<string, string>> = {
   EEXIST: "file exists",
   EFBIG: "file too large",
   EHOSTUNREACH: "no route to host",
+  /** Not of Linux: see disk-deadlines.ts. */
+  EHUNG: "the disk does not respond",
   EINVAL: "invalid argument",
   EIO: "input/output error",
   EISDIR: "is a directory",

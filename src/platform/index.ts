@@ -31,6 +31,8 @@ export type {
 } from "./log/logger.ts";
 export { secondsTimestamp } from "./log/log-timestamp.ts";
 export { Deadline } from "./deadline.ts";
+export { verifiedText, withChecksum } from "./checksummed-json.ts";
+export { DISK_DEADLINE_MS, withDiskDeadlines, withoutDiskDeadlines } from "./disk-deadlines.ts";
 export { DisposableScope } from "./disposable-scope.ts";
 export { overlayDisk } from "./overlay-disk.ts";
 export { OutputTail } from "./output-tail.ts";
@@ -41,7 +43,7 @@ export { readFairly } from "./fair-reading.ts";
 export { pauseReading, readInSlices, readThrough, resumeReading } from "./pause-reading.ts";
 export { hashableKeyOf } from "./hashable-key.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
-export { backoffMs, every, onThreads, pause } from "./timers.ts";
+export { backoffMs, every, onThreads, pause, waitAtMost } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./log/repeat-limit.ts";
 export { clientOfToken, PRIORITIES, type Job, type Priority, type Scheduler } from "./scheduler.ts";

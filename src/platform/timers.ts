@@ -34,6 +34,17 @@ export function pause(clock: Clock, durationMs: number, signal: AbortSignal): Pr
   });
 }
 
+/** Waits for `work`, but not longer than `maxMs`. The work then continues, and its failure is ignored. */
+export async function waitAtMost(
+  clock: Clock,
+  maxMs: number,
+  work: PromiseLike<void>,
+): Promise<void> {
+  let expire = (): void => {};
+  using _timer = clock.after(maxMs, () => expire());
+  await Promise.race([work, new Promise<void>((resolve) => (expire = resolve))]);
+}
+
 /** Returns work that runs on other threads, as that of WebCrypto does. A simulated clock stands still meanwhile. */
 export function onThreads<T>(clock: Clock, work: Promise<T>): Promise<T> {
   clock.stopDuring?.(work);

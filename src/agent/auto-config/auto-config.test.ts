@@ -1,6 +1,6 @@
 // Client agents with `auto_config`, and a server that authorizes them, in virtual time.
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
+import { DAMAGE_KINDS, simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { pemOf, signJwt } from "../../server/login/testkit.ts";
 import { pem } from "../../tls/testkit.ts";
 import { readText, startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
@@ -136,10 +136,36 @@ test("requests its configuration again if the stored one is that of another node
   await startServer();
   const client = await world.clock.until(startClient(), 60_000);
   await stop(client);
-  const stored = await readText(clientMachine(), FILE);
+  const stored = (await readText(clientMachine(), FILE)).trimEnd();
   await writeFile(clientMachine(), FILE, stored.replace('"NodeName": "n2"', '"NodeName": "n3"'));
   const restarted = await world.clock.until(startClient(), 60_000);
   running.push(restarted);
   expect(restarted.lines.join("\n")).toContain("it is that of another node");
   expect(await readText(clientMachine(), FILE)).toContain('"NodeName": "n2"');
+});
+
+test("requests its configuration again after each kind of damage to the stored one", async () => {
+  await startServer();
+  await stop(await world.clock.until(startClient(), 60_000));
+  for (const kind of DAMAGE_KINDS) {
+    const offset = (await readText(clientMachine(), FILE)).search(/(?<="Agent": "[a-f]*)\d/);
+    clientMachine().disk.damage(FILE, { kind, offset, bit: 0, sizeBytes: 512 });
+    const client = await world.clock.until(startClient(), 60_000);
+    await stop(client);
+    expect(client.lines.join("\n"), kind).not.toContain("read persisted configuration");
+    expect(await storedCertificate()).toContain("BEGIN CERTIFICATE");
+  }
+});
+
+test("renews its certificate while its disk hangs", async () => {
+  const server = await startServer();
+  const client = await world.clock.until(startClient(), 60_000);
+  running.push(client);
+  await expectRegistered(server);
+  using _hang = clientMachine().disk.hang();
+  const body = '{"Provider":"consul","Config":{"PrivateKeyType":"ec","PrivateKeyBits":384}}';
+  const request = { method: "PUT", path: "/v1/connect/ca/configuration", body, ...AS_MANAGER };
+  expect((await world.clock.until(server.send(request, SERVER))).status).toBe(200);
+  await world.clock.run(60_000);
+  expect(client.lines.join("\n")).toContain("TLS certificate renewed");
 });

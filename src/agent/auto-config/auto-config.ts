@@ -58,8 +58,13 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
         : await requestConfiguration(options, signal);
       if (next === undefined) return undefined;
       const isChange = response !== undefined && !isRenewal;
+      const isFirst = response === undefined;
       response = next;
-      await file.write(next);
+      await file.write(next).catch((error: unknown) => {
+        if (isFirst) throw error;
+        // A running agent needs its new certificate also while its disk is full or hangs.
+        logger.error("failed to persist the configuration", { error: messageOf(error) });
+      });
       if (isChange) onChange();
       return certificateOf(next);
     },

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { AutoConfigResponse } from "../../model/index.ts";
-import type { Disk, Logger } from "../../platform/index.ts";
+import { verifiedText, withChecksum, type Disk, type Logger } from "../../platform/index.ts";
 import { checkCertificate } from "./certificate-request.ts";
 
 const FILE_MODE = 0o600;
@@ -35,7 +35,7 @@ export class StoredResponse {
     const bytes = path === undefined ? undefined : await this.#disk.read(path);
     if (bytes === undefined) return undefined;
     try {
-      const response = AutoConfigResponse.fromJson(JSON.parse(new TextDecoder().decode(bytes)));
+      const response = AutoConfigResponse.fromJson(JSON.parse(verifiedText(bytes)));
       const { Config, Certificate } = response;
       checkCertificate(Certificate?.CertPEM ?? "", Certificate?.PrivateKeyPEM ?? "");
       if (Config?.NodeName !== this.#nodeName) throw new Error("it is that of another node");
@@ -51,8 +51,8 @@ export class StoredResponse {
   /** @throws {RollcallError} `disk/failed` */
   async write(response: AutoConfigResponse): Promise<void> {
     if (this.#path === undefined) return;
-    const text = `${JSON.stringify(AutoConfigResponse.toJson(response), withoutRenamed, 3)}\n`;
-    await this.#disk.replace(this.#path, new TextEncoder().encode(text), { mode: FILE_MODE });
+    const text = JSON.stringify(AutoConfigResponse.toJson(response), withoutRenamed, 3);
+    await this.#disk.replace(this.#path, withChecksum(text), { mode: FILE_MODE });
   }
 }
 

@@ -12,7 +12,7 @@ import {
 import type { LocalServices } from "./local-services.ts";
 import type { LocalState } from "./local-state.ts";
 import type { StoredRecord, RegistrationStore } from "./registration-store.ts";
-import { addDefaultSidecarChecks, replaceLostChecks } from "./replace-lost-checks.ts";
+import { replaceLostChecks } from "./replace-lost-checks.ts";
 
 export interface ConfiguredRegistrations {
   readonly services: readonly ServiceDefinition[];
@@ -117,7 +117,6 @@ export async function restoreRegistrations({
     await store.finishRestore(checks, { services: [], checks: checks.map(({ id }) => id) });
   }
   await replaceLostChecks(services, state, store);
-  await addDefaultSidecarChecks(services, state);
 }
 
 /** The store compares the files of all checks of a service whenever it saves one. Each check of the node is a group of its own. */

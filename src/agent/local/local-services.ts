@@ -176,8 +176,8 @@ export class LocalServices {
   }
 
   /** Restores a registration of the API after a restart. The first full sync writes it to the catalog. */
-  restoreService({ service, ...options }: PersistedService): void {
-    this.#options.state.putService(service, { ...options, origin: "api" });
+  restoreService({ service, token, isSidecar }: PersistedService): void {
+    this.#options.state.putService(service, { token, isSidecar, origin: "api" });
     this.#options.memory?.put(service);
   }
 

@@ -1,9 +1,12 @@
 /**
  * The files of registrations in the data directory: JSON that Consul reads and writes.
  *
- *     services/<hash of the ID>      {"Token", "Service", "Source"}
+ *     services/<hash of the ID>      {"Token", "Service", "Source", "Checks"}
  *     checks/<hash of the ID>        {"Check", "ChkType", "Token", "Source"}; ChkType is null for maintenance
  *     checks/state/<hash of the ID>  {"CheckID", "Output", "Status", "Expires"}; of TTL checks, in Unix seconds
+ *     expected/checks/<hash>         {"ServiceID", "Checks"}; for a check of the node, and for a configured service
+ *
+ * "Checks" lists the IDs of the checks that have files, so that a lost file is detected. Consul ignores it.
  *
  * Consul skips a check whose ChkType has an unknown field, and the check's service then counts as healthy. So options
  * that it does not have are written to "Refined", which it ignores. Check types that Consul 1.8 does not have are always
@@ -91,7 +94,9 @@ const ServiceFile = struct("persistedService", {
   }),
   Source: text(),
   LocallyRegisteredAsSidecar: omitEmpty(bool()),
+  Checks: omitEmpty(list(text())),
 });
+const CheckListFile = struct("persistedCheckList", { ServiceID: text(), Checks: list(text()) });
 const CheckFile = struct("persistedCheck", {
   Check: HealthCheck,
   ChkType: pointer(ChkType),
@@ -108,6 +113,8 @@ const StateFile = struct("persistedCheckState", {
 
 const encodeServiceFile = jsonEncoder(ServiceFile);
 export const encodeTtlState = jsonEncoder(StateFile);
+export const encodeCheckList = jsonEncoder(CheckListFile);
+const readCheckListFile = jsonDecoder(CheckListFile, { unknown: "ignore" });
 const readServiceFile = jsonDecoder(ServiceFile, { unknown: "ignore" });
 const readCheckFile = jsonDecoder(CheckFile, { unknown: "ignore" });
 const readStateFile = jsonDecoder(StateFile, { unknown: "ignore" });
@@ -120,6 +127,11 @@ export interface FileFormat {
 }
 
 export type PersistedService = Pick<ServiceEntry, "service" | "token" | "isSidecar">;
+/** The checks that had files. `serviceId` is "" for a check of the node. */
+export interface CheckList {
+  readonly serviceId: string;
+  readonly checkIds: readonly string[];
+}
 export interface PersistedCheck {
   readonly check: HealthCheck;
   /** Undefined for maintenance mode. */
@@ -137,12 +149,16 @@ export interface PersistedTtlState {
 const SOURCE = "remote";
 
 /** Without the settings of config entries, which are read again after a restart. */
-export function encodeService({ registered, token, isSidecar }: ServiceEntry): string {
+export function encodeService(
+  { registered, token, isSidecar }: ServiceEntry,
+  checkIds: readonly string[],
+): string {
   return encodeServiceFile({
     Token: token,
     Service: registered,
     Source: SOURCE,
     LocallyRegisteredAsSidecar: isSidecar,
+    Checks: checkIds,
   });
 }
 
@@ -192,13 +208,19 @@ export const FILE_FORMATS = {
 } as const;
 
 /** @throws {Error} with the reason why the text is invalid */
-export function decodeService(json: string): PersistedService {
-  const { Service, Token, LocallyRegisteredAsSidecar: isSidecar } = readServiceFile(json);
+export function decodeService(json: string): PersistedService & Pick<CheckList, "checkIds"> {
+  const { Service, Token, LocallyRegisteredAsSidecar: isSidecar, Checks } = readServiceFile(json);
   if (Service.ID === "" || Service.Service === "") throw new Error("the service has no ID or name");
   const { Passing, Warning } = Service.Weights;
   const Weights = Passing === 0 && Warning === 0 ? DEFAULT_SERVICE.Weights : Service.Weights;
   const service = { ...Service, Weights, CreateIndex: 0, ModifyIndex: 0 };
-  return { service, token: Token, isSidecar };
+  return { service, token: Token, isSidecar, checkIds: Checks ?? [] };
+}
+
+/** @throws {Error} with the reason why the text is invalid */
+export function decodeCheckList(json: string): CheckList {
+  const { ServiceID, Checks } = readCheckListFile(json);
+  return { serviceId: ServiceID, checkIds: Checks ?? [] };
 }
 
 /** @throws {Error} with the reason why the text is invalid */

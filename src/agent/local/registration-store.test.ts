@@ -18,7 +18,7 @@ import {
 } from "../testkit.ts";
 import { LocalState } from "./local-state.ts";
 import { FILE_FORMATS } from "./registration-codec.ts";
-import { openRegistrationStore } from "./registration-store.ts";
+import { openRegistrationStore } from "./disk-registration-store.ts";
 
 const fileNameOf = FILE_FORMATS.current.nameOf;
 const LEGACY = { format: FILE_FORMATS["1.8"] };
@@ -41,7 +41,7 @@ const recorded = JSON.parse(
   readFileSync(new URL("../testdata/consul-data-dir.json", import.meta.url), "utf8"),
 ) as Readonly<Record<string, string>>;
 
-test("writes the same files as Consul 1.8.7, byte for byte", async () => {
+test("writes the same files as Consul 1.8.7, with additions that it ignores", async () => {
   const machine = simPlatform({ seed: 1 });
   const agent = await startRegistrations(machine, LEGACY);
   await agent.services.registerService(web, API);
@@ -51,8 +51,10 @@ test("writes the same files as Consul 1.8.7, byte for byte", async () => {
   for (const [path, text] of Object.entries(recorded)) {
     if (path.startsWith("checks/state/")) continue;
     const ours = await readText(machine, `${DATA_DIR}/${path}`);
-    // The only difference: a check inside a service has its assigned ID and name.
+    // The differences: the checksum, the list of checks, and that a check inside a service has its assigned ID and name.
     const normal = ours
+      .trimEnd()
+      .replace(/,"Checks":\[[^\]]*\]\}$/, "}")
       .replace(/"ChkType":\{"CheckID":"[^"]*"/, '"ChkType":{"CheckID":""')
       .replace(/("ChkType":\{"CheckID":"","Name":)"Service 'web' check"/, '$1""')
       .replace('"Node":"n1"', '"Node":"x"');
@@ -293,11 +295,11 @@ test("accepts a registration again after its invalid file was moved", async () =
   await first.services.registerCheck(script, "api");
   await first.stop();
   const second = await startRegistrations(machine);
-  expect(await listFiles(machine, CHECKS)).toEqual([]);
+  expect(second.state.checks.get("c")?.check).toMatchObject({ Type: "ttl", Status: "critical" });
   await second.stop();
   const third = await startRegistrations(machine, { scripts: true });
   await third.services.registerCheck(script, "api");
-  expect(await listFiles(machine, CHECKS)).toEqual([fileNameOf("c")]);
+  expect(await readText(machine, `${CHECKS}/${fileNameOf("c")}`)).toContain('"ScriptArgs":["a"]');
   await third.stop();
 });
 

@@ -1,7 +1,7 @@
 /** Creates and connects the components that manage this agent's services and checks. */
 import { messageOf } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
-import { pause, type Clock } from "../../platform/index.ts";
+import { waitAtMost } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { AntiEntropy, type AntiEntropyOptions } from "./anti-entropy.ts";
 import { CheckRunners, type CheckRunnersOptions } from "./check-runners.ts";
@@ -84,10 +84,4 @@ export function createRegistrations(options: RegistrationsOptions): Registration
   const services = new LocalServices({ ...options, runners, sync, memory });
   const endSync = (): Promise<void> => waitAtMost(clock, SYNC_TIMEOUT_MS, antiEntropy.end());
   return { state, services, runners, antiEntropy, proxySettings, sync, endSync };
-}
-
-async function waitAtMost(clock: Clock, maxMs: number, work: Promise<void>): Promise<void> {
-  const finished = new AbortController();
-  await Promise.race([work, pause(clock, maxMs, finished.signal)]);
-  finished.abort();
 }

@@ -1,8 +1,6 @@
 /**
  * Replaces the checks that a start could not restore with critical ones. Otherwise their services would count as healthy, and
  * a maintenance mode would end.
- *
- * The name of a damaged file is a hash of the check's ID. So only the IDs that the agent assigns itself can be found.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { MINUTE } from "../../go/index.ts";
@@ -24,40 +22,61 @@ const NOTES =
 export async function replaceLostChecks(
   services: LocalServices,
   state: LocalState,
-  { brokenChecks, checks }: Pick<RegistrationStore, "brokenChecks" | "checks">,
+  store: RegistrationStore,
+): Promise<void> {
+  const replace = (CheckID: string, ServiceID: string): Promise<void> => {
+    const Token = state.services.get(ServiceID)?.token ?? "";
+    const maintenance = { enable: true, reason: NOTES, token: Token };
+    if (CheckID === NODE_MAINTENANCE) return services.setNodeMaintenance(maintenance);
+    if (CheckID === SERVICE_MAINTENANCE_PREFIX + ServiceID)
+      return services.setServiceMaintenance(ServiceID, maintenance);
+    const fields = { CheckID, Name: CheckID, ServiceID, Token, Notes: NOTES, TTL: MINUTE };
+    return services.registerCheck({ ...zeroValue(CheckDefinition), ...fields }, "api");
+  };
+  const tryReplace: Replace = async (checkId, serviceId) => {
+    // Deletes the stored status, which can be passing.
+    await services.deregisterCheck(checkId).catch(ignoreDisk);
+    await replace(checkId, serviceId).catch(ignoreDisk);
+  };
+  await replaceBrokenChecks(state, store, tryReplace);
+  await addDefaultSidecarChecks(services, state);
+  await store.replaceMissingChecks(tryReplace);
+}
+
+type Replace = (checkId: string, serviceId: string) => Promise<void>;
+
+/**
+ * For the files of Consul and of Rollcall 1.0.0, which have no lists of checks. The name of a damaged file is a hash of the
+ * check's ID. So only the IDs that the agent assigns itself can be found.
+ */
+async function replaceBrokenChecks(
+  state: LocalState,
+  { brokenChecks, checks }: RegistrationStore,
+  replace: Replace,
 ): Promise<void> {
   if (brokenChecks.size === 0) return;
-  const isLost = (id: string): boolean =>
-    !state.checks.has(id) &&
-    Object.values(FILE_FORMATS).some(({ nameOf }) => brokenChecks.has(nameOf(id)));
-  const replace = async (CheckID: string, ServiceID: string): Promise<void> => {
-    const Token = state.services.get(ServiceID)?.token;
-    if (Token === undefined || !isLost(CheckID)) return;
-    const fields = { CheckID, Name: CheckID, ServiceID, Token, Notes: NOTES, TTL: MINUTE };
-    await services
-      .registerCheck({ ...zeroValue(CheckDefinition), ...fields }, "api")
-      .catch(ignoreDisk);
+  const replaceIfBroken: Replace = async (id, serviceId) => {
+    const names = Object.values(FILE_FORMATS).map(({ nameOf }) => nameOf(id));
+    if (!state.checks.has(id) && names.some((name) => brokenChecks.has(name)))
+      await replace(id, serviceId);
   };
-  const maintenance = { enable: true, reason: NOTES, token: "" };
-  if (isLost(NODE_MAINTENANCE)) await services.setNodeMaintenance(maintenance).catch(ignoreDisk);
-  for (const { id, record } of checks) await replace(id, record.check.ServiceID);
-  for (const [id, { token }] of state.services) {
-    if (isLost(SERVICE_MAINTENANCE_PREFIX + id)) {
-      await services.setServiceMaintenance(id, { ...maintenance, token }).catch(ignoreDisk);
-    }
-    await replace(`service:${id}`, id);
+  await replaceIfBroken(NODE_MAINTENANCE, "");
+  for (const { id, record } of checks) {
+    const { ServiceID } = record.check;
+    if (state.services.has(ServiceID)) await replaceIfBroken(id, ServiceID);
+  }
+  for (const id of state.services.keys()) {
+    await replaceIfBroken(SERVICE_MAINTENANCE_PREFIX + id, id);
+    await replaceIfBroken(`service:${id}`, id);
     for (let number = 1; ; number += 1) {
-      await replace(`service:${id}:${number}`, id);
+      await replaceIfBroken(`service:${id}:${number}`, id);
       if (!state.checks.has(`service:${id}:${number}`)) break;
     }
   }
 }
 
 /** Consul 1.16 deletes the files of these checks at each start, and derives the checks from the sidecar. */
-export async function addDefaultSidecarChecks(
-  services: LocalServices,
-  state: LocalState,
-): Promise<void> {
+async function addDefaultSidecarChecks(services: LocalServices, state: LocalState): Promise<void> {
   for (const [ServiceID, { service, token: Token, origin, isSidecar }] of state.services) {
     const hasCheck = state
       .checksOfService(ServiceID)

@@ -1,6 +1,6 @@
-/** Files with known content, so that an unchanged file is not written again. */
+/** JSON files with known content, so that an unchanged file is not written again. */
 import { createHash } from "node:crypto";
-import type { Disk } from "../../platform/index.ts";
+import { withChecksum, type Disk } from "../../platform/index.ts";
 
 export class TrackedFiles {
   readonly #disk: Disk;
@@ -12,18 +12,19 @@ export class TrackedFiles {
   }
 
   /** Records the content of an existing file. */
-  setContent(path: string, text: string): void {
-    this.#digests.set(path, digestOf(text));
+  setContent(path: string, bytes: Uint8Array): void {
+    this.#digests.set(path, digestOf(bytes));
   }
 
   /** @throws {RollcallError} `disk/failed` */
   write(path: string, text: string): Promise<void> {
     return this.#enqueueChange(path, async () => {
-      const digest = digestOf(text);
+      const bytes = withChecksum(text);
+      const digest = digestOf(bytes);
       if (this.#digests.get(path) === digest) return;
-      // After a failed write the content is unknown, but the file may exist.
+      // After a failed change the content is unknown, but the file may exist.
       this.#digests.set(path, "");
-      await this.#disk.replace(path, new TextEncoder().encode(text));
+      await this.#disk.replace(path, bytes);
       this.#digests.set(path, digest);
     });
   }
@@ -32,6 +33,7 @@ export class TrackedFiles {
   remove(path: string): Promise<void> {
     return this.#enqueueChange(path, async () => {
       if (!this.#digests.has(path)) return;
+      this.#digests.set(path, "");
       await this.#disk.remove(path);
       this.#digests.delete(path);
     });
@@ -49,6 +51,6 @@ export class TrackedFiles {
   }
 }
 
-function digestOf(text: string): string {
-  return createHash("md5").update(text).digest("base64");
+function digestOf(bytes: Uint8Array): string {
+  return createHash("md5").update(bytes).digest("base64");
 }

@@ -5,7 +5,8 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { Keyring } from "../../gossip/index.ts";
 import { decodeBase64 } from "../../go/index.ts";
 import { sameBytes } from "../../model/index.ts";
-import type { Disk, Logger } from "../../platform/index.ts";
+import { verifiedText, withChecksum, type Disk, type Logger } from "../../platform/index.ts";
+import { ExpectedFile } from "../expected-file.ts";
 
 const KEYRING_FILES = { lan: "local.keyring", wan: "remote.keyring" } as const;
 /** A copy of the first keyring file. It exists until the agent has found another member, which shows that the key is right. */
@@ -23,12 +24,12 @@ interface PoolKeys {
  * Returns the keys of the pool's keyring file, or the configured key. An existing file overrides the configuration,
  * because keys may have been rotated since.
  * @returns no keyring if the pool is not encrypted; `isNew` if the file does not exist yet
- * @throws {RollcallError} `config/invalid` for invalid keys, `disk/failed`
+ * @throws {RollcallError} `config/invalid` for invalid keys, or if a lost file would end the encryption; `disk/failed`
  */
 export async function readKeyring(
   disk: Disk,
   logger: Logger,
-  { dataDir, gossip: { encrypt, disableKeyringFile } }: Pick<RuntimeConfig, "dataDir" | "gossip">,
+  { dataDir, autoConfig, gossip: { encrypt, disableKeyringFile } }: RuntimeConfig,
   pool: PoolName,
 ): Promise<PoolKeys & { readonly isNew?: boolean }> {
   const configured = (): Keyring => createKeyring([encrypt]);
@@ -36,6 +37,16 @@ export async function readKeyring(
   const keyringFile = join(dataDir, "serf", KEYRING_FILES[pool]);
   const content = await disk.read(keyringFile);
   if (content === undefined) {
+    const expected = new ExpectedFile(disk, dataDir, keyringFile);
+    if (await expected.hasExisted()) {
+      // With auto-config, the key comes from the servers, after the validation.
+      if (encrypt === "" && !autoConfig.isEnabled) {
+        throw refuse(
+          `the keyring file ${keyringFile} is missing. Set encrypt to the primary key of the cluster. To run without encryption, delete ${expected.marker}`,
+        );
+      }
+      logger.warn("The keyring file is missing; only encrypt applies", { file: keyringFile });
+    }
     return encrypt === "" ? {} : { keyring: configured(), keyringFile, isNew: true };
   }
   const keys = parseKeyringFile(content, keyringFile);
@@ -90,7 +101,7 @@ export async function discardUnconfirmedKey(
 }
 
 /** Consul's format: a JSON list of base64 strings, the primary key first. */
-const initialContent = (key: string): Uint8Array => new TextEncoder().encode(JSON.stringify([key]));
+const initialContent = (key: string): Uint8Array => withChecksum(JSON.stringify([key]));
 
 /** Reads the keys of a pool as `readKeyring` does, and creates a missing keyring file with the configured key. */
 export async function openKeyring(
@@ -106,20 +117,23 @@ export async function openKeyring(
       mode: KEYRING_FILE_MODE,
     });
   }
+  if (keys.keyringFile !== undefined)
+    await new ExpectedFile(disk, config.dataDir, keys.keyringFile).record(logger);
   return keys;
 }
 
 function parseKeyringFile(bytes: Uint8Array, file: string): readonly string[] {
+  const advice = "Delete the file, and set encrypt to the primary key of the cluster";
   let keys: unknown;
   try {
-    keys = JSON.parse(new TextDecoder().decode(bytes));
+    keys = JSON.parse(verifiedText(bytes));
   } catch (error) {
-    throw refuse(`error unmarshalling keyring file ${file}: ${messageOf(error)}`);
+    throw refuse(`error unmarshalling keyring file ${file}: ${messageOf(error)}. ${advice}`);
   }
   if (!Array.isArray(keys) || keys.some((key) => typeof key !== "string")) {
-    throw refuse(`error unmarshalling keyring file ${file}: not a list of strings`);
+    throw refuse(`error unmarshalling keyring file ${file}: not a list of strings. ${advice}`);
   }
-  if (keys.length === 0) throw refuse(`no keys in keyring file ${file}`);
+  if (keys.length === 0) throw refuse(`no keys in keyring file ${file}. ${advice}`);
   return keys as string[];
 }
 

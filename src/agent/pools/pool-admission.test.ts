@@ -94,7 +94,7 @@ test.each<[string, readonly JoiningMember[], string]>([
 
 test("the error for a conflicting ID says how to fix it", () => {
   expect(errorOf([joining("a", CLIENT), joining("b", CLIENT)])).toContain(
-    'delete "node-id" in the data directory of the copy and start its agent again; if one of them is gone, ' +
+    'delete "node-id" in the data directory of the copy, on a server also "raft", and start its agent again; if one of them is gone, ' +
       'run "rollcall force-leave a" or "rollcall force-leave b" for that one',
   );
 });

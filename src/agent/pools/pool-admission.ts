@@ -103,7 +103,7 @@ export function admitToWan(members: readonly JoiningMember[]): void {
 
 function conflictHelp(first: string, second: string): string {
   return (
-    `: if one machine is a copy of the other, delete "node-id" in the data directory of the copy and start its agent ` +
+    `: if one machine is a copy of the other, delete "node-id" in the data directory of the copy, on a server also "raft", and start its agent ` +
     `again; if one of them is gone, run "rollcall force-leave ${first}" or "rollcall force-leave ${second}" for that one`
   );
 }

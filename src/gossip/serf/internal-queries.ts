@@ -3,7 +3,7 @@
  * keyring changes.
  */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
-import type { Disk, Logger } from "../../platform/index.ts";
+import { withChecksum, type Disk, type Logger } from "../../platform/index.ts";
 import type { Keyring } from "../index.ts";
 import { decodeSerfMessage, encodeSerfMessage, type KeyResponse } from "./wire/index.ts";
 import type { IncomingQuery } from "./incoming-query.ts";
@@ -175,7 +175,7 @@ export class KeyringFile {
   write(keyring: Keyring): Promise<void> {
     const replace = (): Promise<void> => {
       const texts = keyring.keys.map(({ bytes }) => keyText(bytes));
-      const content = Buffer.from(JSON.stringify(texts, undefined, INDENT));
+      const content = withChecksum(JSON.stringify(texts, undefined, INDENT));
       return this.#disk.replace(this.#path, content, { mode: PRIVATE_FILE });
     };
     this.#last = this.#last.then(replace, replace);

@@ -277,7 +277,8 @@ export class Serf implements AsyncDisposable {
     const { membership } = this.#components;
     this.#state = "leaving";
     membership.markLeaving();
-    await this.#snapshot?.leave();
+    // The broadcast does not wait for the disk, which can hang.
+    const recorded = this.#snapshot?.leave();
     const outcome = await membership.broadcastLeave(name, { prune: false });
     if (outcome === "timeout") logger.warn("serf: timeout while waiting for graceful leave");
     try {
@@ -288,6 +289,7 @@ export class Serf implements AsyncDisposable {
     // The broadcast has left this node; wait until it has reached all members.
     const others = membership.table.withStatus("alive").filter((member) => member.name !== name);
     if (others.length > 0) await pause(platform.clock, leavePropagateDelayMs, this.stopped);
+    await recorded;
     if (this.#state === "leaving") this.#state = "left";
   }
 }

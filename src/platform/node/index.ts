@@ -3,3 +3,4 @@ export { nodePlatform } from "./node-platform.ts";
 export { originalEnv } from "./processes.ts";
 export { signalGroup, startWatchdog, waitForGroup } from "./process-group.ts";
 export { notifySystemd } from "./systemd-notify.ts";
+export { exitIfDiskHangs, exitProcess, startThreadPool } from "./thread-pool.ts";

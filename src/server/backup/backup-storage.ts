@@ -1,7 +1,7 @@
 /** The storage of backups, and its implementation in a directory. */
 import { join } from "node:path";
 import { refused } from "../../errors/index.ts";
-import type { Platform } from "../../platform/index.ts";
+import { withDiskDeadlines, type Platform } from "../../platform/index.ts";
 import { parseBackupName, type BackupName } from "./backup-name.ts";
 
 /** Files that are not backups are ignored. All functions throw an Error if the storage does not respond. */
@@ -14,14 +14,17 @@ export interface BackupStorage {
   remove(name: BackupName): Promise<void>;
 }
 
+/** One call writes or reads a whole backup, possibly over a network. */
+const DEADLINE_MS = 600_000;
 const DIRECTORY_MODE = 0o700;
 /** A file that a crash left while it was written (`Disk.replace`). */
 const PARTIAL = /^(.*\.snap)\..*\.tmp$/;
 
 export function directoryStorage(
-  { disk }: Pick<Platform, "disk">,
+  machine: Pick<Platform, "clock" | "disk">,
   directory: string,
 ): BackupStorage {
+  const { disk } = withDiskDeadlines(machine, DEADLINE_MS);
   const namesIn = async (): Promise<readonly string[]> =>
     ((await disk.list(directory)) ?? []).map(({ name }) => name);
   return {

@@ -1,6 +1,7 @@
 /** Creates the replicated log of a server, with its transport and its state machine. Nothing runs before `start`. */
 import { MILLISECOND } from "../../go/index.ts";
 import type { Command } from "../../model/index.ts";
+import { withoutDiskDeadlines } from "../../platform/index.ts";
 import { StreamTransport } from "../../raft/index.ts";
 import type { RemoteServer, RpcPool } from "../../rpc/index.ts";
 import { BootstrapExpect } from "../bootstrap-expect.ts";
@@ -42,7 +43,7 @@ export function createRaft(
   const consensus: Consensus = config.devMode
     ? inMemoryConsensus({ store, self, apply: metrics.timeFsmApply(fsm.applyCommand) })
     : new RaftConsensus({
-        platform,
+        platform: withoutDiskDeadlines(platform),
         logger,
         self,
         transport: timeTransport(transport, { clock: platform.clock, meter }),
@@ -155,7 +156,11 @@ export async function startRaft(setup: ServerSetup, consensus: RaftConsensus): P
     consensus.setStall(memory.isHeapFull ? "its memory is nearly full" : undefined);
   memory.heapListeners.add(reportHeap);
   reportHeap();
-  const storage = await openRecoveredRaftStorage(platform, logger, config.dataDir);
+  const storage = await openRecoveredRaftStorage(
+    withoutDiskDeadlines(platform),
+    logger,
+    config.dataDir,
+  );
   await consensus.start(metrics.timeLogWrites(storage));
 }
 

@@ -1,0 +1,33 @@
+/**
+ * JSON files with a checksum that other programs ignore. Consul and earlier releases read the same files.
+ *
+ * The last line has 32 bits of the SHA-256 of the text before it, as white space: a space is 0, a tab is 1. It is in the same file,
+ * so both change atomically, and a program that rewrites the file removes it.
+ */
+import { createHash } from "node:crypto";
+
+const BIT_COUNT = 32;
+const LINE = /^\n[ \t]+\n$/;
+
+function lineOf(json: Uint8Array): string {
+  const bits = createHash("sha256").update(json).digest().readUInt32BE().toString(2);
+  return `\n${bits.padStart(BIT_COUNT, "0").replaceAll("0", " ").replaceAll("1", "\t")}\n`;
+}
+
+/** Returns the content of a file with this JSON text. */
+export function withChecksum(json: string): Uint8Array {
+  return Buffer.from(json + lineOf(Buffer.from(json)));
+}
+
+/**
+ * Returns the text of a file, including its checksum. A file without a checksum is accepted.
+ * @throws {Error} if the checksum is wrong, or the text is not UTF-8
+ */
+export function verifiedText(bytes: Uint8Array): string {
+  const end = Math.max(0, bytes.length - BIT_COUNT - 2);
+  const line = Buffer.from(bytes.subarray(end)).toString("latin1");
+  if (end > 0 && LINE.test(line) && line !== lineOf(bytes.subarray(0, end))) {
+    throw new Error("wrong checksum (after an edit by hand, delete the last line, which is blank)");
+  }
+  return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+}

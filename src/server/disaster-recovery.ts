@@ -7,7 +7,7 @@
  * Entries that only the lost servers had may have been.
  */
 import { basename, join } from "node:path";
-import { validateDataFormat } from "../config/index.ts";
+import { readRaftNodeId, validateDataFormat } from "../config/index.ts";
 import { RollcallError, messageOf } from "../errors/index.ts";
 import { noLogger, overlayDisk, type Logger, type Platform } from "../platform/index.ts";
 import {
@@ -29,7 +29,7 @@ import type { Command } from "../model/index.ts";
 /** The state of a server's data directory. Keeps files open until disposal. */
 export interface DataDirInspection extends AsyncDisposable {
   readonly dataDir: string;
-  /** undefined if the file `node-id` is missing or empty. */
+  /** undefined if neither `raft/node-id` nor `node-id` has it. */
   readonly nodeId: string | undefined;
   /** undefined if nothing can be read; `faults` has the reasons. */
   readonly content: StoredLogInspection | undefined;
@@ -73,7 +73,9 @@ export async function inspectDataDir(
   const disk = overlayDisk(platform.disk);
   await validateDataFormat(disk, dataDir);
   const idFile = await disk.read(join(dataDir, "node-id"));
-  const nodeId = new TextDecoder().decode(idFile).replaceAll("\0", "").trim() || undefined;
+  const nodeId =
+    (await readRaftNodeId(disk, dataDir)) ??
+    (new TextDecoder().decode(idFile).replaceAll("\0", "").trim() || undefined);
   const raftDir = join(dataDir, "raft");
   const unusable = (fault: string): DataDirInspection => {
     const close = (): Promise<void> => Promise.resolve();

@@ -44,7 +44,7 @@ import {
   type Term,
 } from "./entry.ts";
 import { FollowerReads } from "./follower-reads.ts";
-import { senderOf, type Request, type Response } from "./messages.ts";
+import { senderOf, type Response } from "./messages.ts";
 import { CallBatch, PendingCalls } from "./pending-calls.ts";
 import { RULES } from "./rules.ts";
 import {

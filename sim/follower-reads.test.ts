@@ -101,7 +101,7 @@ test.each([3, 5])("a follower among %i servers answers reads itself", SLOW, asyn
   expect((await dc.call(dc.follower, "/v1/kv/mark?versions")).body.trim()).toBe("[]");
   // The leader creates the authority at the first read.
   expect((await dc.call(dc.follower, "/v1/connect/ca/roots")).body).toContain("BEGIN CERTIFICATE");
-  // Once the leader knows that the follower's state differs, the follower forwards.
+  // Once the follower knows that its state differs, it forwards.
   await dc.call(dc.leader, "/v1/operator/verify", "PUT");
   expect((await dc.call(dc.follower, "/v1/kv/mark")).status).toBe(404);
 });

@@ -31,6 +31,12 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: VersionInfo;
   };
+  /** Check whether this agent should get requests. */
+  "GET /v1/agent/ready": {
+    readonly query: {};
+    readonly body: undefined;
+    readonly answer: unknown;
+  };
   /** List the members of the cluster, as seen by this agent. */
   "GET /v1/agent/members": {
     readonly query: {
@@ -748,7 +754,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly KvReplicationState[] | null;
   };
-  /** Compare the state of all servers. */
+  /** Compare the state of all servers, and repair those that differ from a majority. */
   "PUT /v1/operator/verify": {
     readonly query: DcQuery;
     readonly body: undefined;
@@ -2233,6 +2239,10 @@ export interface AutopilotServer {
   readonly Meta: Readonly<Record<string, string>> | null;
   /** voter or read-replica */
   readonly NodeType: string;
+  /** behind, stalled, damaged or different */
+  readonly Condition?: string;
+  /** Cause of the condition */
+  readonly Reason?: string;
 }
 
 export interface AutopilotState {
@@ -3972,7 +3982,7 @@ export interface ReplicaResult {
   readonly Status: string;
   /** Raft index at which it was compared */
   readonly Index: number;
-  /** Name of the server whose state counts as correct */
+  /** Name of the server with which it was compared */
   readonly ComparedWith: string;
   /** Table of the first record that differs */
   readonly Table: string;
@@ -3982,6 +3992,8 @@ export interface ReplicaResult {
   readonly Difference: string;
   /** Reason why it was not compared */
   readonly Error: string;
+  /** If it differs: `no-majority` if the correct state is unknown; otherwise `repairing`, `replace`, `recurred` or `unreachable` */
+  readonly Verdict: string;
 }
 
 export interface RequestNormalizationMeshConfig {
@@ -4049,6 +4061,10 @@ export interface ServerHealth {
   readonly Healthy: boolean;
   readonly Voter: boolean;
   readonly StableSince: string;
+  /** behind, stalled, damaged or different */
+  readonly Condition?: string;
+  /** Cause of the condition */
+  readonly Reason?: string;
 }
 
 export interface ServiceAddress {

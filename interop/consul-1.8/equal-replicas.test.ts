@@ -36,6 +36,7 @@ const SETTINGS = `-hcl=acl { enabled = true, default_policy = "deny", tokens { m
 
 const scope = new DisposableScope();
 const store = new Store();
+const heap = { isFull: false };
 const writes = new RandomWrites(new SimRandom(SEED), LEADER, ROOT, "1.8");
 
 const verify = async (): Promise<Verification> =>
@@ -44,6 +45,13 @@ const EQUAL = [
   { Name: "consul", Status: "equal", Table: "", Record: "", Error: "" },
   { Name: "rollcall", Status: "equal" },
 ];
+
+const waitUntilEqual = () =>
+  eventually(
+    "the follower has the state of the leader",
+    verify,
+    ({ Servers }) => Servers?.filter(({ Status }) => Status === "equal").length === 2,
+  );
 
 beforeAll(async () => {
   const consul = { name: "consul", address: LEADER, implementation: "consul-1.8" } as const;
@@ -58,17 +66,17 @@ beforeAll(async () => {
     `-retry-join=${LEADER}`,
     "-retry-interval=1s",
   ];
-  const platform = nodePlatform();
+  const real = nodePlatform();
+  const heapBytes = (): number =>
+    heap.isFull ? real.host.memoryLimitBytes : real.host.heapBytes();
+  const host = Object.assign(Object.create(real.host) as typeof real.host, { heapBytes });
+  const platform = { ...real, host };
   const readConfig = () => loadConfig({ argv, platform });
   const hooks = { readConfig, onLeave: () => {}, onFailure: () => {} };
   const serverRules = { newStore: () => store };
   const loaded = await readConfig();
   scope.use(await startAgent({ platform, logger: noLogger, loaded, serverRules, ...hooks }));
-  await eventually(
-    "the follower has the state of the leader",
-    verify,
-    ({ Servers }) => Servers?.filter(({ Status }) => Status === "equal").length === 2,
-  );
+  await waitUntilEqual();
 });
 afterAll(() => scope[Symbol.asyncDispose]());
 
@@ -107,6 +115,18 @@ test(
   },
 );
 
+test("the autopilot of Consul reports a stalled Rollcall server as unhealthy", async () => {
+  const isHealthy = async (): Promise<boolean | undefined> => {
+    const response = await http(LEADER, "/v1/operator/autopilot/health", { headers });
+    const { Servers } = response.json() as { Servers: { Name: string; Healthy: boolean }[] };
+    return Servers.find(({ Name }) => Name === "rollcall")?.Healthy;
+  };
+  for (const isFull of [false, true, false]) {
+    heap.isFull = isFull;
+    await eventually(`healthy: ${!isFull}`, isHealthy, (found) => found === !isFull);
+  }
+});
+
 // Later versions keep the node, and so does Rollcall: docs/differences.md.
 test("the states differ after a node's name changes only in case, until the node is deleted", async () => {
   const node = { ID: "abcdef00-0000-4000-8000-0000000000aa", Address: "10.0.0.9" };
@@ -116,13 +136,13 @@ test("the states differ after a node's name changes only in case, until the node
   const { Servers } = await verify();
   await writes.send("PUT", "catalog/deregister", { Node: "n9" });
   expect(Servers).toMatchObject([
-    { Name: "consul", Status: "different" },
-    { Name: "rollcall", Status: "equal" },
+    { Name: "consul", Status: "equal" },
+    { Name: "rollcall", Status: "different", Verdict: "repairing" },
   ]);
-  expect((await verify()).Servers).toMatchObject(EQUAL);
+  await waitUntilEqual();
 });
 
-test("the command finds a planted difference", async () => {
+test("the command finds a planted difference, and the server repairs it from Consul", async () => {
   const command = [ROLLCALL, "operator", "verify", `-http-addr=${FOLLOWER}:8500`, `-token=${ROOT}`];
   expect(await run(command)).toMatchObject({
     code: 0,
@@ -131,6 +151,8 @@ test("the command finds a planted difference", async () => {
   store.apply(store.lastIndex, kvs("set", "planted", {}));
   expect(await run(command)).toMatchObject({
     code: 2,
-    stdout: expect.stringContaining('differs from rollcall: missing record "planted" in kv'),
+    stdout: expect.stringContaining('differs from consul: extra record "planted" in kv'),
   });
+  await waitUntilEqual();
+  expect(store.view().key("planted")).toBeUndefined();
 });

@@ -68,6 +68,10 @@ export interface ServerState {
   readonly LastTerm: number;
   readonly LastIndex: number;
   readonly Healthy: boolean;
+  /** `behind`, `stalled`, `damaged`, or `different` if it cannot repair its state. Empty if it is current, or reports no condition. */
+  readonly Condition: string;
+  /** The cause of `Condition`. */
+  readonly Reason: string;
   /** Milliseconds since 1970. */
   readonly StableSinceMs: number;
 }

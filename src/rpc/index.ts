@@ -49,6 +49,7 @@ export {
   isNoLeader,
   unknownOutcome,
   isOutage,
+  isUnknownMethod,
   noServers,
   notSent,
   outcomeOf,

@@ -170,6 +170,8 @@ test("calls both of Consul's methods for the state of the servers", async () => 
     LastTerm: 2,
     LastIndex: 27,
     Healthy: true,
+    Condition: "",
+    Reason: "",
     ReadReplica: false,
     StableSinceMs: expect.closeTo(1_795_438_205_529.11, 1),
     Meta: {},

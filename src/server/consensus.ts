@@ -158,9 +158,14 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
 export const REPLICA_CONTACT_MS = 365 * 86_400_000;
 
 export function raftStatsOf(consensus: Consensus, isReadReplica: boolean): RaftStats {
+  const { kind, reason } = consensus.condition;
+  const isCurrent = kind === "current";
   return {
     LastContact: formatLastContact(isReadReplica ? REPLICA_CONTACT_MS : consensus.lastContactMs),
-    LastTerm: consensus.lastTerm,
+    // Consul and Rollcall 1.0.0 ignore `Condition`. For them, a server with another term is unhealthy.
+    LastTerm: isCurrent ? consensus.lastTerm : 0,
     LastIndex: consensus.lastIndex,
+    Condition: isCurrent ? "" : kind,
+    Reason: reason,
   };
 }

@@ -191,6 +191,10 @@ const programOf = ({ tags }: KnownServer): string =>
 export const runsConsul = (server: KnownServer | undefined): boolean =>
   server !== undefined && !isRollcall(server.tags);
 
+/** The snapshots of Consul 1.8.7 have only the first auth method. */
+export const omitsAuthMethods = (server: KnownServer | undefined): boolean =>
+  server !== undefined && !isRollcall(server.tags) && !since("1.16.0")(server.tags);
+
 export const servesReadIndex = (server: KnownServer | undefined): boolean =>
   server !== undefined && isRollcall1(server.tags);
 

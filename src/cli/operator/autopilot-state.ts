@@ -24,6 +24,8 @@ const Server = struct("AutopilotServer", {
   NodeType: text(),
   NodeStatus: text(),
   Healthy: bool(),
+  Condition: text(),
+  Reason: text(),
   LastContact: duration(),
   LastTerm: int(),
   LastIndex: int(),
@@ -94,6 +96,9 @@ const describeServer = (server: Static<typeof Server>): readonly string[] => [
   `      Node Type:       ${server.NodeType}`,
   `      Node Status:     ${server.NodeStatus}`,
   `      Healthy:         ${server.Healthy}`,
+  ...(server.Condition === ""
+    ? []
+    : [`      Condition:       ${server.Condition}: ${server.Reason}`]),
   `      Last Contact:    ${formatDuration(server.LastContact)}`,
   `      Last Term:       ${server.LastTerm}`,
   `      Last Index:      ${server.LastIndex}`,

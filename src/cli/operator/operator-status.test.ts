@@ -104,7 +104,23 @@ Servers:
          "rack": "r1"
 
 `);
+  const Servers = { "id-1": { ...server, Condition: "stalled", Reason: "the heap is full" } };
+  expect((await run(command, { ...state, Servers })).stdout).toContain(
+    "      Condition:       stalled: the heap is full\n",
+  );
   const json = await run([...command, "-format=json"], state);
   expect(JSON.parse(json.stdout)).toEqual(state);
   expect((await run([...command, "-format=xml"], state)).stderr).toBe("Unknown format: xml\n");
+});
+
+test("operator verify advises erasing nothing without a majority", async () => {
+  const found = { Status: "different", Verdict: "no-majority", Table: "kv", Record: "a" };
+  const Servers = [
+    { ...found, Name: "s1", ComparedWith: "s2", Difference: "extra" },
+    { ...found, Name: "s2", ComparedWith: "s1", Difference: "missing" },
+  ];
+  const { stdout, exitCode } = await run(["operator", "verify"], { Servers });
+  expect(exitCode).toBe(2);
+  expect(stdout).toContain('differs from s2: extra record "a" in kv');
+  expect(stdout).toMatch(/^s1, s2: No majority .* Do not erase any server\./m);
 });

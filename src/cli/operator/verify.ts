@@ -1,5 +1,5 @@
 /** `rollcall operator verify`: compares the state of all servers. */
-import { jsonDecoder, Verification, type ReplicaResult } from "../../model/index.ts";
+import { adviceFor, jsonDecoder, Verification, type ReplicaResult } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, type Command } from "../command.ts";
@@ -14,7 +14,8 @@ Usage: rollcall operator verify [options]
 
   Compares the state of all servers at one index, and names the first record
   that differs. Servers that run Consul are compared through their snapshots.
-  Needs a token with acl:write.
+  A server that differs from a majority of all voters repairs itself. Needs a
+  token with acl:write.
 
   Exits with 0 if all servers are equal, with 2 if one differs, and with 1 if
   one could not be compared.
@@ -38,6 +39,11 @@ Usage: rollcall operator verify [options]
     ]);
     context.stdout(`${formatTable([["Table", "Records", "Hash"], ...tables])}\n\n`);
     context.stdout(`${formatTable([["Server", "Index", "State"], ...servers])}\n`);
+    for (const verdict of new Set(Servers?.map(({ Verdict }) => Verdict))) {
+      const names = Servers?.filter(({ Verdict }) => Verdict === verdict).map(({ Name }) => Name);
+      const advice = adviceFor(verdict);
+      if (advice !== "") context.stdout(`\n${names?.join(", ")}: ${advice}\n`);
+    }
     const statuses = new Set(Servers?.map(({ Status }) => Status));
     if (statuses.has("different")) return 2;
     return statuses.has("unknown") ? 1 : 0;

@@ -41,6 +41,11 @@ const RaftConfiguration = struct("RaftConfiguration", {
   ),
   Index: int(),
 });
+/** Consul does not have these fields. A current server omits them. */
+const CONDITION = {
+  Condition: omitEmpty(text({ description: "behind, stalled, damaged or different" })),
+  Reason: omitEmpty(text({ description: "Cause of the condition" })),
+};
 const OperatorHealth = struct("OperatorHealthReply", {
   Healthy: bool(),
   FailureTolerance: int({ description: "Servers that can fail without losing the quorum" }),
@@ -58,6 +63,7 @@ const OperatorHealth = struct("OperatorHealthReply", {
       Healthy: bool(),
       Voter: bool(),
       StableSince: text(),
+      ...CONDITION,
     }),
   ),
   Backup: omitEmpty(pointer(BackupStatus)),
@@ -85,6 +91,7 @@ const AUTOPILOT_STATE = struct("AutopilotState", {
       Status: text({ description: "leader, voter or non-voter" }),
       Meta: map(text(), { description: "Metadata of the node" }),
       NodeType: text({ description: "voter or read-replica" }),
+      ...CONDITION,
     }),
     { description: "By ID" },
   ),
@@ -350,7 +357,7 @@ export const operatorRoutes = [
   }),
   defineRoute("/v1/operator/verify", TAG, {
     PUT: {
-      summary: "Compare the state of all servers",
+      summary: "Compare the state of all servers, and repair those that differ from a majority",
       permission: "by-server",
       query: DC_PARAMETERS,
       responses: { 200: { description: "The result for each server", schema: Verification } },

@@ -152,6 +152,8 @@ const serverStates = codecOf(
       LastTerm: uint64,
       LastIndex: uint64,
       Healthy: bool,
+      Condition: text,
+      Reason: text,
       StableSinceMs: float64,
       Meta: map(text),
     }),
@@ -400,6 +402,8 @@ function healthOf(server: ServerHealth | undefined): Health {
     LastTerm,
     LastIndex,
     Healthy,
+    Condition: "",
+    Reason: "",
     // Consul's autopilot treats no server as a read replica.
     ReadReplica: false,
     StableSinceMs: wallMs(server.StableSince),
@@ -412,6 +416,8 @@ export const UNKNOWN_HEALTH: Health = {
   LastTerm: 0,
   LastIndex: 0,
   Healthy: false,
+  Condition: "",
+  Reason: "",
   ReadReplica: false,
   StableSinceMs: 0,
 };

@@ -14,6 +14,9 @@ export interface RaftStats {
   readonly LastContact: string;
   readonly LastTerm: number;
   readonly LastIndex: number;
+  /** `behind`, `stalled` or `damaged`. Empty for a current server, for Consul and for Rollcall 1.0.0. */
+  readonly Condition: string;
+  readonly Reason: string;
 }
 
 /** The request of a server for the index that it must apply before it answers reads. */
@@ -79,6 +82,8 @@ export interface ReplicaHooks {
   readonly hashes: (request: ReplicaRequest) => Promise<readonly TableHashes[]>;
   readonly records: (request: ReplicaRequest) => Promise<readonly RecordHash[]>;
   readonly close: (request: ReplicaRequest) => void;
+  /** Marks this server as damaged. Returns false instead if it has already repaired itself for that record. */
+  readonly repair: (request: ReplicaRequest) => Promise<boolean>;
 }
 
 export interface ServerHooks {

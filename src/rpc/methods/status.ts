@@ -1,6 +1,7 @@
 /** Status and Replica: the servers of a datacenter, and how they probe and compare each other. */
 import {
   bool,
+  extension,
   int,
   msgpackCodec,
   RecordHash,
@@ -54,7 +55,13 @@ export const STATUS = {
     args: NO_ARGS,
     reply: unconvertedReply(
       msgpackCodec(
-        struct("ServerStats", { LastContact: text(), LastTerm: int(), LastIndex: int() }),
+        struct("ServerStats", {
+          LastContact: text(),
+          LastTerm: int(),
+          LastIndex: int(),
+          Condition: extension(text()),
+          Reason: extension(text()),
+        }),
       ),
     ),
     handle: (hooks) => hooks.raftStats(),
@@ -90,4 +97,5 @@ export const REPLICA = {
   "Replica.Hashes": replicaMethod(listReply(TableHashes), (on) => on.hashes),
   "Replica.Records": replicaMethod(listReply(RecordHash), (on) => on.records),
   "Replica.Close": replicaMethod(NO_REPLY, (on) => on.close),
+  "Replica.Repair": replicaMethod(unconvertedReply(msgpackCodec(bool())), (on) => on.repair),
 };

@@ -90,9 +90,14 @@ export function isRepeatable(method: MethodName): boolean {
   return routing !== "leader" || isIdempotent;
 }
 
-/** Whether a call may be ended, and sent to another server. The methods that servers call on each other are for one server. */
+/**
+ * Whether a call may be ended, and sent to another server. The methods that servers call on each other are for one server.
+ * A verification can end the leadership of its own server, and a second one would not find that difference again.
+ */
 export const isMovable = (method: RemoteMethodName): boolean =>
-  "routing" in METHODS[method] && isRepeatable(method as MethodName);
+  "routing" in METHODS[method] &&
+  method !== "Operator.Verify" &&
+  isRepeatable(method as MethodName);
 
 /** Whether a call can change the permissions of an existing token. A server replies to it after it has applied the change itself. */
 export function changesPermissions(method: MethodName, args: object): boolean {

@@ -4,15 +4,22 @@ import { DEFAULT_AUTOPILOT } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
+import type { Condition } from "../../raft/index.ts";
 import type { KnownServer, RaftStats } from "../../rpc/index.ts";
 import { Autopilot } from "./autopilot.ts";
-import type { Consensus } from "../consensus.ts";
+import { raftStatsOf, type Consensus } from "../consensus.ts";
 
 type Server = Pick<KnownServer, "name" | "id" | "status"> & { readonly address?: string };
+
+const statsWith = (kind: Condition["kind"], lastIndex: number): RaftStats => {
+  const condition = { kind, reason: kind === "current" ? "" : "a reason", hasState: true };
+  return raftStatsOf({ condition, lastContactMs: 10, lastTerm: 1, lastIndex } as Consensus, false);
+};
 
 function setup(ids: readonly string[], servers: readonly Server[]) {
   const { clock } = simPlatform({ seed: 1 });
   const removed: string[] = [];
+  const conditions = new Map<string, Condition["kind"]>();
   const unresponsive = new Set<string>();
   /** Servers that respond to Raft messages. */
   const followers = new Set<string>();
@@ -30,7 +37,7 @@ function setup(ids: readonly string[], servers: readonly Server[]) {
     change: async (change) => void ("id" in change && removed.push(change.id)),
   };
   const statsOf = async ({ id }: KnownServer, timeoutMs: number): Promise<RaftStats> => {
-    const stats = { LastContact: "10ms", LastTerm: 1, LastIndex: lastIndex() };
+    const stats = statsWith(conditions.get(id) ?? "current", lastIndex());
     if (!unresponsive.has(id)) return stats;
     await new Promise<void>((resolve) => clock.after(timeoutMs, resolve));
     throw new Error("no response");
@@ -45,13 +52,13 @@ function setup(ids: readonly string[], servers: readonly Server[]) {
         (server) => ({ address: `${server.id}:8300`, tags: {}, ...server }) as KnownServer,
       ),
     statsOf,
-    isDifferent: () => false,
+    isWrong: () => false,
     forceLeave: async (name) => void removed.push(name),
     onContact: () => {},
   });
   const healthy = (): readonly string[] =>
     autopilot.states.filter(({ Healthy }) => Healthy).map(({ Name }) => Name);
-  return { clock, autopilot, unresponsive, followers, removed, healthy };
+  return { clock, autopilot, conditions, unresponsive, followers, removed, healthy };
 }
 
 const alive = (id: string): Server => ({ name: id, id, status: "alive" });
@@ -110,6 +117,39 @@ test("a nonvoter that the pool does not know does not prevent the removal of a v
   await clock.until(autopilot.start());
   await clock.run(9000);
   expect(removed).toEqual(["N", "c"]);
+  autopilot[Symbol.dispose]();
+});
+
+test.each(["behind", "stalled", "damaged"] as const)(
+  "a server that is %s is unhealthy, and is neither promoted nor removed",
+  async (kind) => {
+    const ids = ["a", "b", "c", "N"];
+    const { clock, autopilot, conditions, removed: changed, healthy } = setup(ids, ids.map(alive));
+    conditions.set("c", kind).set("N", kind);
+    await clock.until(autopilot.start());
+    await clock.run(60_000);
+    expect([healthy(), changed]).toEqual([["a", "b"], []]);
+    expect(autopilot.states[2]).toMatchObject({ Condition: kind, Reason: "a reason" });
+    // The autopilots of Consul and of Rollcall 1.0.0 compare the term with their own.
+    expect(statsWith(kind, 1).LastTerm).toBe(0);
+    conditions.clear();
+    await clock.run(20_000);
+    expect([healthy(), changed]).toEqual([ids, ["N"]]);
+    autopilot[Symbol.dispose]();
+  },
+);
+
+test.each([
+  ["abc", "stalled", []],
+  ["abc", "damaged", []],
+  ["abcde", "stalled", ["c"]],
+] as const)("with the voters %s, of which one is %s, removes %j", async (ids, kind, expected) => {
+  const servers = ids.split("").map((id) => (id === "c" ? failed(id) : alive(id)));
+  const { clock, autopilot, conditions, removed } = setup(ids.split(""), servers);
+  conditions.set("b", kind);
+  await clock.until(autopilot.start());
+  await clock.run(9000);
+  expect(removed).toEqual(expected);
   autopilot[Symbol.dispose]();
 });
 

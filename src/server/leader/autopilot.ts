@@ -1,7 +1,7 @@
 /**
  * Autopilot (Consul: agent/consul/autopilot): checks the health of servers, promotes nonvoters and removes dead
  * servers. A server is healthy if it is alive in the LAN pool, its log has the current term and few missing entries,
- * and it had recent contact to the leader. A read replica is never promoted, and is demoted if it has a vote.
+ * it had recent contact to the leader, and its condition is `current`. A read replica is never promoted, and is demoted if it has a vote.
  */
 import { messageOf } from "../../errors/index.ts";
 import { parseLastContact, MILLISECOND } from "../../go/index.ts";
@@ -17,6 +17,11 @@ const RESPONSIVE_MS = 2000;
 /** Health checks between two rounds of promotions and removals. */
 const CHECKS_PER_CLEANUP = 5;
 
+const DIFFERENT = {
+  Condition: "different",
+  Reason: 'its state differs from that of a majority of the voters; run "rollcall operator verify"',
+};
+
 export interface AutopilotOptions {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -25,8 +30,8 @@ export interface AutopilotOptions {
   readonly servers: () => readonly KnownServer[];
   /** @throws if the server does not respond in time */
   readonly statsOf: (server: KnownServer, timeoutMs: number) => Promise<RaftStats>;
-  /** Whether the state of a server differs from that of the others. */
-  readonly isDifferent: (id: string) => boolean;
+  /** Whether the state of a server differs from that of a majority, and it does not repair itself. */
+  readonly isWrong: (id: string) => boolean;
   /** Forces a failed member into the `left` state. */
   readonly forceLeave: (name: string) => Promise<void>;
   /** Receives, for each follower that responds, the time since its last contact to this leader. */
@@ -108,9 +113,10 @@ export class Autopilot implements Disposable {
         this.#replicas.add(ID);
         lastContactMs = state.Leader ? 0 : consensus.lastResponseMs(ID);
       } else if (lastContactMs > 0 && lastContactMs < Infinity) onContact(lastContactMs);
+      const { Condition, Reason } = this.#options.isWrong(ID) ? DIFFERENT : raft;
       const Healthy =
         state.SerfStatus === "alive" &&
-        !this.#options.isDifferent(ID) &&
+        Condition === "" &&
         raft.LastTerm === leader.term &&
         raft.LastIndex + Number(settings.MaxTrailingLogs) >= leader.index &&
         lastContactMs <= settings.LastContactThreshold / MILLISECOND;
@@ -120,6 +126,8 @@ export class Autopilot implements Disposable {
         LastTerm: raft.LastTerm,
         LastIndex: raft.LastIndex,
         Healthy,
+        Condition,
+        Reason,
         StableSinceMs: this.#stableSince(ID, Healthy),
       });
     }
@@ -219,6 +227,14 @@ export class Autopilot implements Disposable {
       logger.debug("Failed to remove dead servers: too many dead servers", { dead: deadCount });
       return;
     }
+    // A removal takes effect before it is committed. The returning server could then not replace a stalled one in the quorum.
+    const deadIds = new Set([...failedVoters, ...staleVoters].map(({ id }) => id));
+    const remaining = this.states.filter(({ ID, Voter }) => Voter && !deadIds.has(ID));
+    const impaired = remaining.filter(({ Condition }) => /^(stalled|damaged)$/.test(Condition));
+    if (impaired.length >= remaining.length / 2) {
+      logger.debug("will not remove dead servers: too many others are stalled or damaged");
+      return;
+    }
     for (const server of failedVoters) await this.#removeFailed(server);
     for (const member of staleVoters) await this.#removeStale(member);
   }
@@ -276,6 +292,8 @@ export function statesOf(
       LastTerm: 0,
       LastIndex: 0,
       Healthy: false,
+      Condition: "",
+      Reason: "",
       StableSinceMs: clock.wallMs(),
     };
   });

@@ -67,7 +67,7 @@ export interface LeaderRoutinesOptions {
   readonly ca: CaContext | undefined;
   /** Does nothing after the migration, and while a server prevents it. */
   readonly migrateIntentions: () => Promise<void>;
-  readonly verifier: Pick<Verifier, "startDaily" | "isDifferent">;
+  readonly verifier: Pick<Verifier, "startDaily" | "isWrong">;
   /** @throws {RollcallError} the store's error */
   readonly apply: (command: Command) => Promise<void>;
   /** For replicated keys: their source can have more than this datacenter can store. */
@@ -254,7 +254,7 @@ export class LeaderRoutines {
         server.id === nodeId
           ? raftStatsOf(consensus, config.isReadReplica)
           : rpc.call(server, "Status.RaftStats", {}, { timeoutMs }),
-      isDifferent: (id) => this.#options.verifier.isDifferent(id),
+      isWrong: (id) => this.#options.verifier.isWrong(id),
       forceLeave: (name) => pool.forceLeave(name),
       onContact,
     });

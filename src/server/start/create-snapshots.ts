@@ -6,7 +6,7 @@ import { CONNECTION_TYPE, dialServer, requestSnapshot, type RpcPool } from "../.
 import type { TokenResolver } from "../access/index.ts";
 import { BackupSchedule } from "../backup/index.ts";
 import type { Consensus } from "../consensus.ts";
-import { runsConsul } from "../feature-gates.ts";
+import { omitsAuthMethods, runsConsul } from "../feature-gates.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "../snapshots.ts";
 import { ReadView, type Store } from "../state/index.ts";
@@ -105,14 +105,28 @@ export function createVerifier(
     logger: logger.named("verify"),
     store,
     appliedIndex: () => consensus.appliedIndex,
-    self: { ...self, name: config.nodeName, runsConsul: false },
+    condition: () => consensus.condition,
+    markDamaged: (reason) => consensus.markDamaged(reason),
+    self: () => ({
+      ...self,
+      name: config.nodeName,
+      isVoter: consensus.members.some(({ id, isVoter }) => id === self.id && isVoter),
+      runsConsul: false,
+      omitsAuthMethods: false,
+    }),
     otherServers: () =>
       consensus.members
         .filter(({ id }) => id !== self.id)
-        .map(({ id, address }) => {
+        .map(({ id, address, isVoter }) => {
           const known = lookup.byId(id);
-          const current = lookup.addressOf(id, address) ?? address;
-          return { id, address: current, name: known?.name ?? id, runsConsul: runsConsul(known) };
+          return {
+            id,
+            address: lookup.addressOf(id, address) ?? address,
+            name: known?.name ?? id,
+            isVoter,
+            runsConsul: runsConsul(known),
+            omitsAuthMethods: omitsAuthMethods(known),
+          };
         }),
     call: (server, method, args, options) => rpc.call(server, method, args, options),
     staleSnapshotOf: async ({ address }, token) => {

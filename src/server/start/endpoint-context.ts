@@ -104,7 +104,7 @@ export function createEndpointContext(
   };
 }
 
-/** Prefers the leader as the coordinator, because it reports the result in autopilot's health. */
+/** Prefers the leader as the coordinator, because it reports the result in its metrics and in autopilot's health. */
 async function verifyReplicas(
   { config, lookup }: ServerSetup,
   { raft, rpc, verifier }: EndpointOptions,

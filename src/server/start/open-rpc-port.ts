@@ -68,9 +68,9 @@ export function openRpcPort(
     hooks: {
       raftStats: () => raftStatsOf(raft.consensus, config.isReadReplica),
       // A new leader writes the first tokens and config entries before it is ready. Until then, followers forward their reads.
-      // So does a follower whose state differs from that of the others.
+      // So does a follower with a wrong state that it cannot repair.
       readIndex: ({ ID: follower, Term: term, Consistent }) =>
-        leaderLoop.isReady && !verifier.isDifferent(follower)
+        leaderLoop.isReady && !verifier.isWrong(follower)
           ? raft.consensus.serveReadIndex({
               follower,
               term,

@@ -8,8 +8,8 @@ import { hashState, type HashedState } from "./state-hashes.ts";
 import { StateRecording, type RecordingOptions } from "./state-recording.ts";
 
 interface ReplicaSessionsOptions extends RecordingOptions {
-  /** Asks a server whether it coordinates the verification. */
-  readonly confirm: (request: ReplicaRequest) => Promise<boolean>;
+  /** Asks a server whether it coordinates the verification. @throws {RollcallError} if it does not */
+  readonly confirm: (request: ReplicaRequest) => Promise<void>;
 }
 
 interface Session {
@@ -33,7 +33,7 @@ export class ReplicaSessions implements Disposable {
 
   /** Starts to record. @returns the lowest index that `hashes` accepts */
   async open(request: ReplicaRequest): Promise<number> {
-    if (!(await this.#options.confirm(request))) throw unknownVerification();
+    await this.#options.confirm(request);
     this.close(request);
     const recording = new StateRecording(this.#options);
     this.#sessions.set(request.ID, { recording, expiry: this.#expire(request, RECORDING_TTL_MS) });
@@ -72,4 +72,4 @@ export class ReplicaSessions implements Disposable {
   }
 }
 
-const unknownVerification = (): Error => refused("unknown verification");
+export const unknownVerification = (): Error => refused("unknown verification");

@@ -9,6 +9,7 @@ import { firstDifference, hashState } from "./state-hashes.ts";
 import { StateRecording } from "./state-recording.ts";
 
 const { clock, scheduler } = simPlatform({ seed: 1 });
+const condition = () => ({ kind: "current", reason: "", hasState: true }) as const;
 const hashOfAll = (tables: Tables) => hashState(tables, scheduler, { hasNodeIndexes: true });
 const differenceOf = async (expected: Tables, actual: Tables) =>
   firstDifference(await hashOfAll(expected), await hashOfAll(actual));
@@ -36,6 +37,7 @@ test("a recording returns the state at an earlier index", async () => {
     fc.asyncProperty(history, history, history, async (before, during, after) => {
       const store = applyAll(before);
       const recording = new StateRecording({
+        condition,
         clock,
         scheduler,
         store,
@@ -50,7 +52,13 @@ test("a recording returns the state at an earlier index", async () => {
 
 test("a recording fails after a restore", async () => {
   const store = new Store();
-  const recording = new StateRecording({ clock, scheduler, store, appliedIndex: () => 9 });
+  const recording = new StateRecording({
+    condition,
+    clock,
+    scheduler,
+    store,
+    appliedIndex: () => 9,
+  });
   store.restore({ tables: new Store().snapshot(), lastIndex: 9 });
   await expect(recording.stateAt(9)).rejects.toThrow("interrupted by a restore");
 });

@@ -38,6 +38,7 @@ const SHOWN_ID_CHARS = 8;
 const shortId = ([id]: Row): string => `${id.slice(0, SHOWN_ID_CHARS)}...`;
 
 const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> = {
+  nodes: { contentOf: ([, node]) => ({ ...(node as object), Locality: null, ...NO_INDEXES }) },
   checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
   coordinates: { contentOf: ([key, coordinate]) => ({ ...(coordinate as object), Node: key }) },
   // A restore of Consul 1.16.4 changes the hash of `proxy-defaults`.
@@ -52,33 +53,38 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
 };
 
 export interface HashOptions {
-  /** Includes the indexes of nodes. Only for states that one server hashes itself: Rollcall 1.0.0 leaves them out. */
+  /** Adds the table `NODE_INDEXES`. Only for states that one server hashes itself: Rollcall 1.0.0 leaves them out. */
   readonly hasNodeIndexes?: boolean;
 }
 
-function comparedTablesOf(tables: Tables, options: HashOptions): Map<string, ComparedTable> {
-  const ignored = { Locality: null, ...(!options.hasNodeIndexes && NO_INDEXES) };
-  const special: typeof SPECIAL_TABLES = {
-    ...SPECIAL_TABLES,
-    nodes: { contentOf: ([, node]) => ({ ...(node as object), ...ignored }) },
-  };
+export const NODE_INDEXES = "indexes of nodes";
+
+function comparedTablesOf(tables: Tables): Map<string, ComparedTable> {
   const { opaque, indexes, imported, ...typed } = tables;
   const maps = Object.entries({ ...typed, ...opaque, indexes: { rows: indexes } });
   const compared = new Map<string, ComparedTable>(
     maps.map(([name, { rows }]) => [
       name,
-      { rowsFrom: (key) => rows.entriesFrom(key), ...special[name] },
+      { rowsFrom: (key) => rows.entriesFrom(key), ...SPECIAL_TABLES[name] },
     ]),
   );
   for (const [peer, catalog] of imported) {
     if (catalog.nodes.size === 0) continue;
-    for (const [name, table] of comparedTablesOf(catalog, options)) {
+    for (const [name, table] of comparedTablesOf(catalog)) {
       if (CATALOG_TABLES.includes(name)) compared.set(`${name} of peer ${peer}`, table);
     }
   }
   return compared;
 }
 const CATALOG_TABLES = ["nodes", "services", "checks"];
+
+const nodeIndexesOf = ({ nodes }: Tables): ComparedTable => ({
+  rowsFrom: (key) => nodes.rows.entriesFrom(key),
+  contentOf: ([key, node]) => {
+    const { CreateIndex, ModifyIndex } = node as typeof NO_INDEXES;
+    return [key, CreateIndex, ModifyIndex];
+  },
+});
 
 /** A page ends with the record that reaches one of these sizes. Hashing it takes about a millisecond. */
 const PAGE_RECORDS = 256;
@@ -135,7 +141,8 @@ export async function hashState(
   scheduler: Scheduler,
   options: HashOptions = {},
 ): Promise<HashedState> {
-  const compared = comparedTablesOf(state, options);
+  const compared = comparedTablesOf(state);
+  if (options.hasNodeIndexes) compared.set(NODE_INDEXES, nodeIndexesOf(state));
   const tables: TableHashes[] = [];
   const firstKeys = new Map<string, string[]>();
   for (const [Name, table] of compared) {
@@ -167,14 +174,44 @@ export interface Difference {
   readonly Difference: "missing" | "extra" | "changed";
 }
 
+const pagesIn = ({ tables }: HashedState, table: string): readonly string[] =>
+  tables.find(({ Name }) => Name === table)?.Pages ?? [];
+const tablesOfBoth = (one: HashedState, other: HashedState): ReadonlySet<string> =>
+  new Set([...one.tables, ...other.tables].map(({ Name }) => Name));
+
+/** Returns, for each table that differs, a hash of the records that only one of the states has. Equal records do not affect it. */
+export async function hashDifferences(
+  one: HashedState,
+  other: HashedState,
+  scheduler: Scheduler,
+): Promise<Map<string, bigint>> {
+  const hashOwnPages = async (state: HashedState, table: string, ignored: readonly string[]) => {
+    const shared = new Set(ignored);
+    const pages = pagesIn(state, table).flatMap((hash, page) => (shared.has(hash) ? [] : page));
+    let sum = 0n;
+    for await (const page of paced(pages, scheduler, "verification")) {
+      for (const { Key, Hash } of await state.records(table, page)) {
+        sum ^= BigInt(`0x${hashOf(Hash + Key)}`);
+      }
+    }
+    return sum;
+  };
+  const differences = new Map<string, bigint>();
+  for (const table of tablesOfBoth(one, other)) {
+    const hash =
+      (await hashOwnPages(one, table, pagesIn(other, table))) ^
+      (await hashOwnPages(other, table, pagesIn(one, table)));
+    if (hash !== 0n) differences.set(table, hash);
+  }
+  return differences;
+}
+
 /** Returns the first record of `actual` that differs from `expected`; undefined if they are equal. */
 export async function firstDifference(
   expected: HashedState,
   actual: HashedState,
 ): Promise<Difference | undefined> {
-  const pagesIn = ({ tables }: HashedState, table: string): readonly string[] =>
-    tables.find(({ Name }) => Name === table)?.Pages ?? [];
-  for (const Table of new Set([...expected.tables, ...actual.tables].map(({ Name }) => Name))) {
+  for (const Table of tablesOfBoth(expected, actual)) {
     const page = mismatchOf(pagesIn(expected, Table), pagesIn(actual, Table));
     if (page === undefined) continue;
     // All earlier pages are equal, so both pages start at the same position.

@@ -4,6 +4,7 @@
  */
 import { refused } from "../../errors/index.ts";
 import { paced, pause, type Clock, type Scheduler } from "../../platform/index.ts";
+import type { Condition } from "../../raft/index.ts";
 import { tablesOfPeer, type RecordChange, type Store, type Tables } from "../state/index.ts";
 
 export interface RecordingOptions {
@@ -11,6 +12,7 @@ export interface RecordingOptions {
   readonly scheduler: Scheduler;
   readonly store: Store;
   readonly appliedIndex: () => number;
+  readonly condition: () => Condition;
 }
 
 const APPLY_TIMEOUT_MS = 10_000;
@@ -30,6 +32,11 @@ function* pairTables(live: Tables, copy: Tables): Generator<[AnyTable, AnyTable 
   for (const [peer, catalog] of live.imported) yield* pairTables(catalog, tablesOfPeer(copy, peer));
 }
 
+function requireState({ condition }: RecordingOptions): void {
+  const { kind, reason, hasState } = condition();
+  if (!hasState) throw refused(`it is ${kind}: ${reason}`);
+}
+
 export class StateRecording implements Disposable {
   /** The lowest index that `stateAt` accepts. */
   readonly firstIndex: number;
@@ -40,8 +47,10 @@ export class StateRecording implements Disposable {
   readonly #commands: Readonly<{ index: number; changes: readonly RecordChange[] }>[] = [];
   #liveTables: Tables | undefined;
 
+  /** @throws {RollcallError} `request/refused` if the server has no correct state */
   constructor(options: RecordingOptions) {
     const { store } = options;
+    requireState(options);
     this.#options = options;
     this.firstIndex = store.lastIndex;
     this.#copy = store.snapshot();
@@ -68,6 +77,7 @@ export class StateRecording implements Disposable {
     }
     if (signal.aborted) throw refused("the verification was interrupted by a restore or a timeout");
     this[Symbol.dispose]();
+    requireState(this.#options);
     if (appliedIndex() < index) throw refused(`it has applied only index ${appliedIndex()}`);
     for await (const _ of paced(this.#replay(index), scheduler, "verification"));
     return this.#copy;

@@ -1,0 +1,206 @@
+/**
+ * Compares the states of all servers once. Any Rollcall server can coordinate this, also under a Consul leader.
+ *
+ * 1. All Rollcall servers start to record their changes, and report their indexes.
+ * 2. Each hashes its state at the highest of these.
+ * 3. The coordinator compares each state with its own, and reads the records of the pages that differ.
+ * 4. It compares a stale snapshot of each Consul server with its own state at the index of that snapshot.
+ *
+ * Consul servers cannot be read at a chosen index. So two servers count as equal if they differ from the coordinator in the same way.
+ */
+import { messageOf, refused } from "../../errors/index.ts";
+import type { ReplicaRequest, TableHashes } from "../../model/index.ts";
+import { pause } from "../../platform/index.ts";
+import type { RemoteServer, RpcPool, SavedSnapshot } from "../../rpc/index.ts";
+import { decodeArchive } from "../snapshot/index.ts";
+import { decodeSnapshot } from "../state/index.ts";
+import { STATE_TTL_MS } from "./replica-sessions.ts";
+import {
+  firstDifference,
+  hashDifferences,
+  hashOf,
+  hashState,
+  NODE_INDEXES,
+  type Difference,
+  type HashedState,
+} from "./state-hashes.ts";
+import { StateRecording, type RecordingOptions } from "./state-recording.ts";
+
+/** A server in the Raft configuration. */
+export interface VerifiedServer extends RemoteServer {
+  readonly id: string;
+  readonly isVoter: boolean;
+  readonly runsConsul: boolean;
+  /** Whether its snapshots lack auth methods that its state has. */
+  readonly omitsAuthMethods: boolean;
+}
+
+export interface CompareOptions extends RecordingOptions {
+  readonly call: RpcPool["call"];
+  readonly staleSnapshotOf: (server: RemoteServer, token: string) => Promise<SavedSnapshot>;
+}
+
+export interface CompareRequest {
+  readonly self: VerifiedServer;
+  readonly others: readonly VerifiedServer[];
+  readonly request: ReplicaRequest;
+  /** For the snapshots of Consul servers. */
+  readonly token: string;
+  readonly signal: AbortSignal;
+}
+
+export interface ComparedServer {
+  readonly server: VerifiedServer;
+  readonly index: number;
+  /** From the first compared server. */
+  readonly difference: Difference | undefined;
+  /** Equal for servers with equal states. Undefined if the difference does not show which servers are wrong. */
+  readonly group: string | undefined;
+  /** Undefined for a Consul server, which has another index. */
+  readonly tables: readonly TableHashes[] | undefined;
+}
+
+export interface Comparison {
+  /** The index of the Rollcall servers. */
+  readonly index: number;
+  /** Starts with the coordinator, unless that has no state. */
+  readonly compared: readonly ComparedServer[];
+  readonly failures: readonly { readonly server: VerifiedServer; readonly error: string }[];
+}
+
+export const CALL_TIMEOUT = { timeoutMs: 10_000 } as const;
+/** A Consul server can be behind the start of the recording. */
+const SNAPSHOT_ATTEMPTS = 3;
+const SNAPSHOT_DELAY_MS = 300;
+
+/** A server that records its changes. */
+interface Replica {
+  readonly server: VerifiedServer;
+  readonly firstIndex: number;
+  readonly hash: (index: number) => Promise<HashedState>;
+}
+
+export async function compareServers(
+  options: CompareOptions,
+  { self, others, request, token, signal }: CompareRequest,
+): Promise<Comparison> {
+  const { scheduler } = options;
+  const failures: Comparison["failures"][number][] = [];
+  /** Returns the results of the servers that do not fail. */
+  const forAll = async <T extends Pick<Replica, "server">, R>(
+    all: readonly T[],
+    run: (one: T) => Promise<R>,
+  ): Promise<R[]> => {
+    const attempt = (one: T): Promise<R[]> =>
+      run(one).then(
+        (result) => [result],
+        (error: unknown) => (failures.push({ server: one.server, error: messageOf(error) }), []),
+      );
+    return (await Promise.all(all.map(attempt))).flat();
+  };
+  const consuls = others.filter(({ runsConsul }) => runsConsul);
+  const rollcalls = others.filter(({ runsConsul }) => !runsConsul);
+  let recording: StateRecording | undefined;
+  const openOwn = async (): Promise<Replica> => {
+    const own = (recording = new StateRecording(options));
+    const hash = async (index: number) => hashState(await own.stateAt(index), scheduler);
+    return { server: self, firstIndex: own.firstIndex, hash };
+  };
+  const replicas = await forAll(
+    [self, ...rollcalls].map((server) => ({ server })),
+    ({ server }) => (server === self ? openOwn() : openRemote(options, server, request)),
+  );
+  const index = Math.max(0, ...replicas.map(({ firstIndex }) => firstIndex));
+  const hashed = await forAll(replicas, async ({ server, hash }) => ({
+    server,
+    state: await hash(index),
+  }));
+  recording?.[Symbol.dispose]();
+  const compared = await forAll(hashed, async ({ server, state }): Promise<ComparedServer> => {
+    const base = hashed[0]?.state ?? state;
+    const { tables } = state;
+    // At one index, the hashes of the pages suffice. That saves a call for each page that differs.
+    const group =
+      consuls.length === 0
+        ? hashOf(tables.map(({ Name, Pages }) => `${Name} ${(Pages ?? []).join()}`).join())
+        : groupOf(await hashDifferences(base, state, scheduler));
+    return { server, index, difference: await firstDifference(base, state), group, tables };
+  });
+  for (const server of rollcalls) {
+    // A session that stays open expires.
+    options.call(server, "Replica.Close", request, CALL_TIMEOUT).catch(() => {});
+  }
+  // One after the other: each needs memory for a whole state.
+  for (const server of consuls) {
+    const results = await forAll([{ server }], async () => {
+      if (compared[0]?.server !== self) throw refused(`${self.name} has no state to compare with`);
+      return compareSnapshot(options, server, token, signal);
+    });
+    compared.push(...results);
+  }
+  return { index, compared, failures };
+}
+
+const groupOf = (differences: ReadonlyMap<string, bigint>): string =>
+  [...differences]
+    .map(([table, hash]) => `${table} ${hash}`)
+    .toSorted()
+    .join();
+
+async function openRemote(
+  { call }: CompareOptions,
+  server: VerifiedServer,
+  request: ReplicaRequest,
+): Promise<Replica> {
+  return {
+    server,
+    firstIndex: await call(server, "Replica.Open", request, CALL_TIMEOUT),
+    hash: async (Index) => ({
+      tables: await call(
+        server,
+        "Replica.Hashes",
+        { ...request, Index },
+        { timeoutMs: STATE_TTL_MS },
+      ),
+      records: (Table, Page) =>
+        call(server, "Replica.Records", { ...request, Table, Page }, CALL_TIMEOUT),
+    }),
+  };
+}
+
+async function compareSnapshot(
+  options: CompareOptions,
+  server: VerifiedServer,
+  token: string,
+  signal: AbortSignal,
+): Promise<ComparedServer> {
+  const { clock, scheduler, staleSnapshotOf } = options;
+  using recording = new StateRecording(options);
+  for (let attempt = 1; ; attempt += 1) {
+    await pause(clock, SNAPSHOT_DELAY_MS, signal);
+    const { index, archive } = await staleSnapshotOf(server, token);
+    try {
+      if (index < recording.firstIndex) {
+        if (attempt < SNAPSHOT_ATTEMPTS) continue;
+        throw refused(`it has applied only index ${index}`);
+      }
+      const hashing = { hasNodeIndexes: true };
+      const own = await hashState(await recording.stateAt(index), scheduler, hashing);
+      const { content } = await decodeArchive(archive, (slices) =>
+        decodeSnapshot(slices, { scheduler }),
+      );
+      const state = await hashState(content.tables, scheduler, hashing);
+      const difference = await firstDifference(own, state);
+      const differences = await hashDifferences(own, state, scheduler);
+      // The other Rollcall servers do not report the indexes of their nodes.
+      differences.delete(NODE_INDEXES);
+      const isUnclear =
+        (difference !== undefined && differences.size === 0) ||
+        (server.omitsAuthMethods && differences.has("aclAuthMethods"));
+      const group = isUnclear ? undefined : groupOf(differences);
+      return { server, index, difference, group, tables: undefined };
+    } finally {
+      await archive.return();
+    }
+  }
+}

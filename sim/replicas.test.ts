@@ -16,6 +16,13 @@ import type { SimAgent } from "./simulated-agent.ts";
 const ROOT = "11111111-1111-1111-1111-111111111111";
 const ACLS = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", agent = "${ROOT}" } }`;
 
+interface Health {
+  readonly Servers: readonly { readonly Name: string; readonly Healthy: boolean }[];
+}
+interface Metrics {
+  readonly Gauges: readonly { Name: string; Value: number; Labels: Record<string, string> }[];
+}
+
 async function startDatacenter(seed: string, rules: Partial<ServerRules> = {}) {
   const swarm = {
     ...drawDatacenterSwarm(new SimRandom(1)),
@@ -67,6 +74,18 @@ async function startDatacenter(seed: string, rules: Partial<ServerRules> = {}) {
       store.apply(store.lastIndex, kvs(op, key, {}));
     },
     lastIndexOf: (server: SimAgent) => stores.get(server)?.lastIndex ?? 0,
+    /** Returns the unhealthy servers in the view of autopilot. */
+    async unhealthy() {
+      const { Servers } = await json<Health>(client, "GET /v1/operator/autopilot/health");
+      return Servers.filter(({ Healthy }) => !Healthy);
+    },
+    /** Returns the gauges of a server by the end of their name, and the values of their labels. */
+    async gauge(server: SimAgent, name: string, ...labels: string[]) {
+      const { Gauges } = await json<Metrics>(server, "GET /v1/agent/metrics");
+      return Gauges.find(
+        ({ Name, Labels }) => Name.endsWith(name) && Object.values(Labels).join() === labels.join(),
+      )?.Value;
+    },
     verify: async () => (await json<Verification>(client, "PUT /v1/operator/verify")).Servers ?? [],
     [Symbol.asyncDispose]: () => datacenter.stop(),
   };
@@ -102,46 +121,80 @@ describe("operator verify", () => {
     ["follower", "set", "key", "changed"],
     ["follower", "set", "another", "extra"],
     ["leader", "delete", "key", "missing"],
-  ] as const)("finds a %s after a wrong %s of %s", async (role, op, Record, Difference) => {
-    await using dc = await startDatacenter("2");
-    await dc.call(dc.leader, "PUT /v1/kv/key", { body: "value" });
-    await dc.clock.run(1000);
-    dc.corrupt(dc[role], op, Record);
-    expect((await dc.verify()).filter(({ Status }) => Status !== "equal")).toMatchObject([
-      { Name: dc[role].name, Status: "different", Table: "kv", Record, Difference },
-    ]);
-  });
-
-  test(
-    "runs on the leader without a request, and reports a server until it is repaired",
-    { tags: "slow" },
-    async () => {
-      await using dc = await startDatacenter("3");
-      const report = async () => {
-        await dc.clock.run(20_000);
-        type Named = readonly { Name: string; Value: number; Healthy: boolean }[];
-        const health = await dc.json<{ Servers: Named }>(
-          dc.leader,
-          "GET /v1/operator/autopilot/health",
-        );
-        const { Gauges } = await dc.json<{ Gauges: Named }>(dc.leader, "GET /v1/agent/metrics");
-        return [
-          health.Servers.filter(({ Healthy }) => !Healthy).map(({ Name }) => Name),
-          Gauges.find(({ Name }) => Name.endsWith("verify.different"))?.Value,
-        ];
-      };
-      dc.corrupt(dc.follower, "set", "planted");
-      expect(await report()).toEqual([[], 0]);
-      await dc.clock.run(600_000);
-      expect(await report()).toEqual([[dc.follower.name], 1]);
-      // The restart applies the log again.
-      dc.datacenter.crash(dc.follower);
-      await dc.clock.until(dc.datacenter.restart(dc.follower));
+  ] as const)(
+    "finds and repairs a %s after a wrong %s of %s",
+    async (role, op, Record, Difference) => {
+      await using dc = await startDatacenter("2");
+      await dc.call(dc.leader, "PUT /v1/kv/key", { body: "value" });
+      await dc.clock.run(1000);
+      dc.corrupt(dc[role], op, Record);
+      expect((await dc.verify()).filter(({ Status }) => Status !== "equal")).toMatchObject([
+        {
+          Name: dc[role].name,
+          Status: "different",
+          Table: "kv",
+          Record,
+          Difference,
+          Verdict: "repairing",
+        },
+      ]);
+      // From the verdict on, the server gives no wrong answer.
+      for (let round = 0; round < 20; round += 1) {
+        for (const mode of ["stale", "consistent"]) {
+          const keys = await dc.call(dc[role], `GET /v1/kv/?recurse&${mode}`);
+          if (keys?.status === 500) continue;
+          expect(JSON.parse(keys?.body || "[]")).toMatchObject([
+            { Key: "key", Value: btoa("value") },
+          ]);
+        }
+        await dc.clock.run(round * 50);
+      }
+      expect(dc.datacenter.leader).not.toBe(dc[role]);
       await dc.clock.run(10_000);
-      await dc.verify();
-      expect(await report()).toEqual([[], 0]);
+      expect((await dc.verify()).map(({ Status }) => Status)).toEqual(["equal", "equal", "equal"]);
+      expect(await dc.unhealthy()).toEqual([]);
     },
   );
+
+  test("runs on the leader without a request", { tags: "slow" }, async () => {
+    await using dc = await startDatacenter("3");
+    const isPlanted = async () =>
+      (await dc.call(dc.follower, "GET /v1/kv/planted?stale"))?.status !== 404;
+    dc.corrupt(dc.follower, "set", "planted");
+    await dc.clock.run(20_000);
+    expect(await isPlanted()).toBe(true);
+    await dc.clock.run(600_000);
+    expect(await isPlanted()).toBe(false);
+    expect([await dc.unhealthy(), await dc.gauge(dc.leader, "verify.different")]).toEqual([[], 0]);
+  });
+
+  test("keeps a verdict through a restart and a new leader", { tags: "slow" }, async () => {
+    await using dc = await startDatacenter("8");
+    dc.corrupt(dc.follower, "set", "planted");
+    await dc.verify();
+    // The server cannot receive a copy.
+    const cut = dc.datacenter.links.partition([dc.follower.host], [dc.leader.host, dc.other.host]);
+    await dc.call(dc.leader, "POST /v1/operator/raft/transfer-leader");
+    await dc.clock.run(2000);
+    dc.datacenter.crash(dc.follower);
+    await dc.clock.until(dc.datacenter.restart(dc.follower));
+    const ready = async () => dc.call(dc.follower, "GET /v1/agent/ready", { token: "" });
+    expect(await ready()).toMatchObject({ status: 503, body: expect.stringContaining("damaged") });
+    cut[Symbol.dispose]();
+    await dc.clock.run(60_000);
+    expect(await ready()).toMatchObject({ status: 200 });
+    expect((await dc.verify()).map(({ Status }) => Status)).toEqual(["equal", "equal", "equal"]);
+  });
+
+  test("names no server while the third one is down", async () => {
+    await using dc = await startDatacenter("9");
+    dc.corrupt(dc.leader, "set", "planted");
+    dc.datacenter.crash(dc.other);
+    const verdicts = (await dc.verify()).map(({ Status, Verdict }) => Verdict || Status);
+    expect(verdicts.toSorted()).toEqual(["no-majority", "no-majority", "unknown"]);
+    await dc.clock.run(20_000);
+    expect(await dc.gauge(dc.leader, "verify.different")).toBe(2);
+  });
 
   test.each(["follower", "leader"] as const)("names a %s that it cannot reach", async (role) => {
     await using dc = await startDatacenter("4");
@@ -165,13 +218,47 @@ describe("operator verify", () => {
     });
     const server = { name: "follower", address: `${dc.follower.host}:8300` };
     const Coordinator = (await dc.verify()).find(({ Name }) => Name === dc.leader.name)?.ID ?? "";
-    const request = { ID: "guessed", Coordinator, Index: 0, Table: "kv", Page: 0 };
-    for (const method of ["Replica.Open", "Replica.Hashes", "Replica.Records"] as const) {
+    const request = { ID: "guessed", Coordinator, Index: 0, Table: "kv", Page: 0, Record: "" };
+    for (const method of [
+      "Replica.Open",
+      "Replica.Hashes",
+      "Replica.Records",
+      "Replica.Repair",
+    ] as const) {
       await expect(dc.clock.until(pool.call(server, method, request))).rejects.toThrow(
         "unknown verification",
       );
     }
   });
+});
+
+test("autopilot, metrics, info and readiness report a hung disk", { tags: "slow" }, async () => {
+  await using dc = await startDatacenter("10");
+  const { follower } = dc;
+  const report = async () => ({
+    unhealthy: await dc.unhealthy(),
+    stalled: await dc.gauge(follower, "server.condition", "stalled"),
+    info: (await dc.json<{ Stats: { rollcall: object } }>(follower, "GET /v1/agent/self")).Stats
+      .rollcall,
+    ready: (await dc.call(follower, "GET /v1/agent/ready", { token: "" }))?.status,
+  });
+  const hang = follower.disk.hang((_, path) => path.includes("/wal/"));
+  await dc.call(dc.leader, "PUT /v1/kv/key");
+  await dc.clock.run(30_000);
+  const reason = expect.stringContaining("disk") as unknown;
+  expect(await report()).toMatchObject({
+    unhealthy: [{ Name: follower.name, Condition: "stalled", Reason: reason, Voter: true }],
+    stalled: 1,
+    info: { condition: "stalled", condition_reason: reason },
+    ready: 503,
+  });
+  expect(await dc.gauge(follower, "raft.wal.pending_write_age")).toBeGreaterThan(9000);
+  expect(await dc.gauge(dc.other, "state.age")).toBeLessThan(1000);
+  hang[Symbol.dispose]();
+  await dc.clock.run(30_000);
+  const info = { condition: "current" };
+  expect(await report()).toMatchObject({ unhealthy: [], stalled: 0, info, ready: 200 });
+  expect(await dc.gauge(follower, "raft.wal.pending_write_age")).toBe(0);
 });
 
 describe("a server that cannot decode the log", () => {

@@ -204,6 +204,7 @@ const EXTRA_REQUESTS: ReadonlyArray<readonly [method: string, path: string, body
   ["GET", "/v1/health/service/fx-healthy?explain=dns"],
   ["PUT", "/v1/agent/service/deregister/fx-healthy"],
   ["GET", "/v1/agent/version"],
+  ["GET", "/v1/agent/ready"],
   ["PUT", "/v1/internal/service-virtual-ip", { Service: "fx", ManualVIPs: [] }],
   ["GET", "/v1/operator/autopilot/state"],
   ["GET", "/v1/operator/usage"],

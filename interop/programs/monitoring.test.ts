@@ -178,6 +178,30 @@ test("Prometheus accepts all alert rules", async () => {
   expect(stdout).toContain(`SUCCESS: ${alerts.length} rules found`);
 });
 
+test("each condition of a server raises its alert, and a short one raises none", async () => {
+  const file = join(createDirectory(), "alerts.test.json");
+  const tests = ["Damaged", "Stalled", "Behind"].map((name) => ({
+    interval: "30s",
+    input_series: Object.entries({ lasting: "1x20", short: "0 1 0x18" }).map(([at, values]) => ({
+      series: `consul_server_condition{condition="${name.toLowerCase()}",instance="${at}"}`,
+      values,
+    })),
+    promql_expr_test: [
+      {
+        expr: 'count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing",instance!=""}[10m]))',
+        eval_time: "10m",
+        exp_samples: [
+          { labels: `{alertname="RollcallServer${name}",instance="lasting"}`, value: 1 },
+        ],
+      },
+    ],
+  }));
+  const rules = { rule_files: [`${FILES}prometheus-alerts.yml`], evaluation_interval: "30s" };
+  writeFileSync(file, JSON.stringify({ ...rules, tests }));
+  const { code, stdout, stderr } = await run(["promtool", "test", "rules", file]);
+  expect(code, stdout + stderr).toBe(0);
+});
+
 test("promtool accepts the metrics, except for the names that Consul chose", async () => {
   const { body } = await cluster.agent("s1").request("/v1/agent/metrics?format=prometheus");
   const { stderr } = await run(["promtool", "check", "metrics"], body);

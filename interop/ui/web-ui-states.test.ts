@@ -70,6 +70,30 @@ describe("web UI", () => {
     expect(faults).toEqual([]);
   });
 
+  test("shows the condition of a server, and a notice until it is current", async () => {
+    await using agent = await startDevAgent({ name: "s1" });
+    const at = agent.address;
+    const health = JSON.parse(await send(at, "operator/autopilot/health")) as { Servers: [object] };
+    const stalled = { Healthy: false, Condition: "stalled", Reason: "the heap is full" };
+    const json = {
+      ...health,
+      Healthy: false,
+      Servers: [{ ...health.Servers[0], ...stalled, LastIndex: 1 }],
+    };
+    await using opened = await openPage(browser, `http://${at}:8500`);
+    const { page, faults } = opened;
+    await page.route(/autopilot\/health/, (route) => route.fulfill({ json }));
+    await page.goto(`http://${at}:8500/ui/dc1/servers`);
+    const notice = page.getByRole("alert").getByText("s1 is stalled:");
+    await notice.waitFor();
+    await page.getByRole("cell", { name: "stalled", exact: true }).waitFor();
+    await page.getByRole("cell", { name: "the heap is full" }).waitFor();
+    await screenshot(page, "stalled server");
+    await page.unrouteAll();
+    await notice.waitFor({ state: "detached" });
+    expect(faults).toEqual([]);
+  });
+
   test("says which policy denies a change, and who may make it", async () => {
     await using agent = await startMeshAgent({
       name: "s1",

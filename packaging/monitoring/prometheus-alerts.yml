@@ -16,11 +16,32 @@ groups:
         annotations:
           summary: The failure of one more server causes a loss of quorum
           runbook: docs/runbooks/servers.md#a-server-has-failed
+      - alert: RollcallServerDamaged
+        expr: max by (instance) (consul_server_condition{condition="damaged"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} has damaged data, and has not repaired it yet"
+          runbook: docs/runbooks/server-conditions.md#a-server-is-damaged
+      - alert: RollcallServerStalled
+        expr: max by (instance) (consul_server_condition{condition="stalled"}) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} hangs, fails or is full, or its heap is full"
+          runbook: docs/runbooks/server-conditions.md#a-server-is-stalled
+      - alert: RollcallServerBehind
+        expr: max by (instance) (consul_server_condition{condition="behind"}) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} does not receive the writes of a leader in time"
+          runbook: docs/runbooks/server-conditions.md#a-server-is-behind
       - alert: RollcallServerStateDiffers
         expr: max(consul_verify_different) > 0
         labels: { severity: page }
         annotations:
-          summary: A server has other data than the rest
+          summary: Servers have different data, and do not repair it
           runbook: docs/runbooks/different-data.md#a-server-differs
       - alert: RollcallServerStateUnverified
         expr: max(consul_verify_unknown) > 0

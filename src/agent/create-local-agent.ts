@@ -86,6 +86,13 @@ export function createLocalAgent(
           Token: token,
         }),
       ),
+    serverFault: () => {
+      if (role.kind !== "server") return undefined;
+      const { condition, isLeader } = role.consensus;
+      // A stalled server leads only if no other one can.
+      const isUsable = condition.kind === "current" || (condition.kind === "stalled" && isLeader);
+      return isUsable ? undefined : `This server is ${condition.kind}: ${condition.reason}`;
+    },
     self: () =>
       describeSelf({
         platform,

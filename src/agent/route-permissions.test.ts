@@ -218,6 +218,7 @@ test("operations that need no permission", () => {
   const names = OPERATIONS.filter((one) => isPublic(one) && !ofMesh(one)).map(([name]) => name);
   expect(names).toEqual([
     "GET /v1/agent/version",
+    "GET /v1/agent/ready",
     "GET /v1/catalog/datacenters",
     "GET /v1/status/leader",
     "GET /v1/status/peers",

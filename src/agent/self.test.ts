@@ -11,7 +11,7 @@ const CONSUL: Readonly<Record<string, string>> = {
     last_snapshot_index last_snapshot_term latest_configuration latest_configuration_index num_peers
     protocol_version protocol_version_max protocol_version_min snapshot_version_max
     snapshot_version_min state term`,
-  rollcall: "release",
+  rollcall: "condition data_age release",
   runtime: "arch cpu_count goroutines max_procs os version",
   serf_lan: `coordinate_resets encrypted event_queue event_time failed health_score intent_queue left
     member_time members query_queue query_time`,

@@ -113,7 +113,10 @@ function readStats(options: SelfOptions): Record<string, Record<string, string>>
           }),
         }),
     // A section of its own, and not named `version`: scripts search the output for that word.
-    rollcall: { release: VERSION },
+    rollcall: toStrings({
+      release: VERSION,
+      ...(role.kind === "server" && conditionStats(role.consensus)),
+    }),
     runtime: toStrings({
       arch: host.arch,
       cpu_count: host.cpuCount,
@@ -133,6 +136,14 @@ const expiryByCertificate = (certificates: readonly CertificateInfo[]): StatValu
       secondsTimestamp(expiresAtWallMs),
     ]),
   );
+
+function conditionStats({ condition: { kind, reason }, stateAgeMs }: Consensus): StatValues {
+  return {
+    condition: kind,
+    ...(reason !== "" && { condition_reason: reason }),
+    data_age: formatLastContact(stateAgeMs),
+  };
+}
 
 function raftStats(consensus: Consensus): StatValues {
   const { members, lastContactMs, snapshot } = consensus;

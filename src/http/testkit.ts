@@ -135,6 +135,7 @@ export function fakeAgent(overrides: Partial<LocalAgent> = {}): FakeAgent {
     members: () => [],
     datacenterMaps: async () => [],
     keyring: async () => [],
+    serverFault: () => undefined,
     self: () => ({ Config: { NodeName: "node-a" }, Coord: null }),
     reload: record("reload"),
     setToken: record("setToken"),

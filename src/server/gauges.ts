@@ -15,8 +15,14 @@ import type { StorageQuota } from "./storage-quota.ts";
 import type { Verifier } from "./verify/index.ts";
 
 export interface GaugeSources {
-  readonly consensus: Pick<Consensus, "appliedIndex" | "lastIndex" | "isLeader" | "leader">;
-  readonly metrics: Pick<ServerMetrics, "blockingQueryCount" | "lastRestoreMs" | "oldestLogAgeMs">;
+  readonly consensus: Pick<
+    Consensus,
+    "appliedIndex" | "lastIndex" | "isLeader" | "leader" | "condition" | "stateAgeMs"
+  >;
+  readonly metrics: Pick<
+    ServerMetrics,
+    "blockingQueryCount" | "lastRestoreMs" | "oldestLogAgeMs" | "pendingWriteAgeMs"
+  >;
   readonly leaderLoop: Pick<LeaderLoop, "sessionTimerCount">;
   readonly routines: Pick<LeaderRoutines, "serverStates" | "replicationLagMs">;
   readonly backups: Pick<BackupSchedule, "gauges"> | undefined;
@@ -30,6 +36,8 @@ export function serverGauges(sources: GaugeSources): readonly Gauge[] {
     { name: "raft.applied_index", value: consensus.appliedIndex },
     { name: "raft.last_index", value: consensus.lastIndex },
     { name: "raft.fsm.lastRestoreDuration", value: metrics.lastRestoreMs },
+    { name: "raft.wal.pending_write_age", value: metrics.pendingWriteAgeMs },
+    ...conditionGauges(sources),
     { name: "server.isLeader", value: consensus.isLeader ? 1 : 0 },
     { name: "rpc.queries_blocking", value: metrics.blockingQueryCount },
     { name: "session_ttl.active", value: leaderLoop.sessionTimerCount },
@@ -37,6 +45,19 @@ export function serverGauges(sources: GaugeSources): readonly Gauge[] {
     { name: "state.quota_bytes", value: quota.usage.QuotaBytes },
     ...autopilotGauges(sources),
     ...(consensus.isLeader ? leaderGauges(sources) : []),
+  ];
+}
+
+const CONDITIONS = ["current", "behind", "stalled", "damaged"] as const;
+
+function conditionGauges({ consensus: { condition, stateAgeMs } }: GaugeSources): readonly Gauge[] {
+  return [
+    ...CONDITIONS.map((kind): Gauge => ({
+      name: "server.condition",
+      value: kind === condition.kind ? 1 : 0,
+      labels: [["condition", kind]],
+    })),
+    ...(stateAgeMs === undefined ? [] : [{ name: "state.age", value: stateAgeMs }]),
   ];
 }
 
@@ -53,13 +74,14 @@ function leaderGauges({ routines, backups, verifier, metrics }: GaugeSources): r
 
 /** Only the leader checks the logs of the servers. On the others, a server is healthy if it is alive and there is a leader. */
 function autopilotGauges({
-  consensus: { isLeader, leader },
+  consensus: { isLeader, leader, condition },
   routines,
 }: GaugeSources): readonly Gauge[] {
   const states = routines.serverStates.map((state) =>
     isLeader ? state : { ...state, Healthy: leader !== undefined && state.SerfStatus === "alive" },
   );
-  const isHealthy = states.length > 0 && states.every(({ Healthy }) => Healthy);
+  const isHealthy =
+    condition.kind === "current" && states.length > 0 && states.every(({ Healthy }) => Healthy);
   return [
     { name: "autopilot.healthy", value: isHealthy ? 1 : 0 },
     { name: "autopilot.failure_tolerance", value: failureTolerance(states) },

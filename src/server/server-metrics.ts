@@ -36,6 +36,8 @@ export class ServerMetrics {
   /** When some entries of the log were appended, oldest first. Entries do not have their time. */
   #appendMarks: { readonly index: number; readonly at: number }[] = [];
   #wal: RaftStorage["wal"] | undefined;
+  /** Start times of the writes to the log that have not returned, oldest first. */
+  readonly #pendingWrites: number[] = [];
   #fsmBusyMs = 0;
   #lastSaturation: Readonly<Record<"at" | "loopBusyMs" | "fsmBusyMs", number>> | undefined;
 
@@ -49,6 +51,12 @@ export class ServerMetrics {
 
   get lastRestoreMs(): number {
     return this.#lastRestoreMs;
+  }
+
+  /** The samples of writes have no value while the disk hangs. */
+  get pendingWriteAgeMs(): number {
+    const [oldest] = this.#pendingWrites;
+    return oldest === undefined ? 0 : this.#timing.clock.now() - oldest;
   }
 
   /** Entries from before the start of this server count as appended at the start. */
@@ -131,7 +139,12 @@ export class ServerMetrics {
         this.#removeOldMarks();
         this.#appendMarks.push({ index: entries[0]?.index ?? 0, at: startedAt });
       }
-      await append(entries);
+      this.#pendingWrites.push(startedAt);
+      try {
+        await append(entries);
+      } finally {
+        this.#pendingWrites.shift();
+      }
       const tookMs = clock.now() - startedAt;
       // Read after the write: a leader writes its first entry before it reports its election.
       const name = this.#isLeader ? "raft.leader.dispatchLog" : "raft.rpc.appendEntries.storeLogs";

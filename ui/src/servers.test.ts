@@ -1,6 +1,6 @@
 import type { Member, OperatorHealthReply, ServerHealth } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { noLeaderTitle, serverMembers, serversTitle } from "./servers.ts";
+import { conditionNotices, noLeaderTitle, serverMembers, serversTitle } from "./servers.ts";
 
 const health = (states: readonly boolean[], FailureTolerance: number): OperatorHealthReply => ({
   Healthy: !states.includes(false),
@@ -29,4 +29,15 @@ test("without a leader, says how many servers are needed", () => {
   const servers = serverMembers(members, "dc1");
   expect(servers.map(({ name }) => name)).toEqual(["s1", "s2", "s3"]);
   expect(noLeaderTitle(servers)).toBe("No leader: 1 of 3 servers is reachable, 2 are needed");
+});
+
+test("has a notice for a stalled server, and none for one that is only behind", () => {
+  const Servers = [
+    { Name: "s1" },
+    { Name: "s2", Condition: "behind", Reason: "it has not caught up" },
+    { Name: "s3", Condition: "stalled", Reason: "the heap is full" },
+  ] as ServerHealth[];
+  expect(conditionNotices({ Healthy: false, FailureTolerance: 0, Servers })).toEqual([
+    { title: "s3 is stalled", text: "the heap is full. Check its disk and its memory." },
+  ]);
 });

@@ -133,10 +133,10 @@ spec:
         httpGet: { scheme: HTTPS, port: https, path: / }
         timeoutSeconds: 10
         failureThreshold: 6
-      {{- /* The response has status 200 also without a leader. */}}
+      {{- /* A server that is not ready counts against the disruption budget. */}}
       readinessProbe:
         exec:
-          command: [sh, -c, "curl -fsSk https://127.0.0.1:8501/v1/status/leader | grep -q :"]
+          command: [curl, -fsSk, "https://127.0.0.1:8501/v1/agent/ready"]
         periodSeconds: 3
         timeoutSeconds: 3
       resources: {{ toJson .values.resources }}

@@ -14,6 +14,7 @@ const TABLE = `
 autopilot.failure_tolerance gauge Number of servers that can fail without losing the quorum.
 autopilot.healthy gauge 1 if all servers are healthy, otherwise 0. Only the leader compares their logs; other servers report whether all are alive and have a leader.
 server.isLeader gauge 1 on the leader, 0 on other servers. If the sum over all servers is 0, writes fail.
+server.condition gauge 1 for the \`condition\` of this server, otherwise 0: \`current\`, \`behind\`, \`stalled\` or \`damaged\`.
 raft.state.* counter Transitions of this server to \`leader\`, \`follower\` or \`candidate\`.
 raft.apply counter Commands appended to the Raft log by this server.
 raft.commitTime sample Time until a command is committed and applied, in ms.
@@ -31,6 +32,7 @@ raft.fsm.lastRestoreDuration gauge Time that the last restore of a Raft snapshot
 raft.leader.oldestLogAge gauge Age of the oldest entry in the log, in ms; at most the time since the server started. Leader only.
 raft.boltdb.* sample Writes to the write-ahead log, under the names of Consul's log store: time in ms (\`storeLogs\`), entries (\`logsPerBatch\`), and entries a second at this speed (\`writeCapacity\`).
 raft.boltdb.freelistBytes gauge Always 0: the write-ahead log has no list of free pages. Prometheus format only.
+raft.wal.pending_write_age gauge Age of the oldest write to the log that the disk has not completed, in ms.
 raft.applied_index gauge Index of the last log entry applied to this server's state.
 raft.last_index gauge Index of the last entry in this server's log.
 leader.* sample Duration of the leader's tasks, in ms: \`barrier\` (applying all earlier log entries), \`reconcile\` and \`reconcileMember\` (updating the catalog from the member list), \`reapTombstones\`.
@@ -44,6 +46,7 @@ rpc.queries_blocking gauge Number of blocking queries that are waiting on this s
 rpc.cross-dc counter Requests sent to other datacenters. The label \`datacenter\` is the destination.
 limits.exceeded counter Refusals because of one of the [limits](limits.md). The label \`limit\` is its name.
 metrics.dropped counter Measurements that were dropped because the \`metric\` has too many label sets. Those of a metric with more than 64 expire when idle for \`telemetry.prometheus_retention_time\`.
+state.age gauge Time since this server was last known to have all committed writes, in ms. Absent if it never had them.
 state.size_bytes gauge Estimated memory of the data of this server, in bytes.
 state.quota_bytes gauge Size of the data at which this server, as the leader, refuses to add more.
 state.* gauge Number of \`nodes\`, \`services\`, \`service_instances\`, \`billable_service_instances\`, \`kv_entries\`, and \`connect_instances\` by \`kind\`.
@@ -51,7 +54,7 @@ members.* gauge Number of \`servers\` and \`clients\` that are alive in the LAN 
 mesh.active-root-ca.expiry gauge Time until the root certificate of the mesh expires, in seconds.
 mesh.active-signing-ca.expiry gauge Time until the certificate that signs in this datacenter expires, in seconds.
 acl.ResolveToken sample Time to find the permissions of a token, in ms.
-verify.different gauge Number of servers whose state differed in the last verification. Leader only.
+verify.different gauge Number of servers whose state differed in the last verification, and that do not repair themselves. Leader only.
 verify.unknown gauge Number of servers that the last verification could not compare. Leader only.
 backup.age gauge Age of the newest verified backup, in ms. Leader only.
 backup.interval gauge Configured time between two backups, in ms. Leader only.

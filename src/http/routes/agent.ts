@@ -25,6 +25,7 @@ import {
   plainJsonBody,
   respond,
   streamPiece,
+  textBody,
   type HttpResponse,
 } from "../response.ts";
 import { defineRoute, EMPTY_SUCCESS, type Parameters } from "../route.ts";
@@ -166,6 +167,15 @@ export function maintenanceOptions(request: HttpRequest): MaintenanceOptions {
   return { enable: value, reason: query.get("reason"), token: givenTokenOf(request) };
 }
 
+const notReady = (reason: string): HttpResponse => respond(textBody(reason), [], 503);
+
+async function checkReadiness({ context }: HttpRequest): Promise<HttpResponse> {
+  const fault = context.agent.serverFault();
+  if (fault !== undefined) return notReady(fault);
+  const leader = await context.delegate.call("Status.Leader", { Datacenter: "" });
+  return leader === "" ? notReady("No cluster leader") : EMPTY_RESPONSE;
+}
+
 const TAG = "Agent";
 
 export const agentRoutes = [
@@ -191,6 +201,20 @@ export const agentRoutes = [
         const HumanVersion = consulVersionOf(config.http.apiCompatibility);
         return respond(versionBody({ ...BUILD, HumanVersion }));
       },
+    },
+  }),
+  /** Consul does not have it. */
+  defineRoute("/v1/agent/ready", TAG, {
+    GET: {
+      summary: "Check whether this agent should get requests",
+      description: "For readiness probes and load balancers.",
+      permission: "none",
+      query: TOKEN_PARAMETERS,
+      responses: {
+        200: { description: "A leader is known. If this is a server, it is current or leads" },
+        503: { description: "The reason why it is not ready" },
+      },
+      handle: checkReadiness,
     },
   }),
   defineRoute("/v1/agent/members", TAG, {

@@ -85,7 +85,19 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
       )}
       <div class="rows servers versions table" role="table" aria-label="Servers">
         {servers.map(
-          ({ ID, Name, Healthy, Leader, LastContact, StableSince, Version, SerfStatus, Voter }) => (
+          ({
+            ID,
+            Name,
+            Healthy,
+            Leader,
+            LastContact,
+            StableSince,
+            Version,
+            SerfStatus,
+            Voter,
+            Condition,
+            Reason,
+          }) => (
             <div key={ID} class="row" role="row">
               <StatusIcon status={Healthy ? "passing" : "critical"} label="" />
               <span role="cell" class="name">
@@ -99,16 +111,14 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
               <span role="cell">{Leader ? "leader" : Voter ? "" : roleOfNonvoter(ID)}</span>
               <span role="cell">
                 {SerfStatus === "alive"
-                  ? Leader
-                    ? ""
-                    : `contact ${roundContact(LastContact)}`
+                  ? (Condition ?? (Leader ? "" : `contact ${roundContact(LastContact)}`))
                   : SerfStatus}
               </span>
               <span role="cell">
                 {Healthy ? `healthy for ${duration(wallMs() - parseTimeMs(StableSince))}` : ""}
               </span>
-              <span role="cell" class="reason">
-                {programOfServer(ID, Version)}
+              <span role="cell" class="reason" title={Reason}>
+                {Reason ?? programOfServer(ID, Version)}
               </span>
             </div>
           ),

@@ -9,7 +9,7 @@ import { checkConnection, connection, connectionSinceMs, datacenter } from "../c
 import { hrefOf, open, page } from "../location.ts";
 import { inDatacenter, type Page } from "../routes.ts";
 import { serverHealth } from "../server-state.ts";
-import { serversTitle } from "../servers.ts";
+import { conditionNotices, serversTitle } from "../servers.ts";
 import { isKeyListOpen, isSearchOpen, KEY_LIST } from "../shortcuts.ts";
 import { overviewTitle } from "../services-overview.ts";
 import { timeOfDay } from "../time.ts";
@@ -84,6 +84,7 @@ export function Frame({ children }: { readonly children: ComponentChildren }) {
       <main id="main" tabIndex={-1}>
         <Banner />
         <StorageBanner />
+        <ConditionBanners />
         {children}
       </main>
       <Announcement />
@@ -200,6 +201,20 @@ function StorageBanner() {
       <strong>The storage of the servers is {percent}% full.</strong> At 90%, they refuse new keys,
       and at 100% all new data. Delete data, or give the servers more memory.
     </p>
+  );
+}
+
+function ConditionBanners() {
+  const { value } = serverHealth.value;
+  if (value === undefined || connection.value !== "connected") return null;
+  return (
+    <>
+      {conditionNotices(value).map(({ title, text }) => (
+        <p key={title} class="banner" role="alert">
+          <strong>{title}:</strong> {text}
+        </p>
+      ))}
+    </>
   );
 }
 

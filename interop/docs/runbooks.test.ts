@@ -13,7 +13,14 @@ const FOLDER = new URL("../../docs/runbooks/", import.meta.url);
 /** The pages of a row share one cluster. So a server is added after the gossip key and the authority have changed. */
 const CLUSTERS: readonly (readonly string[])[] = [
   ["replace-agent-ca", "gossip-key", "servers"],
-  ["different-data", "failed-requests", "slow-cluster", "full-cluster", "loss-of-quorum"],
+  [
+    "server-conditions",
+    "different-data",
+    "failed-requests",
+    "slow-cluster",
+    "full-cluster",
+    "loss-of-quorum",
+  ],
   ["renew-certificates", "failed-backups", "replace-mesh-ca", "restore"],
 ];
 /** Pages that promise that no request fails, with the agent that gets requests meanwhile. */

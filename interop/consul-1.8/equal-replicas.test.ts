@@ -32,7 +32,7 @@ const ROOT = "11111111-1111-1111-1111-111111111111";
 const headers = { "X-Consul-Token": ROOT };
 /** The follower never becomes a voter, and so never the leader. */
 const SETTINGS = `-hcl=acl { enabled = true, default_policy = "deny", tokens { master = "${ROOT}", agent = "${ROOT}" } }
-  autopilot { server_stabilization_time = "24h" } connect { enabled = true } limits { kv_max_value_size = 1000000 }`;
+  performance { raft_multiplier = 1 } autopilot { server_stabilization_time = "24h" } connect { enabled = true } limits { kv_max_value_size = 1000000 }`;
 
 const scope = new DisposableScope();
 const store = new Store();

@@ -4,7 +4,7 @@ import {
   parseServiceName,
   toLocalIntention,
 } from "../connect/intentions/index.ts";
-import { refused } from "../errors/index.ts";
+import { messageOf, refused } from "../errors/index.ts";
 import { formatTime, timeAt } from "../go/index.ts";
 import {
   bool,
@@ -191,7 +191,16 @@ Usage: rollcall intention create [options] -file FILE...
         : undefined;
       if (old === undefined) {
         const body = `${encodeIntention(intention)}\n`;
-        const request = api.fetch("POST", PATH, { body });
+        const request = api.fetch("POST", PATH, { body }).catch((error: unknown) => {
+          // The sources of a config entry have no IDs, so that only a write by name can add one.
+          if (
+            !flags.bool("replace") ||
+            !messageOf(error).includes("cannot use legacy intention API")
+          )
+            throw error;
+          const { path, query } = exactAddress(intention);
+          return api.fetch("PUT", path, { body, query });
+        });
         await prefixErrors(`Error creating intention "${describe(intention)}"`, request);
         stdout(`Created: ${describe(intention)}\n`);
       } else {

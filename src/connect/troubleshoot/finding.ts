@@ -52,10 +52,3 @@ export function checkText({ Name, CheckID, Node, Status, Output, Notes }: Health
   const reason = line === "" ? "." : `: ${line.slice(0, OUTPUT_MAX_CHARS)}`;
   return `Check "${Name || CheckID}" on ${Node} is ${Status}${reason}`;
 }
-
-/** Returns a command between backticks. Its words are quoted for a shell, since users copy it. */
-export const command = (...words: readonly string[]): string =>
-  `\`rollcall ${words.map(quoted).join(" ")}\``;
-
-const quoted = (word: string): string =>
-  /^[\w.=:/-]+$/.test(word) ? word : `'${word.replace(/['`]/g, "?")}'`;

@@ -3,6 +3,7 @@ import type { Authorizer } from "../../acl/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { CaRoot, ConfigEntry, DiscoveryTarget } from "../../model/index.ts";
 import type { Delegate, MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
+import { COMMANDS } from "./advised-commands.ts";
 import { unknown, type Finding, type Instances } from "./finding.ts";
 
 export interface ReadContext {
@@ -71,7 +72,7 @@ export class MeshReads {
       );
     }
     if (datacenter === this.datacenter) return error;
-    const advice = `Check with \`rollcall members -wan\` that ${datacenter} exists, and that its servers are alive.`;
+    const advice = `Check with ${COMMANDS.listDatacenters()} that ${datacenter} exists, and that its servers are alive.`;
     return new UnreadableError(unknown(`Datacenter ${datacenter} cannot be read: ${text}`, advice));
   }
 

@@ -10,9 +10,9 @@ import {
 import { parseValidity } from "../../tls/index.ts";
 import { apiListenersOf, servicesOf } from "../api-gateway/index.ts";
 import { isService } from "../proxy-config/index.ts";
+import { COMMANDS } from "./advised-commands.ts";
 import {
   checkText,
-  command,
   failed,
   failedUnlessHidden,
   partial,
@@ -38,8 +38,7 @@ export interface StepContext extends Question {
   readonly isAllowedByDefault: boolean;
 }
 
-export const REGISTER_ADVICE =
-  "Check the name with `rollcall catalog services`. If it is right, the log of the service's agent says why it is missing.";
+export const REGISTER_ADVICE = `Check the name with ${COMMANDS.listServices()}. If it is right, the log of the service's agent says why it is missing.`;
 
 export async function checkSourceRegistration({ reads, source }: StepContext): Promise<Finding> {
   const instances = await reads.instances({ Service: source });
@@ -93,9 +92,7 @@ export function describeProxies(
   const running = nodes.filter((one) => !ownChecks(one).some(isCritical));
   const check = first && ownChecks(first).find(isCritical);
   if (running.length === 0 && first && check) {
-    const start = isSidecar
-      ? `, as with ${command("connect", "envoy", `-proxy-id=${first.Service.ID}`)}`
-      : "";
+    const start = isSidecar ? `, as with ${COMMANDS.startSidecar(first.Service.ID)}` : "";
     const text = `${subject(nodes.length)} ${nodes.length === 1 ? "is" : "are"} down. ${checkText(check)}`;
     return failedUnlessHidden(
       [proxies],
@@ -112,7 +109,7 @@ export function describeProxies(
       );
 }
 
-export async function checkAuthority({ reads, nowMs }: StepContext): Promise<Finding> {
+export async function checkAuthority({ reads, nowMs, destination }: StepContext): Promise<Finding> {
   const { datacenter } = reads;
   const active = await reads.activeRoot();
   if (active === undefined) {
@@ -131,13 +128,12 @@ export async function checkAuthority({ reads, nowMs }: StepContext): Promise<Fin
   const endMs = Math.min(...[root, signing ?? root].map(({ validTo }) => parseValidity(validTo)));
   const day = formatTime(timeAt(endMs)).slice(0, 10);
   if (endMs <= nowMs) {
-    const advice =
-      "The log of the leader says why it is not renewed. `rollcall connect ca set-config` replaces the root.";
+    const advice = `The log of the leader says why it is not renewed. ${COMMANDS.readAuthority()} shows its settings, in which a new key replaces the root.`;
     return failed(`The certificate authority of ${datacenter} expired on ${day}.`, advice);
   }
   return passed(
     `The certificate authority of ${datacenter} is valid until ${day}.`,
-    "Only a proxy knows its own certificate: `rollcall troubleshoot proxy` examines that of an Envoy.",
+    `Only a proxy knows its own certificate: ${COMMANDS.examineProxy(destination)} examines that of an Envoy.`,
   );
 }
 

@@ -7,9 +7,9 @@ import {
   type DiscoveryTarget,
 } from "../../model/index.ts";
 import { intentionMatcher } from "../intentions/index.ts";
+import { COMMANDS } from "./advised-commands.ts";
 import {
   checkText,
-  command,
   failed,
   failedUnlessHidden,
   partial,
@@ -67,12 +67,12 @@ async function findPeeringFault(
   if (Peering === undefined)
     return failed(
       `There is no peering with ${Name}.`,
-      "`rollcall peering list` shows the names of the peers.",
+      `${COMMANDS.listPeers()} shows the names of the peers.`,
     );
   const [state] =
     Object.entries(PEERING_STATE).find(([, number]) => number === Peering.State) ?? [];
   if (state === "active") return undefined;
-  const advice = `Check ${command("peering", "read", `-name=${Name}`)} and the log of the leader, in both clusters.`;
+  const advice = `Check ${COMMANDS.readPeer(Name)} and the log of the leader, in both clusters.`;
   return failed(
     `The peering with ${Name} is not active, but ${state ?? "in an unknown state"}.`,
     advice,
@@ -141,25 +141,25 @@ async function decide(
   const { value } = await reads.call("Intention.Match", { By: "destination", Names: [service] });
   const matches = intentionMatcher(value.Matches[0] ?? [], "source", [source])(source);
   const [deciding] = enforceableIntentions(matches);
-  const allow = `To allow it, run ${command("intention", "create", "-replace", source, service)}, or change the config entry \`service-intentions\` of ${service}.`;
+  const allow = `To allow it, run ${COMMANDS.allow(source, service)}, or change the config entry \`service-intentions\` of ${service}.`;
   if (deciding === undefined) {
     const { Allowed } = await reads.call("Intention.Check", {
       Source: source,
       Destination: service,
     });
     const text = `No intention applies to ${source} => ${service}, and the default policy`;
+    if (Allowed && !isAllowedByDefault)
+      return partial(
+        `${text} denies it in the Envoys of this agent, but not on the servers.`,
+        allow,
+      );
     if (Allowed !== isAllowedByDefault)
       return unknown(`${text} differs between this agent and the servers.`, allow);
     return Allowed ? passed(`${text} allows it.`) : failed(`${text} denies it.`, allow);
   }
   const subject = `The intention ${deciding.SourceName} => ${deciding.DestinationName}`;
   const permissions = deciding.Permissions ?? [];
-  const entry = command(
-    "config",
-    "read",
-    "-kind=service-intentions",
-    `-name=${deciding.DestinationName}`,
-  );
+  const entry = COMMANDS.readIntentions(deciding.DestinationName);
   if (permissions.length > 0) {
     return isAllowedByDefault || permissions.some(({ Action }) => Action === "allow")
       ? partial(
@@ -195,7 +195,7 @@ export const checkGateways: TargetCheck = async (context, { target }) => {
     places.set(Datacenter, await reads.meshGateways(Datacenter));
   for (const [place, gateways] of places) {
     if (gateways.nodes.some(({ Checks }) => !Checks?.some(isCritical))) continue;
-    const advice = "Start one there, with `rollcall connect envoy -gateway=mesh -register`.";
+    const advice = `Start one there, with ${COMMANDS.startMeshGateway()}.`;
     return failedUnlessHidden(
       [gateways],
       `Requests to ${name} need a mesh gateway of ${place}, which has no healthy one.`,

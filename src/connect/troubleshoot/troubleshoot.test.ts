@@ -101,6 +101,7 @@ const CASES: readonly Case[] = [
   ["a disabled mesh", [], "failed certificate", "no certificate authority", "connect { enabled = false }"],
   ["an intention that denies", [intention("api", { Action: "deny" })], "failed intention", "web => api denies"],
   ["a default policy that denies", [], "failed intention", "default policy denies", ACLS],
+  ["a default policy that denies without ACLs", [], "partial intention", "denies it in the Envoys", 'acl { default_policy = "deny" }'],
   ["permissions", [HTTP, intention("api", permissions("allow"))], "partial intention", "per request"],
   ["permissions that allow nothing", [HTTP, intention("api", permissions("deny"))], "failed intention", "no permission", ACLS],
   ["an intention only for the name that redirects", [...OTHER, REDIRECT, intention("api", { Action: "allow" })], "failed intention", "web => other", ACLS],

@@ -219,6 +219,23 @@ describe("web UI of the service mesh", () => {
     await checkLooks(`topology-${count}`);
   });
 
+  test("shows the fault that troubleshoot finds for a healthy upstream without a sidecar", async () => {
+    const register = (Service: object) =>
+      api.call("PUT /v1/catalog/register", { body: { Node: "n9", Address: "10.0.0.9", Service } });
+    const Upstreams = [{ DestinationName: "postgres", LocalBindPort: 5432 }];
+    await register({ Service: "postgres" });
+    await register({ Service: "report" });
+    const Proxy = { DestinationServiceName: "report", Upstreams };
+    await register({ Kind: "connect-proxy", Service: "report-proxy", Port: 1, Proxy });
+    await visit("services/report/topology");
+    await button("Allow report → postgres").click();
+    const texts = ["Allowed", "postgres has no sidecar.", "Troubleshoot report → postgres"];
+    await expectCard("Upstreams", "postgres", ...texts);
+    expect(await page.locator(".card.blocked").count()).toBe(1);
+    await api.config.delete("service-intentions", "postgres");
+    await api.call("PUT /v1/catalog/deregister", { body: { Node: "n9" } });
+  });
+
   test("changes an edge with one click, and undoes it unless somebody else has changed it", async () => {
     await visit("services/shop/topology");
     await button("Allow shop → mail").click();

@@ -2,12 +2,19 @@
  * Reads the records from which topology.ts derives the edges of a service. Consul's servers provide them too. The requests
  * follow one another, because browsers allow few connections to an agent.
  */
-import { ApiError, type CallOptions, type CheckServiceNode, type Client } from "@rollcall/client";
+import {
+  ApiError,
+  type CallOptions,
+  type CheckServiceNode,
+  type Client,
+  type Troubleshooting,
+} from "@rollcall/client";
 import { ANY, decidingIntention } from "./intentions.ts";
 import {
   edgesOf,
   keyOf,
   neighborOf,
+  type Edge,
   type Edges,
   type MeshRecords,
   type Neighbor,
@@ -64,6 +71,33 @@ export async function readTopology(
   const edges = edgesOf({ ...records, isAllowedByDefault: await reader.defaultPolicy(records) });
   const remote = await reader.remoteEndpoints(edges.upstreams);
   return { ...records, ...edges, endpoints, remote, isPartial: reader.isPartial };
+}
+
+/**
+ * Returns the answers of `/v1/connect/troubleshoot` for the edges that proxies are set up to use, by their side and key. It lacks the edges
+ * that the endpoint cannot follow, and those without an answer in time.
+ */
+export async function readAnswers(
+  api: Client,
+  options: CallOptions,
+  { service }: Subject,
+  edges: Edges & Pick<Topology, "kind">,
+): Promise<ReadonlyMap<string, Troubleshooting>> {
+  const answers = new Map<string, Troubleshooting>();
+  const isFollowed = ({ isRegistered, isPreparedQuery, datacenter }: Edge): boolean =>
+    isRegistered === true &&
+    !isPreparedQuery &&
+    !datacenter &&
+    edges.kind !== "terminating-gateway";
+  for (const side of ["upstreams", "downstreams"] as const) {
+    for (const { name, peer = "", key } of edges[side].filter(isFollowed)) {
+      const [source, destination] = side === "upstreams" ? [service, name] : [name, service];
+      const request = { ...options, source, destination, peer, timeoutMs: REMOTE_TIMEOUT_MS };
+      const answer = await api.call("GET /v1/connect/troubleshoot", request).catch(() => undefined);
+      if (answer !== undefined) answers.set(side + key, answer.value);
+    }
+  }
+  return answers;
 }
 
 /** Returns undefined for an error of the API: a missing permission, or a feature that these servers lack or have disabled. */

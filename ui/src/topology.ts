@@ -1,5 +1,5 @@
 /** The edges of a service in the mesh: its downstreams and upstreams, each with the intention that decides. */
-import type { Intention, Upstream } from "@rollcall/client";
+import type { Intention, Troubleshooting, Upstream } from "@rollcall/client";
 import {
   ANY,
   arrow,
@@ -140,6 +140,22 @@ export function decisionText({
 /** A denied edge needs work only if a proxy is set up to use it. */
 export const isBlocked = ({ verdict, isRegistered }: Edge): boolean =>
   verdict === "denied" && isRegistered === true;
+
+/** Why requests along an edge fail. */
+export interface Fault {
+  readonly status: "critical" | "warning";
+  readonly text: string;
+}
+
+/** Returns the fault in the answer of `troubleshoot`, unless the verdict of the edge names it already. */
+export function faultOf({ verdict }: Edge, answer: Troubleshooting | undefined): Fault | undefined {
+  if (answer?.Status !== "failed" && answer?.Status !== "partial") return undefined;
+  const { Status, Step, Steps } = answer;
+  if (Step === "intention" && verdict === (Status === "failed" ? "denied" : "per request"))
+    return undefined;
+  const text = Steps?.find(({ Name }) => Name === Step)?.Findings?.[0]?.Text ?? answer.Summary;
+  return { status: Status === "failed" ? "critical" : "warning", text };
+}
 
 const NAMES_MAX = 5;
 

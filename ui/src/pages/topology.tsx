@@ -11,9 +11,16 @@ import { Graph, type GraphEdge } from "../parts/graph.tsx";
 import { PartialNote, RequestButton, withCode } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { useAllowed } from "../permission.ts";
-import { readTopology, type Topology as Mesh } from "../read-topology.ts";
+import { readAnswers, readTopology, type Topology as Mesh } from "../read-topology.ts";
 import { statusOfChecks, worstOf, type Status } from "../status.ts";
-import { decisionText, isBlocked, topologyFindings, type Edge } from "../topology.ts";
+import {
+  decisionText,
+  faultOf,
+  isBlocked,
+  topologyFindings,
+  type Edge,
+  type Fault,
+} from "../topology.ts";
 import { readTraffic, trafficText, type Traffic } from "../traffic.ts";
 import "./topology.css";
 
@@ -35,9 +42,14 @@ const KINDS: Readonly<Record<string, string>> = {
   "terminating-gateway": "terminating gateway",
 };
 
-const usePolled = <T,>({ service, dc }: Subject, read: (options: ReadOptions) => Promise<T>) =>
+/** @param input reading starts again when it changes */
+const usePolled = <T,>(
+  { service, dc }: Subject,
+  read: (options: ReadOptions) => Promise<T>,
+  input = "",
+) =>
   useLive(
-    `${dc} ${service}`,
+    `${dc} ${service} ${input}`,
     polled(async (options) => ({
       value: await read(options),
       index: "",
@@ -55,6 +67,13 @@ export function Topology(subject: Subject) {
   const traffic = usePolled(subject, async (options) =>
     agentSettings.hasMetrics ? readTraffic(client.peek(), options, subject) : undefined,
   );
+  const edges = [...(mesh?.downstreams ?? []), ...(mesh?.upstreams ?? [])];
+  const { value: answers } = usePolled(
+    subject,
+    async (options) => mesh && readAnswers(client.peek(), options, subject, mesh),
+    edges.map(({ key, verdict, isRegistered }) => `${key}${verdict}${isRegistered}`).join(),
+  );
+  const faultAt = (side: Side, edge: Edge) => faultOf(edge, answers?.get(side + edge.key));
   if (mesh === undefined) {
     if (error === undefined)
       return (
@@ -88,9 +107,17 @@ export function Topology(subject: Subject) {
         ? [{ id: side, class: "nothing", content: "None is registered or named by an intention." }]
         : mesh[side].map((edge) => ({
             id: side + edge.key,
-            class: isBlocked(edge) ? "blocked" : "",
+            class: isBlocked(edge) || faultAt(side, edge)?.status === "critical" ? "blocked" : "",
             content: (
-              <Card service={service} edge={edge} side={side} mesh={mesh} dc={dc} traffic={rates} />
+              <Card
+                service={service}
+                edge={edge}
+                fault={faultAt(side, edge)}
+                side={side}
+                mesh={mesh}
+                dc={dc}
+                traffic={rates}
+              />
             ),
           })),
   });
@@ -201,13 +228,14 @@ function OwnCard({
 interface CardProps {
   readonly service: string;
   readonly edge: Edge;
+  readonly fault: Fault | undefined;
   readonly side: Side;
   readonly mesh: Mesh;
   readonly dc: string;
   readonly traffic: Traffic | undefined;
 }
 
-function Card({ service, edge, side, mesh, dc, traffic }: CardProps) {
+function Card({ service, edge, fault, side, mesh, dc, traffic }: CardProps) {
   const { name, peer, datacenter, isPreparedQuery, connection, intention } = edge;
   const health = healthOf(edge, side, mesh);
   const kind =
@@ -224,15 +252,16 @@ function Card({ service, edge, side, mesh, dc, traffic }: CardProps) {
     !edge.isRegistered && !mesh.isPartial && name !== ANY && !peer && "only in an intention",
   ].filter(Boolean);
   const [from, to] = side === "upstreams" ? [service, name] : [name, service];
-  const isFailing = isBlocked(edge) || (side === "upstreams" && health?.status === "critical");
+  const status = fault?.status ?? health?.status ?? "none";
+  const isFailing =
+    fault !== undefined ||
+    isBlocked(edge) ||
+    (side === "upstreams" && health?.status === "critical");
   const rates = traffic?.[side].get(edge.key);
   const { rate, errors } = trafficText(rates ?? {});
   return (
     <>
-      <StatusIcon
-        status={health?.status ?? "none"}
-        {...(health && health.status !== "none" ? {} : { label: "" })}
-      />
+      <StatusIcon status={status} {...(status === "none" ? { label: "" } : {})} />
       <strong>
         {name === ANY || peer || isPreparedQuery ? (
           name.replace(/^\*$/, "All other services")
@@ -253,7 +282,8 @@ function Card({ service, edge, side, mesh, dc, traffic }: CardProps) {
         />
       )}
       {facts.length > 0 && <p class="detail">{facts.join(" · ")}</p>}
-      <p class="verdict">{decisionText(edge)}</p>
+      <p class={edge.verdict === "denied" || !fault ? "verdict" : "detail"}>{decisionText(edge)}</p>
+      {fault !== undefined && <p class="verdict">{fault.text}</p>}
       {edge.verdict === "per request" && intention !== undefined && (
         <p class="detail">
           {conditionsOf(intention).map((text, at) => (

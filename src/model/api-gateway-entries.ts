@@ -2,6 +2,7 @@
 import { ENTRY_HEAD, ENTRY_TAIL, newest, PassiveHealthCheck } from "./entry-fields.ts";
 import { GatewayTlsConfig, SdsConfig, ServiceTlsConfig } from "./gateway-entries.ts";
 import {
+  alias,
   any,
   bool,
   duration,
@@ -60,8 +61,8 @@ export const ApiGateway = struct("APIGatewayConfigEntry", {
       Protocol: text(),
       TLS: struct("APIGatewayTLSConfiguration", {
         Certificates: list(Reference),
-        MaxVersion: text(),
-        MinVersion: text(),
+        MaxVersion: alias(text(), "tls_max_version"),
+        MinVersion: alias(text(), "tls_min_version"),
         CipherSuites: list(text()),
         SDS: newest(pointer(SdsConfig)),
       }),

@@ -21,6 +21,7 @@ import { ServiceIntentions } from "./intention.ts";
 import { JwtProvider } from "./jwt-provider.ts";
 import { AccessLogsConfig, EnvoyExtension, TransparentProxyConfig } from "./proxy-settings.ts";
 import {
+  alias,
   any,
   bool,
   extension,
@@ -187,7 +188,7 @@ const ExportedServices = struct("ExportedServicesConfigEntry", {
           list(
             struct("ServiceConsumer", {
               Partition: omitEmpty(text()),
-              Peer: omitEmpty(text()),
+              Peer: alias(omitEmpty(text()), "peer_name"),
               SamenessGroup: omitEmpty(text()),
             }),
           ),

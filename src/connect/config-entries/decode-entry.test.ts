@@ -15,3 +15,16 @@ test.each([
     EnvoyExtensions: [{ Arguments: { Config: stored } }],
   });
 });
+
+test.each([
+  [
+    { kind: "exported-services", services: [{ consumers: [{ peer_name: "far" }] }] },
+    { Services: [{ Consumers: [{ Peer: "far" }] }] },
+  ],
+  [
+    { kind: "api-gateway", listeners: [{ tls: { tls_min_version: "a", tls_max_version: "b" } }] },
+    { Listeners: [{ TLS: { MinVersion: "a", MaxVersion: "b" } }] },
+  ],
+])("accepts the other names of fields in %j", (entry, decoded) => {
+  expect(decodeConfigEntry(JSON.stringify(entry))).toMatchObject(decoded);
+});

@@ -55,7 +55,7 @@ const bad = (text: string): RollcallError => new RollcallError("request/bad", te
 const foldName = (name: string): string => name.replaceAll("_", "").toLowerCase();
 
 interface RecordForm {
-  /** The names of the fields by their folded names. */
+  /** The names of the fields by their folded names and aliases. */
   readonly names: ReadonlyMap<string, string>;
   /** Folded names of fields that only agents set. Clients send them back, or with zero values. */
   readonly computed: ReadonlySet<string>;
@@ -68,7 +68,11 @@ function formOf(schema: FieldSchema): RecordForm {
   const known = forms.get(schema);
   if (known !== undefined) return known;
   const form = {
-    names: new Map(Object.keys(schema.properties ?? {}).map((name) => [foldName(name), name])),
+    names: new Map(
+      Object.entries(schema.properties ?? {}).flatMap(([name, field]) =>
+        [name, ...(field["x-alias"] ?? [])].map((one) => [foldName(one), name] as const),
+      ),
+    ),
     computed: new Set(
       Object.keys({
         ...schema["x-wire-only"],

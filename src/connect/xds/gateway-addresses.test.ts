@@ -22,6 +22,10 @@ test.each([
     ["http:10.0.0.1:8080", "http:[::1]:8080"],
   ],
   [{ envoy_gateway_no_default_bind: "true" }, []],
+  [
+    { envoy_mesh_gateway_no_default_bind: true, envoy_mesh_gateway_bind_addresses: { a: any(1) } },
+    ["http:0.0.0.0:8080"],
+  ],
 ])("an ingress gateway with the settings %j has the listeners %j", (config, names) => {
   const tls = { Enabled: false } as IngressListener["tls"];
   const ingress = [{ port: 8080, protocol: "http", tls, services: [] }];

@@ -18,13 +18,17 @@ interface BoundAddress {
 function boundAddresses(service: ProxySnapshot["service"]): readonly BoundAddress[] {
   const { Address, Port, Proxy, TaggedAddresses } = service;
   const { Config } = Proxy;
-  const additional = Object.keys(blockIn(Config, "envoy_gateway_bind_addresses") ?? {}).map(
-    (name) => {
-      const block = blockIn(blockIn(Config, "envoy_gateway_bind_addresses"), name);
-      return { name, address: textIn(block, "address"), port: numberIn(block, "port") ?? Port };
-    },
-  );
-  const tagged = flagIn(Config, "envoy_gateway_bind_tagged_addresses")
+  /** Each setting also has an older name. */
+  const keysOf = (name: string) => [`envoy_gateway_${name}`, `envoy_mesh_gateway_${name}`];
+  const isSet = (name: string): boolean => keysOf(name).some((key) => flagIn(Config, key));
+  const blocks = keysOf("bind_addresses")
+    .map((key) => blockIn(Config, key))
+    .find(Boolean);
+  const additional = Object.keys(blocks ?? {}).map((name) => {
+    const block = blockIn(blocks, name);
+    return { name, address: textIn(block, "address"), port: numberIn(block, "port") ?? Port };
+  });
+  const tagged = isSet("bind_tagged_addresses")
     ? Object.entries(TaggedAddresses ?? {}).map(([name, one]) => ({
         name,
         address: one.Address,
@@ -32,7 +36,7 @@ function boundAddresses(service: ProxySnapshot["service"]): readonly BoundAddres
       }))
     : [];
   const own = { name: "default", address: Address || "0.0.0.0", port: Port };
-  const hasOwn = !flagIn(Config, "envoy_gateway_no_default_bind");
+  const hasOwn = !isSet("no_default_bind");
   const all = [...(hasOwn ? [own] : []), ...tagged, ...additional];
   // A tagged address is often the default one.
   const seen = new Set<string>();

@@ -48,6 +48,11 @@ import type { Verifier } from "../verify/index.ts";
 /** How often the leader checks whether the last server of Consul 1.8 has left. */
 const MIGRATION_INTERVAL_MS = 5000;
 
+export interface MaintainedCa extends CaContext {
+  /** Whether a request has needed the authority, also if its creation has failed. */
+  readonly isLoaded: () => boolean;
+}
+
 export interface LeaderRoutinesOptions {
   readonly platform: Pick<Platform, "clock" | "scheduler" | "random">;
   readonly logger: Logger;
@@ -64,7 +69,7 @@ export interface LeaderRoutinesOptions {
   /** Handles calls for all datacenters. */
   readonly delegate: Delegate;
   /** Undefined if the service mesh is disabled. */
-  readonly ca: CaContext | undefined;
+  readonly ca: MaintainedCa | undefined;
   /** Does nothing after the migration, and while a server prevents it. */
   readonly migrateIntentions: () => Promise<void>;
   readonly verifier: Pick<Verifier, "startDaily" | "isWrong">;
@@ -108,6 +113,7 @@ export class LeaderRoutines {
     // A development agent, and a server that has the CA by default, create it at its first use: they start faster.
     const isUsed = (): boolean =>
       (config.connect.isRequested && !config.devMode) ||
+      ca?.isLoaded() === true ||
       store.view().ca.configuration() !== undefined;
     if (ca !== undefined) {
       scope.use(maintainCa({ clock, logger: logger.named("connect"), ca, isUsed }));

@@ -3,7 +3,8 @@ import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import type { CertificateAuthority, CertificateAuthorityOptions } from "../ca/index.ts";
-import { valueOf, type CaContext } from "../endpoints/index.ts";
+import { valueOf } from "../endpoints/index.ts";
+import type { MaintainedCa } from "../leader/leader-routines.ts";
 import type { Store } from "../state/index.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
 import type { ServerSetup } from "./server-setup.ts";
@@ -39,7 +40,7 @@ function primaryAuthority(
 export function createCaContext(
   setup: ServerSetup,
   { store, raft: { consensus, gates }, writes, delegate }: CaOptions,
-): CaContext | undefined {
+): MaintainedCa | undefined {
   const { platform, config } = setup;
   if (!config.connect.isEnabled) return undefined;
   const logger = setup.logger.named("connect");
@@ -64,6 +65,7 @@ export function createCaContext(
     ));
   return {
     authority,
+    isLoaded: () => loaded !== undefined,
     created: async () => {
       if (store.view().ca.roots().length > 0) return;
       try {

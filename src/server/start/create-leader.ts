@@ -1,14 +1,9 @@
 /** Creates the duties of a leader. They run only while this server leads. */
 import type { Delegate, RpcPool } from "../../rpc/index.ts";
 import type { BackupSchedule } from "../backup/index.ts";
-import {
-  createBootstrapEntries,
-  migrateIntentions,
-  valueOf,
-  type CaContext,
-} from "../endpoints/index.ts";
+import { createBootstrapEntries, migrateIntentions, valueOf } from "../endpoints/index.ts";
 import { LeaderLoop } from "../leader/leader-loop.ts";
-import { initialAutopilot, LeaderRoutines } from "../leader/leader-routines.ts";
+import { initialAutopilot, LeaderRoutines, type MaintainedCa } from "../leader/leader-routines.ts";
 import { enableVirtualIps } from "../leader/virtual-ips.ts";
 import type { Store } from "../state/index.ts";
 import type { Verifier } from "../verify/index.ts";
@@ -23,7 +18,7 @@ interface LeaderOptions {
   readonly rpc: RpcPool;
   /** Handles calls for all datacenters. */
   readonly delegate: Delegate;
-  readonly ca: CaContext | undefined;
+  readonly ca: MaintainedCa | undefined;
   readonly peering: Pick<PeeringParts, "lead"> | undefined;
   readonly verifier: Verifier;
   readonly backups: BackupSchedule | undefined;

@@ -6,6 +6,8 @@ interface EnvoyOptions {
   readonly implementation?: Implementation;
   /** Flags of Envoy itself. */
   readonly envoyFlags?: readonly string[];
+  /** Default: 0, so that no open connection keeps an old listener. `default` passes no flag. */
+  readonly drainTimeS?: number | "default";
 }
 
 /** Starts Envoy for a proxy of the agent at this address. Its admin port is at the same address. */
@@ -13,7 +15,7 @@ export function startEnvoy(
   address: string,
   adminPort: number,
   flags: readonly string[],
-  { implementation = "rollcall", envoyFlags = [] }: EnvoyOptions = {},
+  { implementation = "rollcall", envoyFlags = [], drainTimeS = 0 }: EnvoyOptions = {},
 ): Program {
   return new Program([
     PROGRAMS[implementation],
@@ -26,6 +28,7 @@ export function startEnvoy(
     "--",
     "--concurrency",
     "1",
+    ...(drainTimeS === "default" ? [] : ["--drain-time-s", String(drainTimeS)]),
     ...envoyFlags,
   ]);
 }

@@ -360,7 +360,7 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     enable_script_checks:
       "Enables all script checks, also from the HTTP API. Every client of the API can then run programs.",
     default_intention_policy:
-      "Decision about connections to which no intention applies: `allow` or `deny`. Default: `acl.default_policy`, or `allow` without ACLs. Set it on all agents.",
+      "Decision about connections to which no intention applies: `allow` or `deny`. Default: `acl.default_policy`, which only Envoy follows without ACLs. Set it on all agents.",
     enable_central_service_config:
       "Adds the settings of config entries to the registrations of this agent's proxies.",
     check_update_interval:

@@ -432,12 +432,12 @@ export interface RuntimeConfig {
   readonly watches: readonly Readonly<Record<string, unknown>>[];
 }
 
-/** Returns whether a service may connect to another one if no intention applies. */
+/** Returns whether Envoy admits a source to which no intention applies. As in Consul, the default policy applies also without ACLs. */
 export function allowsConnectionsByDefault({
   acl,
   defaultIntentionPolicy,
 }: Pick<RuntimeConfig, "acl" | "defaultIntentionPolicy">): boolean {
-  return (defaultIntentionPolicy || (acl.enabled ? acl.defaultPolicy : "allow")) === "allow";
+  return (defaultIntentionPolicy || acl.defaultPolicy) === "allow";
 }
 
 /** A configuration with its warnings. */

@@ -1387,7 +1387,7 @@ export interface Settings {
   /** Deprecated name of `acl.enable_token_replication`. Default: false. */
   readonly enable_acl_replication?: boolean;
   readonly acl_enforce_version_8?: boolean;
-  /** Decision about connections to which no intention applies: `allow` or `deny`. Default: `acl.default_policy`, or `allow` without ACLs. Set it on all agents. */
+  /** Decision about connections to which no intention applies: `allow` or `deny`. Default: `acl.default_policy`, which only Envoy follows without ACLs. Set it on all agents. */
   readonly default_intention_policy?: string;
   readonly audit?: {
     /** Writes a JSON line for each write and each denied request to the files of `audit.sink`. Default: false. */

@@ -206,7 +206,7 @@ export const LIMITS = {
     unit: "values",
     code: "request/too-large",
     reason:
-      "All `envoy_…_json` settings of a proxy and its upstreams, which are parsed without a pause. Beyond it, the agent ignores them.",
+      "All `envoy_…_json` settings of a proxy and its upstreams, which are parsed without a pause. Those beyond it count as invalid.",
   },
   intention_rules_size: {
     value: 64 * MIB,

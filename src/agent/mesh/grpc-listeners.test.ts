@@ -142,7 +142,7 @@ test("limits.transparent_proxy_max_services limits the services of a transparent
   expect(agent.lines.join()).toContain("raise limits.transparent_proxy_max_services");
 });
 
-test("a proxy with an invalid setting is configured after its correction", async () => {
+test("a proxy lacks a cluster with an invalid setting until its correction", async () => {
   await using agent = await startTestAgent("");
   const { clock } = agent.platform;
   const db = {
@@ -156,7 +156,8 @@ test("a proxy with an invalid setting is configured after its correction", async
   await clock.until(agent.put("/v1/agent/service/register", WEB));
   await requestClusters(agent, address);
   await clock.until(agent.put("/v1/agent/service/register", web));
-  clock.after(1000, () => void agent.put("/v1/agent/service/register", WEB));
+  expect(await requestClusters(agent, address)).toBe("local_app");
+  await clock.until(agent.put("/v1/agent/service/register", WEB));
   expect(await requestClusters(agent, address)).toBe("local_app db");
 });
 

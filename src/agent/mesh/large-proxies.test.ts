@@ -223,7 +223,7 @@ test("counts a proxy that denies sources because their rules do not fit", async 
   expect([...agent.exceeded]).toEqual(["intention_rules_size"]);
 });
 
-test("a terminating gateway that keeps its listener denies a source with new permissions", async () => {
+test("a terminating gateway that keeps its listener denies unmerged slashes with new permissions", async () => {
   using agent = await agentWithSubsets("terminating-gateway", [""], SMALL_BUDGET_BYTES);
   await agent.write({ Kind: "service-defaults", Name: "api", Protocol: "http" });
   await expectKept(agent, "memory_mesh", () => agent.register(largeInstance(1_000_000)));
@@ -231,12 +231,14 @@ test("a terminating gateway that keeps its listener denies a source with new per
     const Sources = [{ Name: "b", ...source }];
     await agent.write({ Kind: "service-intentions", Name: "api", Sources });
     await agent.upstreams();
-    return [...(agent.received.at(-1)?.extension.values() ?? [])].map(({ version }) => version);
+    const rules = agent.received.at(-1)?.extension.get("authorization-http:api");
+    return Buffer.from(rules?.bytes ?? []).toString("latin1");
   };
-  const denying = await rulesAfter({ Action: "deny" });
-  expect(await rulesAfter({ Action: "allow" })).not.toEqual(denying);
+  // The field `contains` of a StringMatcher, with two bytes.
+  const unmerged = "\x3a\x02//";
+  expect(await rulesAfter({ Action: "allow" })).not.toContain(unmerged);
   const Permissions = [{ Action: "deny", HTTP: { PathPrefix: "/admin" } }];
-  expect(await rulesAfter({ Permissions })).toEqual(denying);
+  expect(await rulesAfter({ Permissions })).toContain(unmerged);
 });
 
 test("a terminating gateway for all services keeps their certificates while instances do not fit", async () => {

@@ -4,27 +4,28 @@
  * The owners of its upstreams decide about their size, and must not keep intentions and certificates from the proxy. So if its services
  * exceed a limit, it keeps their previous resources, and only its own ones are updated.
  */
+import { allowsConnectionsByDefault } from "../../config/index.ts";
 import {
   apiGatewayResources,
   authorizerClusters,
   differsOnlyInInstances,
   encodeEndpoints,
   encodeResources,
-  encodeNextResources,
   faultsOfSettings,
   ingressResources,
   meshGatewayResources,
   nextGeneration,
   sidecarResources,
   terminatingResources,
-  withoutCustomMessages,
+  reportedGenerations,
+  withGenerations,
+  withinValueLimit,
   withSharedSettings,
   encodeOwnResources,
-  denyingPermissions,
-  hasPermissions,
   hasTooManyRules,
   measureRequest,
   type Generation,
+  type Generations,
   type ProxySnapshot,
   type ProxySubscriber,
   type ResourceSet,
@@ -55,8 +56,8 @@ const REBUILD_DELAY_MS = 50;
 /** Other proxies can have released memory by then. */
 const RETRY_MS = 60_000;
 
-/** How long the first configuration waits for services that it could omit, such as those of an unreachable datacenter. */
-const FIRST_WAIT_MS = 10_000;
+/** How long the first configuration, or the change of an upstream, waits for services such as those of an unreachable datacenter. */
+const WAIT_MS = 10_000;
 
 /** Returns why a service cannot have an Envoy. Thousands of streams without a token can wait for the same large registration. */
 export const faultOf = oncePer(findFault);
@@ -75,7 +76,10 @@ function findFault(service: NodeService): Fault | undefined {
 
 export type ProxyRegistration = Pick<ServiceEntry, "service" | "token" | "origin">;
 
-export interface MeshOptions extends Omit<SnapshotContext, "isTooLarge" | "refuse" | "previous"> {
+export interface MeshOptions extends Omit<
+  SnapshotContext,
+  "isTooLarge" | "refuse" | "previous" | "waitsFor"
+> {
   readonly state: Pick<LocalState, "onChange" | "checkPathsOf" | "unconfiguredProxies"> & {
     readonly services: ReadonlyMap<string, ProxyRegistration>;
   };
@@ -90,7 +94,7 @@ export interface ProxyConfigurationOptions extends MeshOptions {
   readonly onUnused: () => void;
 }
 
-type AcceptedSubscriber = Pick<ProxySubscriber, "update">;
+type AcceptedSubscriber = Pick<ProxySubscriber, "update" | "ruleVersions">;
 
 interface Encoded {
   readonly resources: ResourceSet;
@@ -124,13 +128,15 @@ export class ProxyConfiguration implements Disposable {
   readonly #registration: Disposable;
   /** For the encoded resources. */
   readonly #account: Account;
-  /** The services of a terminating gateway whose intentions had permissions when its listener was encoded. */
-  #withPermissions: ReadonlySet<string | undefined> = new Set();
-  /** By the service that a terminating gateway represents; "" for other proxies. */
-  #generations = new Map<string, Generation>();
+  /** Undefined before the first configuration. */
+  #generations: Generations | undefined;
+  /** When the wait for each unknown target ends, by its ID. */
+  #targetWaits: ReadonlyMap<string, number> = new Map();
   /** Undefined before the first configuration, and while the services exceed a limit. */
   #previous: Services | undefined;
   #encoded: Encoded | undefined;
+  /** The resources that Envoys get. */
+  #published: ResourceSet | undefined;
   /** Set while a rebuild waits for its start. */
   #delay: Disposable | undefined;
   #retry: Disposable | undefined;
@@ -138,6 +144,7 @@ export class ProxyConfiguration implements Disposable {
   #isDisposed = false;
   /** Of the last snapshot. */
   #token = "";
+  #isAllowedByDefault = false;
   #faults: ReadonlySet<string> = new Set();
 
   constructor(options: ProxyConfigurationOptions) {
@@ -149,15 +156,18 @@ export class ProxyConfiguration implements Disposable {
     this.#rebuildSoon();
   }
 
-  /** Reads everything again if the agent has got another token for the registration. */
-  followToken(): void {
-    const entry = this.#options.state.services.get(this.#options.id);
-    if (entry !== undefined && tokenOf(this.#options, entry) !== this.#token) this.#rebuildSoon();
+  /** Reads everything again if the agent has got another token for the registration, or another default policy. */
+  followConfig(): void {
+    const { state, id, config } = this.#options;
+    const entry = state.services.get(id);
+    const hasOtherToken = entry !== undefined && tokenOf(this.#options, entry) !== this.#token;
+    const hasOtherPolicy = allowsConnectionsByDefault(config()) !== this.#isAllowedByDefault;
+    if (hasOtherToken || hasOtherPolicy) this.#rebuildSoon();
   }
 
   subscribe(subscriber: AcceptedSubscriber): Disposable {
     this.#subscribers.add(subscriber);
-    if (this.#encoded !== undefined) subscriber.update(this.#encoded.resources);
+    if (this.#published !== undefined) subscriber.update(this.#published);
     return {
       [Symbol.dispose]: () => {
         this.#subscribers.delete(subscriber);
@@ -209,8 +219,9 @@ export class ProxyConfiguration implements Disposable {
     // An Envoy can have a configuration from before a restart of the agent. It closes the connections of all that the first one omits.
     const last = this.#encoded?.resources;
     if (last === undefined && state.unconfiguredProxies.has(id)) return;
-    const { snapshot, refusal } = this.#readSnapshot(entry);
-    if (snapshot === undefined) return;
+    const read = this.#readSnapshot(entry);
+    if (read === undefined) return;
+    const { snapshot, refusal, generations } = read;
     const mustWait = refusal === undefined && this.#mustWaitForServices();
     if (mustWait && last === undefined) return;
     if ((snapshot.identities ?? [snapshot]).some(hasTooManyRules)) {
@@ -225,22 +236,29 @@ export class ProxyConfiguration implements Disposable {
       if (!(error instanceof LimitError)) throw error;
       this.#refuseServices(error);
     }
-    const kept = this.#encoded?.authorizers ?? [];
-    encoded ??= yield* this.#withValidSettings(this.#forKeptListener(snapshot), function* (valid) {
-      const authorizers = new Map([...authorizerClusters(valid), ...kept]);
-      const resources = yield* encodeOwnResources({ ...valid, authorizers }, resourcesOf, last);
-      return { resources, authorizers };
-    });
+    if (encoded === undefined) {
+      const kept = this.#encoded?.authorizers ?? [];
+      const authorizers = new Map([...authorizerClusters(snapshot), ...kept]);
+      const own = { ...snapshot, authorizers };
+      const resources = yield* encodeOwnResources(own, resourcesOf, last, this.#logInvalid);
+      encoded = { resources, authorizers };
+    }
     this.#encoded = encoded;
-    for (const subscriber of this.#subscribers) subscriber.update(encoded.resources);
+    this.#generations = generations;
+    this.#published = withGenerations(encoded.resources, generations);
+    for (const subscriber of this.#subscribers) subscriber.update(this.#published);
   }
+
+  readonly #logInvalid = (error: unknown): void => {
+    const { id: proxy, logger } = this.#options;
+    const text = "A proxy keeps the last version of an invalid resource: correct its settings";
+    logger.error(text, { proxy, error: messageOf(error) });
+  };
 
   /** Logs each fault once, when it appears. */
   #logFaults(snapshot: ProxySnapshot): void {
     const { id: proxy, logger } = this.#options;
-    // Extensions look at the clusters of upstreams, whose custom messages can be invalid.
-    const valid = snapshot.extensions?.length ? withoutCustomMessages(snapshot) : snapshot;
-    const faults = new Set(faultsOfSettings(valid));
+    const faults = new Set(faultsOfSettings(snapshot));
     for (const error of faults) {
       if (this.#faults.has(error)) continue;
       logger.error("A proxy cannot apply a setting: correct or remove it", { proxy, error });
@@ -248,30 +266,33 @@ export class ProxyConfiguration implements Disposable {
     this.#faults = faults;
   }
 
-  /** The listener of a terminating gateway merges slashes only for services that had permissions. For others, `//admin` would pass new ones. */
-  #forKeptListener(snapshot: ProxySnapshot): ProxySnapshot {
-    const identities = snapshot.identities?.map((one) =>
-      this.#withPermissions.has(one.identity) ? one : denyingPermissions(one),
-    );
-    return identities === undefined ? snapshot : { ...snapshot, identities };
-  }
-
   /** With a refusal, the snapshot lacks services. */
-  #readSnapshot(entry: ProxyRegistration): {
-    readonly snapshot?: ProxySnapshot;
-    readonly refusal?: LimitError | undefined;
-  } {
-    const { state, id, config } = this.#options;
+  #readSnapshot(
+    entry: ProxyRegistration,
+  ):
+    | { snapshot: ProxySnapshot; refusal: LimitError | undefined; generations: Generations }
+    | undefined {
+    const { state, id, config, clock, limitLog } = this.#options;
     const dependencies = this.#dependencies;
     this.#token = tokenOf(this.#options, entry);
+    this.#isAllowedByDefault = allowsConnectionsByDefault(config());
     using previous = new PreviousUpstreams(this.#previous ?? { upstreams: [] });
     let refusal: LimitError | undefined;
+    const now = clock.now();
+    const targetWaits = new Map<string, number>();
     const context: SnapshotContext = {
       ...this.#options,
       previous,
       isTooLarge: () => dependencies.isTooLarge,
       refuse: (error) => (refusal = error),
+      waitsFor: (target) => {
+        const endsAt = this.#targetWaits.get(target) ?? now + WAIT_MS;
+        targetWaits.set(target, endsAt);
+        return now < endsAt;
+      },
     };
+    const [envoy] = this.#subscribers;
+    const known = this.#generations ?? reportedGenerations(envoy?.ruleVersions ?? new Map());
     const generations = new Map<string, Generation>();
     const snapshot = dependencies.run(() =>
       readSnapshot(
@@ -279,24 +300,29 @@ export class ProxyConfiguration implements Disposable {
         entry,
         (key, source) => dependencies.read(key, source),
         ({ identity = "", ...access }) => {
-          const generation = nextGeneration(this.#generations.get(identity), access);
+          const generation = nextGeneration(known.get(identity), access);
           generations.set(identity, generation);
           return generation.id;
         },
       ),
     );
-    if (snapshot === undefined) return {};
-    this.#generations = generations;
+    if (snapshot === undefined) return undefined;
+    this.#targetWaits = targetWaits;
+    const ends = [...targetWaits.values()].filter((endsAt) => endsAt > now);
+    if (ends.length > 0) this.#rebuildAfter(ends.reduce((a, b) => Math.min(a, b)) - now);
+    const fitting = withinValueLimit(snapshot);
+    if (fitting !== snapshot)
+      limitLog.exceeded("envoy_json_values", id, "the settings beyond it are invalid");
     if (dependencies.isTooLarge) refusal ??= tooLarge();
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
-    return { snapshot: { ...snapshot, checks }, refusal };
+    return { snapshot: { ...fitting, checks }, refusal, generations };
   }
 
   /** Reports whether the proxy waits for unknown services, because there are no previous ones to replace them. */
   #mustWaitForServices(): boolean {
     if (this.#previous !== undefined || !this.#dependencies.hasUnknownValues) return false;
     const now = this.#options.clock.now();
-    this.#waitEndsAt ??= now + FIRST_WAIT_MS;
+    this.#waitEndsAt ??= now + WAIT_MS;
     if (now < this.#waitEndsAt) this.#rebuildAfter(this.#waitEndsAt - now);
     return now < this.#waitEndsAt;
   }
@@ -318,43 +344,18 @@ export class ProxyConfiguration implements Disposable {
 
   /** @throws {LimitError} if the resources do not fit into memory, or their names into a request of Envoy */
   *#encodeAll(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
-    const encoded = yield* this.#withValidSettings(snapshot, (valid) =>
-      this.#encode(valid, resourcesOf),
-    );
+    const encoded = yield* this.#encode(snapshot, resourcesOf);
     // During a change, Envoy has the old and the new names.
     if (2 * measureRequest(encoded.resources) > LIMITS.xds_request_size.value) {
       throw new LimitError("xds_request_size", "an Envoy could not list all clusters of the proxy");
     }
     if (!this.#account.resize(measureResources(encoded.resources))) throw this.#account.exceeded();
     this.#previous = snapshot;
-    this.#withPermissions = new Set(
-      snapshot.identities?.filter(hasPermissions).map((one) => one.identity),
-    );
     return encoded;
   }
 
-  /** @throws if a setting has a value that Envoy's messages cannot contain. The last resources stay in use then. */
-  *#withValidSettings(
-    snapshot: ProxySnapshot,
-    encode: (snapshot: ProxySnapshot) => Steps<Encoded>,
-  ): Steps<Encoded> {
-    try {
-      return yield* encode(snapshot);
-    } catch (error) {
-      if (error instanceof LimitError && error.limit !== "envoy_json_values") throw error;
-      // The proxy must still get new intentions and certificates.
-      const { id: proxy, logger, limitLog } = this.#options;
-      limitLog.report(error, proxy);
-      logger.error("Ignoring all envoy_..._json settings of a proxy: correct the invalid one", {
-        proxy,
-        error: messageOf(error),
-      });
-    }
-    return yield* encode(withoutCustomMessages(snapshot));
-  }
-
   *#encode(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
-    const { id: proxy, logger, memory, recent } = this.#options;
+    const { memory, recent } = this.#options;
     const last = this.#encoded;
     // Most changes concern only instances.
     if (last?.snapshot !== undefined && differsOnlyInInstances(last.snapshot, snapshot)) {
@@ -368,16 +369,10 @@ export class ProxyConfiguration implements Disposable {
     const maxBytes = memory.poolBytes("mesh");
     if (memoryUpTo({ ...messages, extension: [] }, maxBytes) > maxBytes) throw tooLarge();
     let isComplete = true;
-    const onInvalid = (error: unknown): void => {
+    const resources = yield* encodeResources(messages, last?.resources, (error) => {
       isComplete = false;
-      logger.error("A proxy keeps its clusters and routes: correct the settings of its upstreams", {
-        proxy,
-        error: messageOf(error),
-      });
-    };
-    const resources = yield* last === undefined
-      ? encodeResources(messages)
-      : encodeNextResources(messages, last.resources, onInvalid);
+      this.#logInvalid(error);
+    });
     return {
       resources,
       authorizers: authorizerClusters(snapshot),

@@ -161,6 +161,16 @@ test("a connected proxy reads with a new token of the agent within ten seconds",
   expect([...used]).toEqual(["", "new"]);
 });
 
+test("a connected proxy follows a reloaded default policy within ten seconds", async () => {
+  using agent = await agentWith(TRANSPARENT);
+  agent.state.markConfigured(TRANSPARENT.ID);
+  agent.connect();
+  await agent.upstreams();
+  agent.setDefaultPolicy("deny");
+  await agent.clock.run(10_000);
+  expect(agent.received.at(-1)?.extension).not.toEqual(agent.received[0]?.extension);
+});
+
 test.each(KINDS)("the slow filters of subsets run in portions: %s", async (kind) => {
   const filters = Array.from({ length: 30 }, (_, at) => `t${at} not in Service.Tags`);
   using agent = await agentWithSubsets(kind, filters);

@@ -75,7 +75,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
         accepted = entry.service;
         subscriber.accept();
         subscription = this.#configurationOf(proxy.id, entry.service).subscribe(subscriber);
-      } else this.#proxies.get(proxy.id)?.followToken();
+      } else this.#proxies.get(proxy.id)?.followConfig();
     };
     const registration = state.onChange(proxy.id, () => {
       const entry = state.services.get(proxy.id);

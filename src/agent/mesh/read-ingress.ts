@@ -4,7 +4,7 @@ import { ingressSettings } from "../../connect/proxy-config/index.ts";
 import type { IngressListener } from "../../connect/xds/index.ts";
 import type { IngressGateway, NodeService } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
-import { readRequiredQuery, readServiceNames } from "./proxy-sources.ts";
+import { readRequiredQuery } from "./proxy-sources.ts";
 import { readUpstream, upstreamNamed, type Read, type SnapshotContext } from "./read-upstream.ts";
 
 export interface Ingress {
@@ -29,8 +29,10 @@ export function readIngress(
   if (entry === null) return { listeners: [], dnsNames: [] };
   const declared = entry.Listeners ?? [];
   const hasWildcard = declared.some(({ Services }) => Services?.some((one) => one.Name === ALL));
-  const allNames = hasWildcard ? readServiceNames(context, Token, read) : [];
-  if (allNames === undefined) return undefined;
+  const covered = hasWildcard
+    ? readCovered(context, Name, Token, read)
+    : new Map<number, string[]>();
+  if (covered === undefined) return undefined;
   const listeners = declared.map(({ Port: port, Protocol, TLS, Services }): IngressListener => {
     const protocol = Protocol || "tcp";
     const tls = listenerTls(entry.TLS, TLS);
@@ -48,8 +50,8 @@ export function readIngress(
       // Thousands of listeners can each have a wildcard for thousands of services.
       if (context.isTooLarge()) return [];
       // A service with settings of its own must not appear twice: Envoy refuses repeated hosts.
-      const others = allNames.filter((name) => !named.has(name));
-      return others.flatMap(reach).filter((one) => isReachableBy(protocol, one));
+      const others = (covered.get(port) ?? []).filter((name) => !named.has(name));
+      return others.flatMap(reach).filter(({ upstream }) => upstream.chain.Protocol === protocol);
     });
     return { port, protocol, tls, services };
   });
@@ -60,10 +62,22 @@ export function readIngress(
 
 type IngressService = IngressListener["services"][number];
 
-/** Reports whether a service is in the mesh, and has this protocol. */
-function isReachableBy(protocol: string, { upstream }: IngressService): boolean {
-  const { chain, instances } = upstream;
-  return chain.Protocol === protocol && [...instances.values()].some(({ length }) => length > 0);
+/** Returns the services that the wildcard of each port covers, from the list of `/v1/catalog/gateway-services`. */
+function readCovered(
+  context: SnapshotContext,
+  ServiceName: string,
+  Token: string,
+  read: Read,
+): ReadonlyMap<number, readonly string[]> | undefined {
+  const query = { ...DEFAULT_QUERY, Token, ServiceName };
+  const answer = readRequiredQuery(context, "Catalog.GatewayServices", query, read);
+  const byPort = new Map<number, string[]>();
+  for (const { FromWildcard, GatewayKind, Port, Service } of answer?.Services ?? []) {
+    if (!FromWildcard || GatewayKind !== "ingress-gateway") continue;
+    if (!byPort.has(Port)) byPort.set(Port, []);
+    byPort.get(Port)?.push(Service.Name);
+  }
+  return answer && byPort;
 }
 
 function dnsNamesOf(

@@ -23,6 +23,8 @@ export interface SnapshotContext extends SourceOptions {
   readonly isTooLarge: () => boolean;
   /** Marks the snapshot as incomplete, so that the proxy keeps its previous services. */
   readonly refuse: (error: LimitError) => void;
+  /** Reports whether a change still waits for the target with this ID, which is not known. */
+  readonly waitsFor: (target: string) => boolean;
   /** Valid only while the snapshot is read. */
   readonly previous: PreviousUpstreams;
   readonly config: () => Pick<
@@ -63,7 +65,7 @@ export const upstreamNamed = (DestinationName: string): Upstream => ({
 
 const NO_INSTANCES: readonly CheckServiceNode[] = [];
 
-/** Reads how a proxy reaches a service. Returns undefined until everything is known. */
+/** Reads how a proxy reaches a service. Returns undefined while the previous upstream stays in use, or there is none. */
 export function readUpstream(
   context: SnapshotContext,
   upstream: Upstream,
@@ -76,8 +78,8 @@ export function readUpstream(
     const chain = singleTargetChain(upstream, context.config().datacenter, target);
     const found = readTargets(context, upstream, chain, Token, read);
     // The peer decides about the protocol.
-    const Protocol = found?.peered?.get(ONLY_TARGET)?.protocol ?? "";
-    return found && { ...found, chain: { ...found.chain, Protocol } };
+    const Protocol = found?.peered?.get(ONLY_TARGET)?.protocol;
+    return found && Protocol ? { ...found, chain: { ...found.chain, Protocol } } : undefined;
   }
   const timeoutMs = numberIn(Config, "connect_timeout_ms") ?? 0;
   const request = {
@@ -92,7 +94,10 @@ export function readUpstream(
   return chain && readTargets(context, upstream, chain, Token, read);
 }
 
-/** Reads the instances of all targets of a chain. Returns undefined until they are known. */
+/**
+ * Reads the instances of all targets of a chain. A target that cannot be read affects only itself: it keeps its last instances, or has
+ * none. Returns undefined while a changed chain waits for a new target.
+ */
 export function readTargets(
   context: SnapshotContext,
   upstream: Upstream,
@@ -101,8 +106,27 @@ export function readTargets(
   read: Read,
 ): UpstreamSnapshot | undefined {
   const targets = Object.values(chain.Targets ?? {});
-  const known = targets.flatMap((target) => readTarget(context, target, Token, read) ?? []);
-  return known.length === targets.length ? upstreamWith(upstream, chain, known) : undefined;
+  const found = targets.map((target) => readTarget(context, target, Token, read));
+  if (found.every((one) => one !== undefined)) return upstreamWith(upstream, chain, found);
+  if (context.isTooLarge()) return undefined;
+  const previous = context.previous.reuse(upstream);
+  const added = targets.filter(
+    ({ ID }, at) => previous && !found[at] && !previous.chain.Targets?.[ID],
+  );
+  if (added.filter(({ ID }) => context.waitsFor(ID)).length > 0) return undefined;
+  const known = targets.flatMap((target, at) => {
+    const last = found[at] ?? (previous && targetIn(previous, target.ID));
+    // A target in a peer gets its name from `peeredTarget`.
+    const needsName = target.Peer !== "" && upstream.DestinationPeer === "";
+    return last ?? (needsName ? peeredTarget(target, null, [], () => []) : []);
+  });
+  return upstreamWith(upstream, chain, known);
+}
+
+function targetIn(upstream: UpstreamSnapshot, id: string): ReachedTarget | undefined {
+  const [target, instances] = [upstream.chain.Targets?.[id], upstream.instances.get(id)];
+  const peered = upstream.peered?.get(id);
+  return target && instances && { target, instances, ...(peered && { peered }) };
 }
 
 export function upstreamWith(
@@ -116,7 +140,12 @@ export function upstreamWith(
   );
   if (peered.size === 0) return { upstream, chain, instances };
   const Targets = Object.fromEntries(targets.map(({ target }) => [target.ID, target]));
-  return { upstream, chain: { ...chain, Targets }, instances, peered };
+  return {
+    upstream,
+    chain: { ...chain, Targets: { ...chain.Targets, ...Targets } },
+    instances,
+    peered,
+  };
 }
 
 function readTarget(

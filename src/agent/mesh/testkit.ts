@@ -143,6 +143,9 @@ export async function agentWith(
     setDefaultToken(token: string): void {
       config = { ...config, tokens: { ...config.tokens, default: token } };
     },
+    setDefaultPolicy(defaultPolicy: "allow" | "deny"): void {
+      config = { ...config, acl: { ...config.acl, defaultPolicy } };
+    },
     instanceLists,
     countRunning: (method: MethodName) =>
       [...running].filter((one) => one.method === method).length,

@@ -22,11 +22,8 @@ import { readProxySelection } from "./proxy-selection.ts";
 
 /** Interval at which the command checks whether Envoy has read its file, and the time after which it is removed anyway. */
 const READ_CHECK = { everyMs: 100, forMs: 30_000 } as const;
-/**
- * Envoy closes the connections of a listener that was replaced after this time. The agent replaces a listener only if a source
- * may not connect to the service anymore, or if its address changes.
- */
-const ENVOY_ARGS = ["--drain-time-s", "0", "--drain-strategy", "immediate"] as const;
+/** With `immediate`, a replaced listener closes each HTTP connection after its next response. By default, one can serve many more with the old filters. */
+const DRAIN_STRATEGY = "--drain-strategy";
 
 const Service = struct("AgentService", {
   ID: text(),
@@ -383,7 +380,9 @@ async function runEnvoy(
     // Consul replaces its process with Envoy, which ignores SIGHUP, and reopens its access logs after SIGUSR1.
     using _hangup = context.onSignal("SIGHUP", () => running?.kill("SIGHUP"));
     using _reopen = context.onSignal("SIGUSR1", () => running?.kill("SIGUSR1"));
-    const given = ["--config-path", path, "--use-dynamic-base-id", ...ENVOY_ARGS, ...args];
+    // Envoy refuses a flag that is given twice.
+    const draining = args.includes(DRAIN_STRATEGY) ? [] : [DRAIN_STRATEGY, "immediate"];
+    const given = ["--config-path", path, "--use-dynamic-base-id", ...draining, ...args];
     const child = await startProgram(context, {
       argv: [binary, ...given],
       env: {},

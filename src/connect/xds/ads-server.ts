@@ -34,6 +34,8 @@ export interface ProxySubscriber {
   /** Called when the proxy is registered, and the token allows to configure it. */
   accept(): void;
   update(resources: ResourceSet): void;
+  /** The versions of the rules that the Envoy has, by their names. */
+  readonly ruleVersions?: ReadonlyMap<string, string>;
   /** Ends the subscription. */
   refuse(status: Status, message: string): void;
 }
@@ -113,6 +115,10 @@ class AdsCall implements CallHandler, ProxySubscriber {
   update(resources: ResourceSet): void {
     this.#stream.update(resources);
     this.#respondSoon();
+  }
+
+  get ruleVersions(): ReadonlyMap<string, string> {
+    return this.#stream.ruleVersions;
   }
 
   refuse(status: Status, message: string): void {

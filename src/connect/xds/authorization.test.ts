@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { authorizationConfig, nextGeneration } from "./authorization.ts";
+import { authorizationConfig } from "./authorization.ts";
+import { nextGeneration } from "./generations.ts";
 import type { SourceIntention } from "./proxy-snapshot.ts";
 
 test("denies all further sources once the rules are too large, despite a wildcard", () => {
@@ -51,4 +52,11 @@ test("denies the TCP connections of a source that needs a JWT, and closes its op
   expect(JSON.stringify(authorizationConfig("tcp", restricted))).not.toContain("intention-0");
   const first = nextGeneration(undefined, access);
   expect(nextGeneration(first, restricted).id).not.toBe(first.id);
+});
+
+test("starts a new generation if a source loses the access that it has just got", () => {
+  const access = { intentions: [], isAllowedByDefault: false, trustDomain: "t" };
+  const first = nextGeneration(undefined, access);
+  const wider = nextGeneration(first, { ...access, isAllowedByDefault: true });
+  expect(nextGeneration(wider, access).id).not.toBe(first.id);
 });

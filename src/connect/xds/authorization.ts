@@ -2,9 +2,8 @@
  * Intentions as rules of Envoy's RBAC filters. Envoy evaluates them for each connection, or for each HTTP request.
  *
  * The filter gets its rules as a resource of its own, so that a new intention does not replace the listener: Envoy would
- * close all connections then. Only if a source loses its access, they must close. `nextGeneration` tells when.
+ * close all connections then. Only if a source loses its access, they must close: see generations.ts.
  */
-import { createHash } from "node:crypto";
 import { LIMITS, memoryUpTo } from "../../limits/index.ts";
 import { foldCase, oncePer, requiresJwt } from "../../model/index.ts";
 import { measurePermissions } from "../intentions/index.ts";
@@ -29,6 +28,9 @@ export type Access = Pick<
 /** Names a filter and the resource with its configuration. */
 const nameOf = (layer: keyof typeof FILTERS, identity?: string): string =>
   identity === undefined ? `authorization-${layer}` : `authorization-${layer}:${identity}`;
+
+/** Returns the identity in the name of such a resource; "" if it has none. */
+export const identityOfRules = (name: string): string => name.replace(/^[^:]*:?/, "");
 
 /** The filter in a listener. @param identity that of the `ProxySnapshot` */
 export const authorizationFilter = (layer: keyof typeof FILTERS, identity?: string): Message => ({
@@ -88,14 +90,6 @@ export const hasPermissions = oncePer(({ intentions }: Pick<ProxySnapshot, "inte
   intentions.some(({ Permissions }) => (Permissions ?? []).length > 0),
 );
 
-/** Returns the access with `deny` for each source that has permissions. */
-export const denyingPermissions = <T extends Pick<Access, "intentions">>(access: T): T => ({
-  ...access,
-  intentions: access.intentions.map((one) =>
-    (one.Permissions ?? []).length > 0 ? { ...one, Action: "deny", Permissions: null } : one,
-  ),
-});
-
 /** Returns the deciding intentions for this cluster, and for each peer that may connect. A local `*` does not apply to peers. */
 function intentionsByOrigin(access: Access): ReadonlyMap<string, readonly SourceIntention[]> {
   const peers = new Map([[access.trustDomain, [""]]]);
@@ -149,8 +143,11 @@ function allowedRequests(
       : [],
   );
   if (isAllowedByDefault) allowed.push(allOf([{ any: true }], matchers));
-  return allowed.length === 0 ? undefined : { or_rules: { rules: allowed } };
+  return allowed.length === 0 ? undefined : allOf([{ or_rules: { rules: allowed } }], [UNMERGED]);
 }
+
+/** Listeners merge slashes only while there are permissions. On a connection from before, `//admin` would pass a refusal of `/admin`. */
+const UNMERGED: Message = { url_path: { path: { contains: "//" } } };
 
 /** Matches requests that all of the first matchers match, and none of the others. */
 const allOf = (matchers: readonly Message[], except: readonly Message[]): Message => ({
@@ -167,27 +164,14 @@ function requestMatcher(http: HttpPermission): Message {
   return rules.length === 0 ? { any: true } : { and_rules: { rules } };
 }
 
-/** The access that open connections were accepted with. */
-export interface Generation {
-  readonly access: Access;
-  readonly id: string;
-}
+/** Returns a text that differs if a source has another access. */
+export const describeAccess = (access: Access): string =>
+  JSON.stringify(
+    [...intentionsByOrigin(access)].map(([origin, all]) => [origin, [...accessBySource(all)]]),
+  );
 
-/**
- * Returns the same generation as long as every source keeps the access that it had. A new one closes all open connections.
- * An agent that restarts continues the generation if the intentions have not changed since.
- */
-export function nextGeneration(previous: Generation | undefined, access: Access): Generation {
-  if (previous !== undefined && !losesAccess(previous.access, access)) {
-    return { id: previous.id, access };
-  }
-  const content = JSON.stringify([[...intentionsByOrigin(access)], access.isAllowedByDefault]);
-  return { id: createHash("sha256").update(content).digest("hex").slice(0, 8), access };
-}
-
-function losesAccess(before: Access, after: Access): boolean {
-  const parts = ["intentions", "isAllowedByDefault", "trustBundles"] as const;
-  if (parts.every((part) => before[part] === after[part])) return false;
+/** Reports whether a source may have lost a part of its access. */
+export function losesAccess(before: Access, after: Access): boolean {
   const current = intentionsByOrigin(after);
   return [...intentionsByOrigin(before)].some(([origin, old]) =>
     losesAccessOfOrigin(accessBySource(old), accessBySource(current.get(origin) ?? [])),

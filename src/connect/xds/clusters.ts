@@ -2,12 +2,12 @@
 import { spiffeUri } from "../csr/index.ts";
 import { ipVersion } from "../../go/index.ts";
 import {
-  oncePer,
   type DiscoveryNode,
   type DiscoveryTarget,
   type ServiceAddress,
 } from "../../model/index.ts";
-import { parseTyped, typed, type Message, type TypedMessage } from "./messages.ts";
+import { customMessage } from "./custom-messages.ts";
+import { typed, type Message, type TypedMessage } from "./messages.ts";
 import {
   settingsIn,
   durationIn,
@@ -15,7 +15,6 @@ import {
   milliseconds,
   numberIn,
   protocolIn,
-  textIn,
 } from "./proxy-settings.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { balancing } from "./load-balancing.ts";
@@ -39,11 +38,12 @@ export function isDefaultChain({ chain }: UpstreamSnapshot): boolean {
   return chain.Nodes?.[chain.StartNode]?.Resolver?.Default === true;
 }
 
-/** Returns the cluster of an upstream's settings; undefined if there is none. */
-const customCluster = oncePer((snapshot: UpstreamSnapshot): TypedMessage | undefined => {
-  const json = textIn(snapshot.upstream.Config, "envoy_cluster_json");
-  return json === "" || !isDefaultChain(snapshot) ? undefined : parseTyped(CLUSTER, json);
-});
+/** Returns the cluster of an upstream's settings; undefined without a valid one. */
+function customCluster(snapshot: UpstreamSnapshot): TypedMessage | undefined {
+  const custom =
+    isDefaultChain(snapshot) && customMessage(snapshot.upstream.Config, "envoy_cluster_json");
+  return typeof custom === "object" ? custom : undefined;
+}
 
 /** The name of a resolver's cluster. It differs between upstreams whose settings change the chain. */
 export function clusterName(snapshot: UpstreamSnapshot, targetId: string): string {
@@ -155,8 +155,10 @@ const failoverCluster = (name: string, targets: readonly TargetCluster[]): Typed
 /** The service itself, beside the proxy. */
 export function localCluster({ service }: ProxySnapshot): TypedMessage {
   const { Proxy } = service;
-  const custom = textIn(Proxy.Config, "envoy_local_cluster_json");
-  if (custom !== "") return parseTyped(CLUSTER, custom);
+  const custom = customMessage(Proxy.Config, "envoy_local_cluster_json");
+  if (typeof custom === "object") return custom;
+  // The standard cluster could bypass what the custom one leads to, such as TLS or another proxy.
+  if (custom !== undefined) return typed(CLUSTER, { name: LOCAL_APP, type: "STATIC" });
   const { LocalServiceSocketPath: path } = Proxy;
   const address =
     path === ""

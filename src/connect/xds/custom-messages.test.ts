@@ -1,6 +1,7 @@
 /** Settings that contain messages of Envoy (Consul docs: "Advanced Configuration"). */
 import { expect, test } from "vitest";
-import { encodeResources, sidecarResources, withoutCustomMessages } from "./proxy-resources.ts";
+import { encodeResources, sidecarResources } from "./proxy-resources.ts";
+import { faultsOfSettings } from "./shared-settings.ts";
 import { Mesh, runSteps, sidecarOf, upstreamTo } from "./testkit.ts";
 
 const jsonOf = (type: string, message: object): string =>
@@ -42,10 +43,10 @@ test.each([
     jsonOf("listener.v3.Listener", { a: Array.from({ length: 3000 }, () => ({ 1023: 0 })) }),
     /too many keys that are integers/,
   ],
-])("refuses a setting with %s", async (_, json, error) => {
+])("closes the listener of a setting with %s, and names the fault", async (_, json, error) => {
   const mesh = await Mesh.create(1_767_225_600_000);
   const proxy = sidecarOf("web", { Config: { envoy_public_listener_json: json } });
   const snapshot = mesh.snapshot(proxy);
-  expect(() => sidecarResources(snapshot)).toThrow(error);
-  expect(sidecarResources(withoutCustomMessages(snapshot)).listener).toHaveLength(1);
+  expect(faultsOfSettings(snapshot)).toEqual([expect.stringMatching(error)]);
+  expect(sidecarResources(snapshot).listener[0]?.["filter_chains"]).toEqual([{ filters: [] }]);
 });

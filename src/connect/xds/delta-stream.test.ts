@@ -225,3 +225,25 @@ test("counts the requests that wait for the check of their token", () => {
   start("outsider", { resource_names_subscribe: ["x".repeat(100_000)] });
   expect(retained[0]).toBeGreaterThan(100_000);
 });
+
+test("responds to the first request for all clusters, also if there are none", () => {
+  const envoy = new TestEnvoy();
+  envoy.update({ listener: "l@1" });
+  expect(envoy.request("cluster")).toBe("cluster:");
+  expect(envoy.answer()).toBe("");
+  expect(envoy.request("listener")).toBe("listener: l@1");
+});
+
+test("sends the resources of a refused response again in halves, until the invalid one is alone", () => {
+  const envoy = new TestEnvoy();
+  envoy.request("listener");
+  envoy.update({ listener: "old@1" });
+  envoy.answer();
+  expect(envoy.update({ listener: "a@1 bad@1 c@1" })).toBe("listener: a@1 bad@1 c@1 -old");
+  expect(envoy.answer("invalid")).toBe("listener: -old");
+  expect(envoy.answer()).toBe("listener: a@1 bad@1");
+  expect(envoy.answer("invalid")).toBe("listener: a@1");
+  expect(envoy.answer()).toBe("listener: bad@1");
+  expect(envoy.answer("invalid")).toBe("listener: c@1");
+  expect(envoy.answer()).toBe("");
+});

@@ -9,7 +9,8 @@
  *   2. A resource is sent after those that it refers to: listeners and routes wait until all others are acknowledged, and
  *      clusters are removed last. So no request is sent to a missing cluster. Endpoints do not wait: Envoy acknowledges a
  *      cluster only when it has them.
- *   3. A refused resource is sent again only after it has changed.
+ *   3. A refused resource is sent again only after it has changed. Envoy refuses whole responses, so one with several resources is
+ *      sent again in halves: an invalid resource affects only itself.
  */
 import { entriesOf } from "../../model/index.ts";
 
@@ -46,6 +47,8 @@ const REFERENCED: ReadonlySet<ResourceType> = new Set([
 ]);
 /** Version of a resource that Envoy requests by name, but that does not exist: Envoy waits until it is told so. */
 const MISSING = "";
+/** Version of a resource that Envoy may have refused only together with another one. */
+const UNCERTAIN = "?";
 /** Envoy requests all resources of these types. */
 const WILDCARD: ReadonlySet<ResourceType> = new Set(["cluster", "listener"]);
 
@@ -87,6 +90,19 @@ interface Subscription {
   readonly sent: Map<string, string>;
   /** Nonce of the response that is not acknowledged yet. */
   pending: string | undefined;
+  /** The names in the last response; undefined before the first one. */
+  last?: { readonly changed: readonly string[]; readonly removed: readonly string[] };
+  /** The parts of refused responses that are still to be sent. */
+  readonly parts: (readonly string[])[];
+}
+
+function splitRefused({ last, parts, sent }: Subscription): void {
+  const { changed = [], removed = [] } = last ?? {};
+  if (changed.length === 0 || changed.length + removed.length === 1) return;
+  for (const name of [...changed, ...removed]) sent.set(name, UNCERTAIN);
+  const half = Math.ceil(changed.length / 2);
+  // A new listener can have the address of a removed one.
+  parts.unshift(removed, changed.slice(0, half), changed.slice(half));
 }
 
 export class DeltaStream {
@@ -103,11 +119,17 @@ export class DeltaStream {
     const subscription = this.#subscribe(type, request);
     if (subscription.pending !== request.response_nonce) return undefined;
     subscription.pending = undefined;
+    if (request.error_detail) splitRefused(subscription);
     return request.error_detail?.message;
   }
 
   update(resources: ResourceSet): void {
     this.#resources = resources;
+  }
+
+  /** The versions of the rules that Envoy has, by their names. Until the first update, these are the ones that it has reported. */
+  get ruleVersions(): ReadonlyMap<string, string> {
+    return this.#subscriptions.get("extension")?.sent ?? new Map<string, string>();
   }
 
   /** Whether Envoy has acknowledged everything. */
@@ -135,6 +157,7 @@ export class DeltaStream {
         names: new Set(),
         sent: new Map(entriesOf(request.initial_resource_versions)),
         pending: undefined,
+        parts: [],
       };
       this.#subscriptions.set(type, subscription);
       for (const [name, version] of subscription.sent) {
@@ -163,7 +186,12 @@ export class DeltaStream {
         const subscription = this.#subscriptions.get(type);
         if (subscription === undefined || subscription.pending !== undefined) continue;
         if (!REFERENCED.has(type) && this.#isPending(REFERENCED)) continue;
-        const response = this.#changes(type, subscription, removes || !REFERENCED.has(type));
+        let response: DeltaResponse | undefined;
+        let part: readonly string[] | undefined;
+        do {
+          part = subscription.parts.shift();
+          response = this.#changes(type, subscription, removes || !REFERENCED.has(type), part);
+        } while (response === undefined && part !== undefined);
         if (response !== undefined) responses.push(response);
       }
       if (!this.isSettled) break;
@@ -175,10 +203,13 @@ export class DeltaStream {
     type: ResourceType,
     subscription: Subscription,
     removes: boolean,
+    part: readonly string[] | undefined,
   ): DeltaResponse | undefined {
     const current = (this.#resources as ResourceSet)[type];
     const { isWildcard, names, sent } = subscription;
-    const wanted = isWildcard ? new Set([...current.keys(), ...sent.keys()]) : names;
+    const wanted =
+      part?.filter((name) => isWildcard || names.has(name)) ??
+      (isWildcard ? new Set([...current.keys(), ...sent.keys()]) : names);
     const changed: Array<Resource & { readonly name: string }> = [];
     const removed: string[] = [];
     for (const name of wanted) {
@@ -187,7 +218,10 @@ export class DeltaStream {
       if (resource !== undefined) changed.push({ name, ...resource });
       else if (removes) removed.push(name);
     }
-    if (changed.length === 0 && removed.length === 0) return undefined;
+    // A new Envoy waits for its first list of clusters and of listeners, even for an empty one.
+    const isAwaited = isWildcard && subscription.last === undefined && sent.size === 0;
+    if (changed.length === 0 && removed.length === 0 && !isAwaited) return undefined;
+    subscription.last = { changed: changed.map(({ name }) => name), removed };
     for (const { name, version, child } of changed) {
       sent.set(name, version);
       if (child !== undefined) this.#subscriptions.get(child.type)?.sent.delete(child.name);

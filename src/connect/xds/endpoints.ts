@@ -17,8 +17,10 @@ export const upstreamEndpoints = (
   { datacenter }: ProxySnapshot,
   upstream: UpstreamSnapshot,
 ): readonly TypedMessage[] =>
-  targetClusters(upstream).map(({ name, target }) => {
-    const instances = upstream.instances.get(target.ID) ?? [];
+  targetClusters(upstream).flatMap(({ name, target }) => {
+    const instances = upstream.instances.get(target.ID);
+    // Envoy then keeps the endpoints that it has.
+    if (instances === undefined) return [];
     return typed("envoy.config.endpoint.v3.ClusterLoadAssignment", {
       cluster_name: name,
       endpoints: [{ lb_endpoints: instances.map((one) => endpointOf(one, target, datacenter)) }],

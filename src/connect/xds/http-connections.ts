@@ -1,12 +1,11 @@
 /** The filter that speaks HTTP in listeners: routing, and what gRPC needs. protect-chain.ts adds the protections of inbound ones. */
 import { REQUEST_HEADERS_MAX_KB } from "../config-entries/index.ts";
-import { typed, type Message } from "./messages.ts";
+import { HTTP_CONNECTIONS, typed, type Message } from "./messages.ts";
 import { numberIn } from "./proxy-settings.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
 import { ADS } from "./tls-sockets.ts";
 
-const FILTER = "envoy.extensions.filters";
-const HTTP = `${FILTER}.http`;
+const HTTP = "envoy.extensions.filters.http";
 
 export interface HttpConnections {
   readonly statPrefix: string;
@@ -28,7 +27,7 @@ export const httpConnections = (options: HttpConnections): Message => {
   });
   return {
     name: "envoy.filters.network.http_connection_manager",
-    typed_config: typed(`${FILTER}.network.http_connection_manager.v3.HttpConnectionManager`, {
+    typed_config: typed(HTTP_CONNECTIONS, {
       stat_prefix: options.statPrefix,
       ...(typeof routes === "string"
         ? { rds: { route_config_name: routes, config_source: ADS } }

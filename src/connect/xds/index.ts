@@ -3,14 +3,15 @@ export { measureRequest, type ResourceSet } from "./delta-stream.ts";
 export { adsService, type ProxySource, type ProxySubscriber } from "./ads-server.ts";
 export { accessLog } from "./access-logs.ts";
 export { encodeStruct, loadMessageTypes } from "./messages.ts";
+export { hasTooManyRules, type Access } from "./authorization.ts";
+export { withinValueLimit } from "./custom-messages.ts";
 export {
-  denyingPermissions,
-  hasPermissions,
-  hasTooManyRules,
   nextGeneration,
-  type Access,
+  reportedGenerations,
+  withGenerations,
   type Generation,
-} from "./authorization.ts";
+  type Generations,
+} from "./generations.ts";
 export {
   authorizerClusters,
   isMissingRestriction,
@@ -24,9 +25,7 @@ export {
   encodeEndpoints,
   encodeOwnResources,
   encodeResources,
-  encodeNextResources,
   sidecarResources,
-  withoutCustomMessages,
   type Translate,
 } from "./proxy-resources.ts";
 export type { Steps } from "./encode-in-steps.ts";

@@ -4,30 +4,27 @@ import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { accessLog } from "./access-logs.ts";
 import { clusterName, isDefaultChain, LOCAL_APP, socketAddress } from "./clusters.ts";
+import { customMessage } from "./custom-messages.ts";
 import { changeChains } from "./extension.ts";
 import { httpConnections } from "./http-connections.ts";
-import {
-  ORIGINAL_DESTINATION_FILTER,
-  parseTyped,
-  typed,
-  type Message,
-  type TypedMessage,
-} from "./messages.ts";
+import { ORIGINAL_DESTINATION_FILTER, typed, type Message, type TypedMessage } from "./messages.ts";
 import { protectChain } from "./protect-chain.ts";
 import { milliseconds, numberIn, protocolIn, textIn } from "./proxy-settings.ts";
 import type { ProxySnapshot, Upstream, UpstreamSnapshot } from "./proxy-snapshot.ts";
 
 export const LISTENER = "envoy.config.listener.v3.Listener";
 const ANY_ADDRESS = "0.0.0.0";
+/** Closes all connections. It replaces an invalid custom listener, whose restrictions the standard one would lack. */
+const CLOSING_CHAIN: Message = { filters: [] };
 
 /** Accepts connections of other proxies to the service. */
 export function publicListener(proxy: ProxySnapshot): TypedMessage {
   const { Proxy, Address, Port } = proxy.service;
-  const custom = textIn(Proxy.Config, "envoy_public_listener_json");
+  const custom = customMessage(Proxy.Config, "envoy_public_listener_json");
   const protocol = protocolIn(Proxy.Config);
   const protect = (chain: Message): Message =>
-    protectChain(proxy, { kind: "mesh", protocol, isCustom: custom !== "" }, chain);
-  if (custom !== "") return changeChains(parseTyped(LISTENER, custom), protect);
+    protectChain(proxy, { kind: "mesh", protocol, isCustom: custom !== undefined }, chain);
+  if (typeof custom === "object") return changeChains(custom, protect);
   const address = textIn(Proxy.Config, "bind_address") || Address || ANY_ADDRESS;
   const port = numberIn(Proxy.Config, "bind_port") ?? Port;
   const filter = isHttpLike(protocol)
@@ -40,13 +37,16 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
         log: accessLog(proxy),
       })
     : tcpProxy("public_listener", LOCAL_APP, accessLog(proxy));
-  const plain = plainChains(proxy, port);
+  const plain = custom === undefined ? plainChains(proxy, port) : [];
   return typed(LISTENER, {
     name: `public_listener:${hostPort({ host: address, port })}`,
     address: socketAddress(address, port),
     traffic_direction: "INBOUND",
     ...balancingOf(textIn(Proxy.Config, "balance_inbound_connections")),
-    filter_chains: [protect({ filters: [filter] }), ...plain],
+    filter_chains: [
+      custom === undefined ? protect({ filters: [filter] }) : CLOSING_CHAIN,
+      ...plain,
+    ],
     ...(plain.length === 0 ? {} : { listener_filters: [ORIGINAL_DESTINATION] }),
   });
 }
@@ -88,11 +88,9 @@ function localRoutes(name: string, { service }: ProxySnapshot): Message {
 
 /** Thousands of filters share the result. */
 const tracingOf = oncePer((service: ProxySnapshot["service"]): Message | undefined => {
-  const json = textIn(service.Proxy.Config, "envoy_listener_tracing_json");
-  const type =
-    "envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager.Tracing";
-  if (json === "") return undefined;
-  const { "@type": _type, ...tracing } = parseTyped(type, json);
+  const custom = customMessage(service.Proxy.Config, "envoy_listener_tracing_json");
+  if (typeof custom !== "object") return undefined;
+  const { "@type": _type, ...tracing } = custom;
   return tracing;
 });
 
@@ -118,8 +116,10 @@ export function upstreamName(upstream: Upstream): string {
 /** Accepts connections of the service to an upstream. */
 export function upstreamListener(proxy: ProxySnapshot, snapshot: UpstreamSnapshot): TypedMessage {
   const { upstream } = snapshot;
-  const custom = textIn(upstream.Config, "envoy_listener_json");
-  if (custom !== "" && isDefaultChain(snapshot)) return parseTyped(LISTENER, custom);
+  const custom = isDefaultChain(snapshot)
+    ? customMessage(upstream.Config, "envoy_listener_json")
+    : undefined;
+  if (typeof custom === "object") return custom;
   const name = upstreamName(upstream);
   const path = upstream.LocalBindSocketPath;
   const address = upstream.LocalBindAddress || "127.0.0.1";
@@ -128,7 +128,9 @@ export function upstreamListener(proxy: ProxySnapshot, snapshot: UpstreamSnapsho
     address: path === "" ? socketAddress(address, upstream.LocalBindPort) : pipeOf(upstream),
     traffic_direction: "OUTBOUND",
     ...balancingOf(textIn(upstream.Config, "balance_outbound_connections")),
-    filter_chains: [{ filters: [upstreamFilter(proxy, snapshot)] }],
+    filter_chains: [
+      custom === undefined ? { filters: [upstreamFilter(proxy, snapshot)] } : CLOSING_CHAIN,
+    ],
   });
 }
 

@@ -34,6 +34,13 @@ export const typed = (type: string, message: Message = {}): TypedMessage => ({
 export const ORIGINAL_DESTINATION_FILTER =
   "envoy.extensions.filters.listener.original_dst.v3.OriginalDst";
 
+export const HTTP_CONNECTIONS =
+  "envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager";
+
+/** A message of any type as JSON, which only Envoy decodes. The second name is the older one. */
+const TYPED_STRUCT = "xds.type.v3.TypedStruct";
+const TYPED_STRUCTS = [TYPED_STRUCT, "udpa.type.v1.TypedStruct"];
+
 /** The fields of a DeltaDiscoveryRequest that the server uses. The decoder skips the others, which anybody can fill with expensive values. */
 export const DELTA_REQUEST = "rollcall.DeltaRequest";
 
@@ -45,6 +52,7 @@ export const NODE_METADATA = "rollcall.Metadata";
 /** In the format of envoy-api.ts. */
 const OWN_DEFINITIONS = [
   ORIGINAL_DESTINATION_FILTER,
+  ...TYPED_STRUCTS.map((name) => `${name} type_url=1:string value=2:google.protobuf.Struct`),
   `${DELTA_REQUEST} node=1:rollcall.Node type_url=2:string resource_names_subscribe=3:*string resource_names_unsubscribe=4:*string initial_resource_versions=5:string>string response_nonce=6:string error_detail=7:rollcall.Status`,
   `${DELTA_CALLER} node=1:rollcall.Caller`,
   "rollcall.Caller id=1:string metadata=3:bytes",
@@ -59,16 +67,19 @@ const root = new protobuf.Root();
 const isLoaded = new Set<string>();
 let definitions: ReadonlyMap<string, string> | undefined;
 
-/** Returns a message's type. @throws {RollcallError} `request/refused` for an unknown one */
-export function typeOf(name: string): Type {
-  definitions ??= new Map(
+const allDefinitions = (): ReadonlyMap<string, string> =>
+  (definitions ??= new Map(
     [...ENVOY_API.trim().split("\n"), ...OWN_DEFINITIONS].map((line) => [
       line.split(" ", 1)[0] as string,
       line,
     ]),
-  );
-  if (!definitions.has(name)) throw refused(`unknown type of an Envoy message: ${name}`);
-  if (!isLoaded.has(name)) load(name, definitions);
+  ));
+const typeNameIn = (url: string): string => url.slice(url.lastIndexOf("/") + 1);
+
+/** Returns a message's type. @throws {RollcallError} `request/refused` for an unknown one */
+export function typeOf(name: string): Type {
+  if (!allDefinitions().has(name)) throw refused(`unknown type of an Envoy message: ${name}`);
+  if (!isLoaded.has(name)) load(name, allDefinitions());
   return root.lookupType(name);
 }
 
@@ -80,7 +91,7 @@ const COMMON_TYPES = [
   "envoy.config.route.v3.RouteConfiguration",
   "envoy.config.cluster.v3.Cluster",
   "envoy.config.listener.v3.Listener",
-  `${FILTERS}.network.http_connection_manager.v3.HttpConnectionManager`,
+  HTTP_CONNECTIONS,
   `${FILTERS}.network.rbac.v3.RBAC`,
 ];
 
@@ -130,12 +141,32 @@ function definitionOf(line: string): protobuf.IType | protobuf.IEnum {
   return Object.keys(values).length > 0 ? { values } : { fields, oneofs };
 }
 
-/** Loads the types of all messages inside a message. */
+/** Loads the types of all messages inside a message. Those inside a `TypedStruct` need not be known. */
 function loadTypesIn(value: unknown): void {
   if (typeof value !== "object" || value === null) return;
   for (const inner of Object.values(value)) loadTypesIn(inner);
   const { "@type": url } = value as Partial<TypedMessage>;
-  if (typeof url === "string") typeOf(url.slice(url.lastIndexOf("/") + 1));
+  if (typeof url === "string" && allDefinitions().has(typeNameIn(url))) typeOf(typeNameIn(url));
+}
+
+/**
+ * Wraps each message of an unknown type in a `TypedStruct`, so that Envoy decodes it. Unwraps the filter that speaks HTTP, since
+ * intentions and extensions change it.
+ */
+function withKnownTypes(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(withKnownTypes);
+  const { "@type": url, ...fields } = value as Message;
+  if (typeof url === "string" && TYPED_STRUCTS.includes(typeNameIn(url))) {
+    const isHttp = typeNameIn(String(fields["type_url"] ?? fields["typeUrl"])) === HTTP_CONNECTIONS;
+    return isHttp
+      ? withKnownTypes({ ...(fields["value"] as Message), ...typed(HTTP_CONNECTIONS) })
+      : value;
+  }
+  if (typeof url === "string" && !allDefinitions().has(typeNameIn(url))) {
+    return typed(TYPED_STRUCT, { type_url: url, value: fields });
+  }
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, withKnownTypes(one)]));
 }
 
 /** @throws {RollcallError} `request/refused` if the message does not fit its type */
@@ -162,8 +193,9 @@ export function encodeStruct(settings: Message): Uint8Array {
 export function parseTyped(type: string, json: string): TypedMessage {
   try {
     if (hasTooManyIntegerKeys(json)) throw refused("too many keys that are integers");
-    const { "@type": url = "", ...message } = JSON.parse(json) as Partial<TypedMessage>;
+    const { "@type": url = "", ...given } = JSON.parse(json) as Partial<TypedMessage>;
     if (!url.endsWith(`/${type}`)) throw refused(`@type is not ${URL_PREFIX}${type}`);
+    const message = withKnownTypes(given) as Message;
     loadTypesIn(message);
     const messageType = typeOf(type);
     const parsed = protojson.toJson(

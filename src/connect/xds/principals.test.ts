@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { authorizationConfig, nextGeneration, type Access } from "./authorization.ts";
+import { authorizationConfig, type Access } from "./authorization.ts";
 import { exportResources } from "./exported-services.ts";
+import { nextGeneration } from "./generations.ts";
 import type { SourceIntention } from "./proxy-snapshot.ts";
 import { Mesh, sidecarOf, upstreamTo } from "./testkit.ts";
 
@@ -106,7 +107,7 @@ test("closes connections if a peer loses its export, but not if it gains an inte
   const first = nextGeneration(undefined, accessWith(["eu/web allow"]));
   const wider = accessWith(["eu/web allow", "us/web allow"]);
   expect(nextGeneration(first, wider).id).toBe(first.id);
-  const unexported = { ...first.access, trustBundles: [bundle("us")] };
+  const unexported = { ...accessWith(["eu/web allow"]), trustBundles: [bundle("us")] };
   expect(nextGeneration(first, unexported).id).not.toBe(first.id);
 });
 

@@ -1,8 +1,6 @@
 /** All resources of a proxy, encoded. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { LimitError, LIMITS } from "../../limits/index.ts";
-import { oncePer } from "../../model/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { authorizationConfig } from "./authorization.ts";
 import { localCluster, upstreamClusters } from "./clusters.ts";
@@ -14,7 +12,6 @@ import { exposedPaths } from "./exposed-paths.ts";
 import { publicListener, upstreamListener, upstreamName } from "./listeners.ts";
 import type { ResourceMessages, TypedMessage } from "./messages.ts";
 import { outboundResources } from "./outbound-listener.ts";
-import { textIn } from "./proxy-settings.ts";
 import { allUpstreams, type ProxySnapshot, type UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { secretsOf } from "./tls-sockets.ts";
@@ -28,7 +25,6 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   // The upstreams of a transparent proxy need no address of their own.
   const hasListener = ({ upstream }: UpstreamSnapshot): boolean =>
     dialed === undefined || upstream.LocalBindPort > 0 || upstream.LocalBindSocketPath !== "";
-  requireFewCustomValues(proxy, upstreams);
   const exposed = exposedPaths(proxy);
   const outbound = outboundResources(proxy);
   return {
@@ -65,95 +61,34 @@ const authorizationConfigs = (proxy: ProxySnapshot): readonly TypedMessage[] => 
   authorizationConfig("tcp", proxy),
 ];
 
-const countValues = (json: string): number => json.match(/[,[{]/g)?.length ?? 0;
-
-function requireFewCustomValues(
-  { service }: ProxySnapshot,
-  upstreams: readonly UpstreamSnapshot[],
-): void {
-  const limit = LIMITS.envoy_json_values.value;
-  let count = countValues(textIn(service.Proxy.Config, "envoy_listener_tracing_json"));
-  for (const { Config } of [service.Proxy, ...upstreams.map(({ upstream }) => upstream)]) {
-    for (const name of ["cluster", "listener", "local_cluster", "public_listener"]) {
-      count += countValues(textIn(Config, `envoy_${name}_json`));
-    }
-    if (count <= limit) continue;
-    const text = `the custom messages have more than ${limit} values together`;
-    throw new LimitError("envoy_json_values", text);
-  }
-}
-
-/** Removes the settings that contain messages of Envoy. */
-export function withoutCustomMessages(proxy: ProxySnapshot): ProxySnapshot {
-  const { service, upstreams, dialed, ingress } = proxy;
-  const Proxy = { ...service.Proxy, Config: withoutJson(service.Proxy.Config) };
-  // The lists share their upstreams, which must stay identical.
-  const strip = oncePer((one: UpstreamSnapshot) => ({
-    ...one,
-    upstream: { ...one.upstream, Config: withoutJson(one.upstream.Config) },
-  }));
-  const stripIn = <T extends { readonly upstream: UpstreamSnapshot }>(one: T): T => ({
-    ...one,
-    upstream: strip(one.upstream),
-  });
-  return {
-    ...proxy,
-    service: { ...service, Proxy },
-    upstreams: upstreams.map(strip),
-    ...(dialed && { dialed: dialed.map(stripIn) }),
-    ...(ingress && {
-      ingress: ingress.map((one) => ({ ...one, services: one.services.map(stripIn) })),
-    }),
-  };
-}
-
-const withoutJson = (config: ProxySnapshot["service"]["Proxy"]["Config"]): typeof config =>
-  Object.fromEntries(Object.entries(config ?? {}).filter(([key]) => !key.endsWith("_json")));
-
-/** @throws {RollcallError} `request/refused` if a setting contains an invalid message */
-export function* encodeResources(messages: ResourceMessages): Steps<ResourceSet> {
-  const resources: Partial<Record<ResourceType, Resources>> = {};
-  for (const type of Object.keys(messages) as readonly ResourceType[]) {
-    resources[type] = yield* encodeAll(type, messages[type], []);
-  }
-  return resources as ResourceSet;
-}
+type OnInvalid = (error: unknown) => void;
+const rethrow: OnInvalid = (error) => {
+  throw error;
+};
 
 /**
- * Encodes the next resources of a proxy. The owners of its upstreams choose values in clusters and routes, and must not delay intentions
- * and certificates. So if one is invalid, all previous clusters and routes stay in use: they refer to each other.
+ * Encodes the resources of a proxy. The owners of its upstreams choose values in clusters and routes, and must not affect the others. So
+ * an invalid resource keeps its previous version, or is left out. No cluster is removed meanwhile, since that version can refer to it.
  *
  * @param previous the last resources of the same proxy: those that have not changed are used again
- * @param onInvalid is called if a cluster or route is invalid
- * @throws {RollcallError} `request/refused` if another message is invalid
+ * @param onInvalid is called for each invalid resource. The default throws `request/refused`.
  */
-export function* encodeNextResources(
+export function* encodeResources(
   messages: ResourceMessages,
-  previous: ResourceSet,
-  onInvalid: (error: unknown) => void,
+  previous?: ResourceSet,
+  onInvalid = rethrow,
 ): Steps<ResourceSet> {
-  const encode = (type: ResourceType): Steps<Resources> =>
-    encodeAll(type, messages[type], [previous[type]]);
-  const own = {
-    secret: yield* encode("secret"),
-    extension: yield* encode("extension"),
-    listener: yield* encode("listener"),
-  };
-  const endpoints = yield* encode("endpoints");
-  try {
-    return {
-      ...own,
-      endpoints,
-      cluster: yield* encode("cluster"),
-      routes: yield* encode("routes"),
-    };
-  } catch (error) {
-    onInvalid(error);
-    const kept = [...previous.endpoints].map(
-      ([name, old]) => [name, endpoints.get(name) ?? old] as const,
-    );
-    return { ...previous, ...own, endpoints: new Map(kept) };
+  const resources = {} as Record<ResourceType, Resources>;
+  const errors: unknown[] = [];
+  for (const type of Object.keys(messages) as readonly ResourceType[]) {
+    resources[type] = yield* encodeAll(type, messages[type], [previous?.[type]], (error) => {
+      errors.push(error);
+      onInvalid(error);
+    });
   }
+  if (errors.length === 0 || previous === undefined) return resources;
+  const add = (type: ResourceType): Resources => new Map([...previous[type], ...resources[type]]);
+  return { ...resources, cluster: add("cluster"), endpoints: add("endpoints") };
 }
 
 /**
@@ -164,6 +99,7 @@ export function* encodeOwnResources(
   snapshot: ProxySnapshot,
   resourcesOf: Translate,
   previous: ResourceSet | undefined,
+  onInvalid: OnInvalid,
 ): Steps<ResourceSet> {
   const { dialed: _dialed, ...proxy } = snapshot;
   const { identities, service, authorizers } = proxy;
@@ -180,15 +116,22 @@ export function* encodeOwnResources(
       (one) => authorizers?.get(one.service) === one.cluster && !previous?.cluster.has(one.cluster),
     )
     .map(({ upstream }) => upstream);
-  const own = yield* encodeResources({
-    ...messages,
-    cluster: [...messages.cluster, ...missing.flatMap((one) => upstreamClusters(proxy, one))],
-    endpoints: [...messages.endpoints, ...missing.flatMap((one) => upstreamEndpoints(proxy, one))],
-    ...(identities && {
-      secret: identities.flatMap(secretsOf),
-      extension: identities.flatMap(authorizationConfigs),
-    }),
-  });
+  const own = yield* encodeResources(
+    {
+      ...messages,
+      cluster: [...messages.cluster, ...missing.flatMap((one) => upstreamClusters(proxy, one))],
+      endpoints: [
+        ...messages.endpoints,
+        ...missing.flatMap((one) => upstreamEndpoints(proxy, one)),
+      ],
+      ...(identities && {
+        secret: identities.flatMap(secretsOf),
+        extension: identities.flatMap(authorizationConfigs),
+      }),
+    },
+    undefined,
+    onInvalid,
+  );
   if (previous === undefined) return own;
   const kept = { ...previous, secret: own.secret, extension: own.extension };
   // The listeners of a gateway contain its services.
@@ -229,10 +172,12 @@ export const encodeEndpoints = (
 const resourceName = (message: TypedMessage): string =>
   String(message["cluster_name"] ?? message["name"]);
 
+/** @param reusable the first are the previous resources of the proxy */
 function* encodeAll(
   type: ResourceType,
   messages: readonly TypedMessage[],
   reusable: readonly (Resources | undefined)[],
+  onInvalid = rethrow,
 ): Steps<Resources> {
   const resources = new Map<string, Resource>();
   for (const message of messages) {
@@ -243,7 +188,14 @@ function* encodeAll(
     const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);
     // Envoy deletes the endpoints of a cluster when the cluster changes.
     const child = type === "cluster" ? { child: { type: "endpoints", name } as const } : {};
-    resources.set(name, known ?? { version, bytes: yield* encodeInSteps(message), ...child });
+    try {
+      resources.set(name, known ?? { version, bytes: yield* encodeInSteps(message), ...child });
+    } catch (error) {
+      onInvalid(error);
+      // Previous rules could allow more. Without rules, Envoy denies everything.
+      const kept = type === "extension" ? undefined : reusable[0]?.get(name);
+      if (kept !== undefined) resources.set(name, kept);
+    }
   }
   return resources;
 }

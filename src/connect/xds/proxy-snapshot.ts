@@ -34,7 +34,7 @@ export interface ProxySnapshot {
   readonly trustBundles?: readonly PeerBundle[];
   /** Whether connections are allowed to which no intention applies. */
   readonly isAllowedByDefault: boolean;
-  /** Changes when open connections must be closed; see `authorization.ts`. */
+  /** Changes when open connections must be closed; see `generations.ts`. */
   readonly generation: string;
   readonly upstreams: readonly UpstreamSnapshot[];
   /** Only of transparent proxies. Also has the services in `upstreams`, unless they are in other datacenters. */
@@ -166,7 +166,7 @@ export type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
 export interface UpstreamSnapshot {
   readonly upstream: Upstream;
   readonly chain: DiscoveryChain;
-  /** By ID of the chain's targets, also those that are not healthy. */
+  /** By ID of the chain's targets, also those that are not healthy. Lacks the targets that cannot be read. */
   readonly instances: ReadonlyMap<string, readonly CheckServiceNode[]>;
   /** By ID of the targets in peers. */
   readonly peered?: ReadonlyMap<string, PeeredTarget>;

@@ -2,12 +2,14 @@
 import { requiresJwt, type ConfigEntry } from "../../model/index.ts";
 import { extensionsOfEntry } from "../config-entries/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
+import { isDefaultChain } from "./clusters.ts";
+import { faultsOfCustomMessages } from "./custom-messages.ts";
 import { faultsOfDestinations } from "./destinations.ts";
 import { applyExtensions, faultOfExtension, faultsOfExtensions } from "./envoy-extensions.ts";
 import { faultOfProvider, keySetClusters } from "./jwt-filter.ts";
 import type { Translate } from "./proxy-resources.ts";
 import { protocolIn } from "./proxy-settings.ts";
-import type { ProxySnapshot } from "./proxy-snapshot.ts";
+import { allUpstreams, type ProxySnapshot } from "./proxy-snapshot.ts";
 
 export const withSharedSettings =
   (translate: Translate): Translate =>
@@ -46,5 +48,11 @@ export function faultsOfSettings(proxy: ProxySnapshot): readonly string[] {
       ? ["JWT: the protocol is not HTTP; the proxy denies the sources that need a token"]
       : []),
     ...faultsOfDestinations(proxy),
+    ...faultsOfCustomMessages(service.Proxy.Config),
+    ...allUpstreams(proxy)
+      .filter(isDefaultChain)
+      .flatMap(({ upstream: { Config, DestinationName } }) =>
+        faultsOfCustomMessages(Config).map((fault) => `upstream ${DestinationName}: ${fault}`),
+      ),
   ];
 }

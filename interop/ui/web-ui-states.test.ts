@@ -83,7 +83,7 @@ describe("web UI", () => {
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
     await page.route(/autopilot\/health/, (route) => route.fulfill({ json }));
-    await page.goto(`http://${at}:8500/ui/dc1/servers`);
+    await page.goto(`http://${at}:8500/ui/dc1/overview`);
     const notice = page.getByRole("alert").getByText("s1 is stalled:");
     await notice.waitFor();
     await page.getByRole("cell", { name: "stalled", exact: true }).waitFor();

@@ -100,6 +100,16 @@ test("the configuration of a proxy repeats the instances of a service for each o
   expect(endpoints.filter(({ bytes }) => Buffer.from(bytes).includes("10.0.0.1"))).toHaveLength(3);
 });
 
+test("ignores the case of the key and the value of an upstream's protocol", async () => {
+  const Config = { Protocol: "HTTP" };
+  const proxy = sidecarOf("web", { Upstreams: [upstreamTo("db", 9000, { Config })] });
+  using agent = await agentWith(proxy);
+  agent.state.markConfigured(proxy.ID);
+  agent.connect();
+  await agent.upstreams();
+  expect(agent.received.at(-1)?.routes.has("db")).toBe(true);
+});
+
 test("ignores a timeout of an upstream that is not a number", async () => {
   const Config = { connect_timeout_ms: Object.create(null) as object };
   const proxy = sidecarOf("web", { Upstreams: [upstreamTo("db", 9000, { Config })] });

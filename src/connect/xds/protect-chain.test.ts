@@ -1,6 +1,5 @@
 /** Each protection, on each kind of inbound listener. */
 import { describe, expect, test } from "vitest";
-import type { ApiGateway, BoundApiGateway, JwtProvider } from "../../model/index.ts";
 import { apiListenersOf } from "../api-gateway/index.ts";
 import { decodeConfigEntry } from "../config-entries/index.ts";
 import { apiGatewayResources } from "./api-gateway.ts";
@@ -13,7 +12,7 @@ import { withSharedSettings } from "./shared-settings.ts";
 import { terminatingResources } from "./terminating-gateway.ts";
 import { Mesh, runSteps, sidecarOf, upstreamTo } from "./testkit.ts";
 
-const decode = <T>(entry: object): T => decodeConfigEntry(JSON.stringify(entry)) as T;
+const decode = (entry: object) => decodeConfigEntry(JSON.stringify(entry)) as never;
 const mesh = await Mesh.create(1_800_000_000_000);
 mesh.entries.put({ Kind: "service-defaults", Name: "api", Protocol: "http" });
 const [api, db] = [mesh.upstream(upstreamTo("api", 0)), mesh.upstream(upstreamTo("db", 0))];
@@ -36,9 +35,7 @@ const SETTINGS: Partial<ProxySnapshot> = {
   intentions: [
     { SourceName: "a", Action: "", Permissions: [{ Action: "allow", HTTP: { PathPrefix: "/a" } }] },
   ],
-  jwtProviders: [
-    decode<JwtProvider>({ Kind: "jwt-provider", Name: "a", JSONWebKeySet: { Local: { JWKS } } }),
-  ],
+  jwtProviders: [decode({ Kind: "jwt-provider", Name: "a", JSONWebKeySet: { Local: { JWKS } } })],
   generation: "generation-1",
 };
 const extensions = [
@@ -132,8 +129,8 @@ const apiGateway: Build = (settings) => {
   const Listeners = [{ Name: "main", Port: 80, Protocol: "http" }];
   const Routes = [{ Kind: "http-route", Name: "r" }];
   const apiListeners = apiListenersOf(
-    decode<ApiGateway>({ Kind: "api-gateway", Name: "gateway", Listeners }),
-    decode<BoundApiGateway>({ Kind: "bound-api-gateway", Listeners: [{ Name: "main", Routes }] }),
+    decode({ Kind: "api-gateway", Name: "gateway", Listeners }),
+    decode({ Kind: "bound-api-gateway", Listeners: [{ Name: "main", Routes }] }),
     () => decode({ Kind: "http-route", Name: "r", Rules: [{ Services: [{ Name: "api" }] }] }),
   );
   return chainOf(apiGatewayResources, gateway({ ...settings, apiListeners, upstreams: [api] }));

@@ -14,7 +14,7 @@ import type { ProxySnapshot } from "./proxy-snapshot.ts";
 import { serverTls } from "./tls-sockets.ts";
 
 /** The clients of a chain. */
-export type Clients =
+type Clients =
   /** Proxies, to which intentions apply. @param isCustom whether a setting contains the chain */
   | { readonly kind: "mesh"; readonly protocol: string; readonly isCustom?: boolean }
   /** Proxies of a peer, at a mesh gateway. @param roots names the secret with their authorities */

@@ -55,6 +55,8 @@ export interface AclClientOptions {
   readonly source?: string;
   readonly delegate: Delegate;
   readonly recorder: AccessRecorder;
+  /** False: `resolve` throws the error of the servers. Default: true. */
+  readonly hasDownPolicy?: boolean;
 }
 
 const isForbidden = (error: unknown): boolean =>
@@ -168,7 +170,7 @@ export class AclClient implements PermissionSource {
     } catch (error) {
       if (!(error instanceof RollcallError) || isForbidden(error)) throw error;
       // The servers have responded, so the down policy does not apply.
-      if (error.code === "request/too-large") throw error;
+      if (error.code === "request/too-large" || this.#options.hasDownPolicy === false) throw error;
       this.#options.logger.error("Error resolving token", { error: messageOf(error) });
       return this.#withoutServers(id);
     }

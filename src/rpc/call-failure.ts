@@ -12,6 +12,7 @@ const RATE_LIMIT_OF_AGENT = "RPC rate limit exceeded";
 const RATE_LIMIT_OF_SERVER = "rate limit exceeded, try again later or against a different server";
 const RATE_LIMIT_OF_LEADER = "rate limit exceeded for operation that can only be performed by";
 const TOKENS_NOT_REPLICATED = "This server has not replicated the latest tokens yet. Retry later.";
+export const KEEPALIVE_TIMEOUT = "keepalive timeout";
 const NOT_SENT = "rpc error getting client: ";
 
 /** The prefixes of forwarding servers, and those of Consul for errors of Raft. */
@@ -154,7 +155,7 @@ export function outcomeOf(error: unknown): Outcome | undefined {
 /** A server returns these before it handles a call. */
 const REFUSALS = [RATE_LIMIT_OF_SERVER, heapFull().text, "Not ready to serve consistent reads"];
 /** The errors of a connection on which the other side has been silent for seconds. */
-const SILENCES = ["keepalive timeout", "connection write timeout", `${NOT_SENT}i/o timeout`];
+const SILENCES = [KEEPALIVE_TIMEOUT, "connection write timeout", `${NOT_SENT}i/o timeout`];
 
 /** Whether the called server, or the one to which it has forwarded the call, has been silent for seconds. */
 export const isSilence = (error: unknown): boolean =>

@@ -23,6 +23,8 @@ const DIAL_TIMEOUT_MS = 10_000;
 const IDLE_CONNECTION_MS = 120_000;
 /** Time for the calls in progress on a connection that is replaced. Blocking queries can take longer. */
 const RETIRED_MS = 30_000;
+/** Time to respond for a server that has given another sign of a failure. */
+const SUSPECT_PING_MS = 2000;
 
 /** Shared by all messages, since its buffer has already grown. */
 const writer = new MsgpackWriter();
@@ -104,6 +106,11 @@ export class ClientConnection implements Disposable {
   interrupt(reason: string): void {
     if (!this.isOpen) this[Symbol.dispose]();
     for (const stream of this.#movable) stream.interrupt(reason);
+  }
+
+  /** Closes the connection, and so fails all calls, unless the server responds to a ping soon. */
+  closeIfSilent(reason: string): void {
+    this.#session?.ping(SUSPECT_PING_MS, reason);
   }
 
   /** @param isConsul whether the server is known to run Consul */

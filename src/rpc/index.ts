@@ -37,7 +37,7 @@ export {
   routingOf,
 } from "./methods/table.ts";
 export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";
-export { AclClient } from "./acl-client.ts";
+export { AclClient, type AclClientOptions } from "./acl-client.ts";
 export {
   agentRateLimited,
   interruptionOf,

@@ -34,6 +34,8 @@ export interface LeaderRetryOptions {
   readonly faultOf: (error: unknown, args: { readonly Datacenter?: string }) => Outcome | undefined;
   /** Whether the pauses double after this error. They do on only one agent on the way of a call. */
   readonly isOverloaded: (error: unknown) => boolean;
+  /** Returns for how long a blocking query that fails with this error has waited for a leader already. Default: 0. */
+  readonly waitedMs?: (error: unknown) => number;
   /** Creates the error after the timeout, from that of the last attempt, if any. */
   readonly noLeader: (failure: unknown) => RollcallError;
 }
@@ -81,7 +83,7 @@ export async function callWithLeaderRetry<M extends MethodName>(
       if (!hasRestarted && (mayHaveBlocked || isSilence(error))) {
         hasRestarted = true;
         args = returningEarly(args);
-        deadline = clock.now() + holdTimeoutMs;
+        deadline = clock.now() + Math.max(1, holdTimeoutMs - (options.waitedMs?.(error) ?? 0));
       }
     }
     const leftMs = deadline - clock.now();

@@ -1,7 +1,7 @@
 /** Calls to servers, over up to four connections per server. Unused connections are closed after a while. */
 import type { MemoryBudget } from "../limits/index.ts";
 import type { Clock, Logger, Scheduler } from "../platform/index.ts";
-import { notSent, outcomeOf } from "./call-failure.ts";
+import { KEEPALIVE_TIMEOUT, notSent, outcomeOf } from "./call-failure.ts";
 import { ClientConnection, type CallOptions } from "./client-connection.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
 import { isConsul, type RemoteServer } from "./known-server.ts";
@@ -97,10 +97,19 @@ export class RpcPool implements AsyncDisposable {
   }
 
   /** Fails the calls to a server that may be sent to another one, because it is no longer their target. */
-  interrupt({ name }: Pick<RemoteServer, "name">, reason: string): void {
-    for (const { connection, server } of this.#connections.values()) {
-      if (server.name === name) connection.interrupt(reason);
-    }
+  interrupt(server: RemoteServer, reason: string): void {
+    for (const connection of this.#connectionsTo(server)) connection.interrupt(reason);
+  }
+
+  /** Fails all calls to a server, unless it responds to a ping soon. */
+  closeIfSilent(server: RemoteServer, reason = KEEPALIVE_TIMEOUT): void {
+    for (const connection of this.#connectionsTo(server)) connection.closeIfSilent(reason);
+  }
+
+  #connectionsTo({ name }: RemoteServer): readonly ClientConnection[] {
+    return [...this.#connections.values()]
+      .filter(({ server }) => server.name === name)
+      .map(({ connection }) => connection);
   }
 
   /**

@@ -11,6 +11,7 @@ import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
 import { pauseReading, resumeReading, type Clock } from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
+import { KEEPALIVE_TIMEOUT } from "./call-failure.ts";
 import {
   YAMUX_FLAG,
   YAMUX_GO_AWAY,
@@ -71,7 +72,8 @@ export class YamuxSession implements Disposable {
 
   #keepalive: Disposable;
   #receivedAt: number;
-  #isPingOpen = false;
+  /** Infinity once the peer has sent anything after the last ping. */
+  #pingDeadline = Infinity;
   #hasPeerGoAway = false;
   #hasSentGoAway = false;
   #isClosed = false;
@@ -134,6 +136,21 @@ export class YamuxSession implements Disposable {
     this.#sendGoAway(YAMUX_GO_AWAY.normal);
   }
 
+  /** Sends a ping, and closes the session with this error unless the peer sends anything in time. */
+  ping(timeoutMs: number, errorText: string): void {
+    if (this.#isClosed) return;
+    const { clock } = this.#options;
+    // Repeated calls must not postpone the end.
+    if (clock.now() + timeoutMs >= this.#pingDeadline) return;
+    this.#pingDeadline = clock.now() + timeoutMs;
+    this.#keepalive[Symbol.dispose]();
+    this.#keepalive = clock.after(timeoutMs, () => {
+      if (this.#pingDeadline < Infinity) this.#close(new RollcallError("net/dial", errorText));
+      else this.#checkSilence();
+    });
+    this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, 0);
+  }
+
   [Symbol.dispose](): void {
     if (this.#isClosed) return;
     this.goAway();
@@ -173,7 +190,7 @@ export class YamuxSession implements Disposable {
   #read(chunk: Uint8Array): void {
     if (this.#isClosed) return;
     this.#receivedAt = this.#options.clock.now();
-    this.#isPingOpen = false;
+    this.#pingDeadline = Infinity;
     try {
       this.#decoder.read(chunk, {
         header: (header) => this.#onHeader(header),
@@ -298,13 +315,9 @@ export class YamuxSession implements Disposable {
   #checkSilence(): void {
     const { clock, role } = this.#options;
     const { silenceMs, timeoutMs } = KEEPALIVE[role];
-    if (this.#isPingOpen) return this.#close(new RollcallError("net/dial", "keepalive timeout"));
     const leftMs = Math.ceil(this.#receivedAt + silenceMs - clock.now());
-    this.#isPingOpen = leftMs <= 0;
-    this.#keepalive = clock.after(this.#isPingOpen ? timeoutMs : leftMs, () =>
-      this.#checkSilence(),
-    );
-    if (this.#isPingOpen) this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, 0);
+    if (leftMs <= 0) this.ping(timeoutMs, KEEPALIVE_TIMEOUT);
+    else this.#keepalive = clock.after(leftMs, () => this.#checkSilence());
   }
 
   #sendGoAway(code: number): void {

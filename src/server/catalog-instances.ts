@@ -6,6 +6,7 @@ import {
 } from "../connect/proxy-config/index.ts";
 import { isProxyKind, type NodeService } from "../model/index.ts";
 import type { Job, Scheduler } from "../platform/index.ts";
+import type { Consensus } from "./consensus.ts";
 import type { CachedResult, Store } from "./state/index.ts";
 
 type Found = CachedResult<{ readonly service: NodeService | undefined }>;
@@ -14,7 +15,7 @@ type Found = CachedResult<{ readonly service: NodeService | undefined }>;
 export interface CatalogInstances {
   /** Returns an instance; a proxy with the settings of config entries. */
   readonly find: (node: string, id: string) => NodeService | undefined;
-  /** Calls the listener with the instance at once, and whenever it may have changed. */
+  /** Calls the listener with the instance at once, and whenever it may have changed, but only while the store has the state. */
   readonly watch: (
     node: string,
     id: string,
@@ -22,7 +23,11 @@ export interface CatalogInstances {
   ) => Disposable;
 }
 
-export function catalogInstances(store: Store, scheduler: Scheduler): CatalogInstances {
+export function catalogInstances(
+  store: Store,
+  consensus: Pick<Consensus, "condition" | "onCondition">,
+  scheduler: Scheduler,
+): CatalogInstances {
   const read = (node: string, id: string): Found =>
     store.read(JSON.stringify(["instance", node, id]), (view) => {
       const service = view.service(node, id)?.Service;
@@ -33,8 +38,10 @@ export function catalogInstances(store: Store, scheduler: Scheduler): CatalogIns
   return {
     find: (node, id) => read(node, id).value.service,
     watch: (node, id, listener) => {
-      let found: Found;
+      let found: Found | undefined;
       const run = (): void => {
+        found?.removeWaiter(waiter);
+        if (!consensus.condition.hasState) return;
         found = read(node, id);
         found.addWaiter(waiter);
         listener(found.value.service);
@@ -42,10 +49,12 @@ export function catalogInstances(store: Store, scheduler: Scheduler): CatalogIns
       // One config entry can change thousands of proxies.
       const job: Job = { priority: "bulk", client: "proxies", run };
       const waiter = { wake: () => scheduler.add(job) };
+      const subscription = consensus.onCondition(waiter.wake);
       run();
       return {
         [Symbol.dispose]: () => {
-          found.removeWaiter(waiter);
+          subscription[Symbol.dispose]();
+          found?.removeWaiter(waiter);
           scheduler.delete(job);
         },
       };

@@ -76,8 +76,7 @@ export class ChangeLog implements StoreObserver {
     this.#leaderLostMs = undefined;
     if (this.#since === undefined || gapMs > GAP_MS) {
       const delayMs = leader.isSelf ? 0 : CATCH_UP_MS;
-      this.#keys.length = 0;
-      this.#others.length = 0;
+      this.clear();
       this.#since = { wallMs: clock.wallMs() + delayMs, nowMs: nowMs + delayMs };
       this.#oldIndex = lastIndex;
     }
@@ -85,6 +84,13 @@ export class ChangeLog implements StoreObserver {
       this.#election = this.#event("leader", "elected", leader.name);
     }
     this.#leader = leader.name;
+  }
+
+  /** Deletes all changes, and records none until `leaderChanged` reports a leader. */
+  clear(): void {
+    this.#keys.length = 0;
+    this.#others.length = 0;
+    this.#since = undefined;
   }
 
   /** Returns the changes after an index, in their order. */

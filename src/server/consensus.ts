@@ -32,8 +32,6 @@ export interface Consensus extends AsyncDisposable {
   /** Index of the last entry in this server's log. */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** `lastIndex` at the start of this server. */
-  readonly storedIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly appliedTerm: number;
@@ -111,7 +109,6 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
       return lastIndex;
     },
     lastTerm: TERM,
-    storedIndex: 0,
     get commitIndex() {
       return lastIndex;
     },

@@ -75,7 +75,6 @@ export class RaftConsensus implements Consensus {
   #isClosed = false;
   #storage: RaftStorage | undefined;
   #raft: Raft<ApplyResult> | undefined;
-  #storedIndex = 0;
   /** Replaced by `bootstrap`, which restarts Raft. */
   #subscription: Disposable | undefined;
 
@@ -101,9 +100,6 @@ export class RaftConsensus implements Consensus {
   }
   get lastTerm(): number {
     return this.#raft?.lastTerm ?? 0;
-  }
-  get storedIndex(): number {
-    return this.#storedIndex;
   }
   get commitIndex(): number {
     return this.#raft?.commitIndex ?? 0;
@@ -150,7 +146,6 @@ export class RaftConsensus implements Consensus {
   async start(storage: RaftStorage): Promise<void> {
     this.#storage = storage;
     await this.#run(storage);
-    this.#storedIndex = this.lastIndex;
   }
 
   async #run(storage: RaftStorage): Promise<void> {

@@ -13,8 +13,8 @@ export interface IncomingCall {
   /** Whether this server is the leader and has applied all writes acknowledged before its election. */
   readonly isLeader: boolean;
   /**
-   * Whether this server has caught up with a leader, still applies its log, and has applied all entries that earlier answers
-   * of the leader to its stale queries contained.
+   * Whether the condition of this server allows stale reads, and it has applied all entries that earlier answers of the leader to its
+   * stale queries contained.
    */
   readonly hasContact: boolean;
 }
@@ -33,6 +33,8 @@ export interface ServerRules {
   readonly acceptsFence: AcceptsFence;
   /** Whether an acquire waits for invalidations of sessions that are in flight. */
   readonly awaitsInvalidations: boolean;
+  /** Whether a change of the server's condition wakes its blocking queries, so that their callers can leave it. */
+  readonly wakesQueries: boolean;
 }
 
 export const SERVER_RULES: ServerRules = {
@@ -46,4 +48,5 @@ export const SERVER_RULES: ServerRules = {
   lockDelayMs: (remainingMs) => remainingMs,
   acceptsFence: (fence, lowest, highest) => fence >= lowest && fence <= highest,
   awaitsInvalidations: true,
+  wakesQueries: true,
 };

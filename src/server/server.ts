@@ -24,7 +24,7 @@ import { RaftConsensus } from "./raft-consensus.ts";
 import { datacenterMaps } from "./routing/datacenter-router.ts";
 import { RequestLimits } from "./routing/request-limits.ts";
 import type { ServerSnapshots } from "./snapshots.ts";
-import { createAclContext, createTokenCatchUp } from "./start/acl-context.ts";
+import { createAclContext, createPermissions, createTokenCatchUp } from "./start/acl-context.ts";
 import { createCaContext } from "./start/ca-context.ts";
 import { createCallPath } from "./start/call-path.ts";
 import { connectDatacenters, createRpcPool } from "./start/connect-servers.ts";
@@ -53,7 +53,7 @@ export interface Server extends AsyncDisposable {
   readonly delegate: Delegate;
   readonly consensus: Consensus;
   readonly snapshots: Snapshots;
-  /** Resolves tokens from the state store; undefined if access control is disabled. */
+  /** Resolves tokens, if possible from the state store; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
   readonly gauges: readonly Gauge[];
   /** Undefined if cluster peering is disabled. */
@@ -117,8 +117,8 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
   const leader: Leader = createLeader(setup, { ...duties, store, raft, rpc, delegate });
   const leaderLoop = leader.loop;
   const tokenCatchUp = createTokenCatchUp(setup, { state, raft, rpc, leader, delegate });
-  const acl = createAclContext(setup, { state, rpc, leader, delegate, tokenCatchUp });
-  const tokens = acl?.tokens;
+  const acl = createAclContext(setup, { state, raft, rpc, leader, delegate, tokenCatchUp });
+  const tokens = acl && createPermissions(setup, { raft, delegate }, acl);
   const wan = connectDatacenters(setup, rpc, tokens);
   const snapshots: ServerSnapshots = createSnapshots(setup, {
     raft,
@@ -173,7 +173,7 @@ async function start(setup: ServerSetup): Promise<Server> {
   const established = leaderLoop.start();
   // A development agent is the leader at once.
   if (!hasRaft) await established;
-  const instances = catalogInstances(parts.store, platform.scheduler);
+  const instances = catalogInstances(parts.store, consensus, platform.scheduler);
 
   return {
     kind: "server",
@@ -187,7 +187,10 @@ async function start(setup: ServerSetup): Promise<Server> {
       const state = stateGauges(parts.store, config, platform.clock.wallMs());
       return [...serverGauges(sources), ...state, ...(parts.peering?.gauges() ?? [])];
     },
-    peerListener: parts.peering?.createListener({ delegate: parts.delegate, requestLimits }),
+    peerListener: parts.peering?.createListener(
+      { delegate: parts.delegate, requestLimits },
+      () => consensus.condition.hasState,
+    ),
     serverStates: () => routines.serverStates,
     get knownDatacenterCount() {
       return wan.datacenters.names.length;

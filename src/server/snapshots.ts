@@ -25,6 +25,7 @@ import { decodeArchive, writeArchive } from "./snapshot/index.ts";
 import { decodeSnapshot, encodeSnapshot, type SnapshotContent } from "./state/index.ts";
 import { encodePeers, type SnapshotMetaJson } from "../raft/wire/index.ts";
 import type { Consensus } from "./consensus.ts";
+import { usesOwnState } from "./routing/condition-guard.ts";
 import { dirname } from "node:path";
 import type { Duplex } from "node:stream";
 
@@ -34,7 +35,7 @@ export interface ServerSnapshotsOptions {
   /** @throws {RollcallError} `request/forbidden` if the token does not allow snapshots */
   readonly authorize: (token: string) => Promise<void>;
   /** Returns the token for a request to another datacenter. */
-  readonly tokenForOtherDatacenter: (token: string) => string;
+  readonly tokenForOtherDatacenter: (token: string) => Promise<string>;
   readonly logger: Logger;
   readonly datacenter: string;
   readonly consensus: Consensus;
@@ -85,14 +86,13 @@ export class ServerSnapshots implements Snapshots {
     if (!this.#isLocal(options)) {
       return this.#forward(options, (stream, sent) => requestSnapshot(stream, sent, clock));
     }
-    const isStale = options.consistency === "stale";
     await this.#options.authorize(options.token);
-    if (!isStale || !consensus.condition.hasState) {
+    if (!this.#mayBeStale(options)) {
       await waitUntilReady();
       await consensus.confirm();
     }
     const knownLeader = consensus.leader !== undefined;
-    return { ...this.capture(), knownLeader, lastContactMs: consensus.lastContactMs ?? 0 };
+    return { ...this.capture(), knownLeader, lastContactMs: consensus.stateAgeMs ?? 0 };
   }
 
   /** Returns the current state of this server, for the server itself. */
@@ -163,8 +163,12 @@ export class ServerSnapshots implements Snapshots {
 
   #isLocal(options: SnapshotOptions): boolean {
     if (this.#isRemote(options)) return false;
-    const { isLeader, condition } = this.#options.consensus;
-    return isLeader || (options.consistency === "stale" && condition.hasState);
+    return this.#options.consensus.isLeader || this.#mayBeStale(options);
+  }
+
+  #mayBeStale({ consistency }: SnapshotOptions): boolean {
+    const { consensus } = this.#options;
+    return consistency === "stale" && usesOwnState(consensus) && consensus.stateAgeMs !== undefined;
   }
 
   /** Sends a request to the leader or another datacenter, on a connection of its own. */
@@ -176,12 +180,9 @@ export class ServerSnapshots implements Snapshots {
     const send = async (isAuthorized: boolean): Promise<R> => {
       if (!this.#isRemote(options))
         return request(await this.#dialLeader(), { ...options, datacenter }, isAuthorized);
+      const token = await tokenForOtherDatacenter(options.token);
       const stream = await this.#dialDatacenter(options.datacenter);
-      return request(
-        stream,
-        { ...options, token: tokenForOtherDatacenter(options.token) },
-        isAuthorized,
-      );
+      return request(stream, { ...options, token }, isAuthorized);
     };
     try {
       await authorize(options.token);

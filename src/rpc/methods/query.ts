@@ -64,7 +64,7 @@ export interface QueryMeta {
   /** Never 0. Does not decrease while the result is unchanged. */
   readonly Index: number;
   readonly KnownLeader: boolean;
-  /** Milliseconds since the responding server last had contact with the leader. */
+  /** Milliseconds since the responding server was last known to have all committed changes. */
   readonly LastContactMs: number;
   /** Whether entries were left out that the token may not read. Only set for callers with a token. */
   readonly IsFilteredByAcls?: boolean;

@@ -40,6 +40,8 @@ export interface TokenResolverOptions {
   /** Resolves tokens in the primary datacenter, with the same recorder. Undefined if this is the primary datacenter. */
   readonly primary?: PermissionSource | undefined;
   readonly recorder: AccessRecorder;
+  /** See `Condition.hasState`. Default: true. */
+  readonly hasState?: () => boolean;
   /** See `TokenCatchUp.waitFor`. Default: the state store is current. */
   readonly catchUp?: (secret: string) => Promise<void> | undefined;
 }
@@ -109,7 +111,7 @@ export class TokenResolver implements PermissionSource {
   /**
    * @param secret of a request; "": the anonymous token
    * @returns a promise only if the primary datacenter resolves the token, or if the token may not be replicated yet
-   * @throws {RollcallError} `request/forbidden`: `ACL not found`
+   * @throws {RollcallError} `request/forbidden`: `ACL not found`; `raft/no-leader` while the store lacks the state
    */
   resolve(secret: string): ResolvedToken | Promise<ResolvedToken> {
     const { clock, meter = noMeter } = this.#options;
@@ -119,6 +121,7 @@ export class TokenResolver implements PermissionSource {
   /** As `resolve`, for repeated DNS lookups: the measurement takes longer than the work. */
   resolveUnmeasured(secret: string): ResolvedToken | Promise<ResolvedToken> {
     const { primary } = this.#options;
+    this.#requireState();
     if (primary !== undefined && !this.hasTokens) {
       return this.#isOfServers(secret) ? SERVERS : primary.resolve(secret);
     }
@@ -127,8 +130,15 @@ export class TokenResolver implements PermissionSource {
     } catch (error) {
       const replicating = this.waitForReplication(secret);
       if (replicating === undefined) throw error;
-      return replicating.then(() => this.recorder.observe(this.#resolveHere(secret)));
+      return replicating.then(() => {
+        this.#requireState();
+        return this.recorder.observe(this.#resolveHere(secret));
+      });
     }
+  }
+
+  #requireState(): void {
+    if (this.#options.hasState?.() === false) throw new RollcallError("raft/no-leader");
   }
 
   /** Waits if the state store lacks the token, and may be behind. @throws {RollcallError} `request/overloaded` if it stays behind */

@@ -3,7 +3,7 @@ import { requireAccess } from "../../acl/index.ts";
 import { accessLog, encodeStruct } from "../../connect/xds/index.ts";
 import { GrpcError, type Call } from "../../grpc/index.ts";
 import { requireLocalScope } from "../../model/index.ts";
-import { callerOf, type DataplaneContext } from "./dataplane-context.ts";
+import { callerOf, requireOwnState, type DataplaneContext } from "./dataplane-context.ts";
 import type { BootstrapParams, ProxyQuery } from "./dataplane-proto.ts";
 
 /** ONLY APPEND: the index is the wire value minus one. */
@@ -27,6 +27,7 @@ export async function readBootstrapParams(
   if (NodeID === "" && NodeName === "") {
     throw new GrpcError("invalidArgument", "Node ID or name required to lookup the service");
   }
+  requireOwnState(context);
   const view = context.store.view();
   const node = NodeID === "" ? view.node(NodeName) : view.nodeById(NodeID);
   if (node === undefined) throw new GrpcError("notFound", "node not found");

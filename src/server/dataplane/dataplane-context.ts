@@ -22,14 +22,24 @@ export interface DataplaneContext {
   readonly delegate: Delegate;
   /** Undefined if access control is disabled. */
   readonly tokens: Pick<PermissionSource, "resolve"> | undefined;
-  /** Whether the store follows the log of the leader. */
-  readonly isCaughtUp: () => boolean;
+  /** Whether the condition of this server allows stale reads of its store. */
+  readonly usesOwnState: () => boolean;
   /** Returns the voters and read replicas that are alive. */
   readonly readyServers: () => readonly KnownServer[];
   /** Returns an instance of the catalog; a proxy with the settings of config entries. */
   readonly findInstance: (node: string, id: string) => NodeService | undefined;
   /** Undefined if DNS is disabled. */
   readonly answerDns: AnswerDns | undefined;
+}
+
+/**
+ * Must precede each read of the store, without a wait between them.
+ * @throws {GrpcError} with the status after which a dataplane tries the next server
+ */
+export function requireOwnState({ usesOwnState }: DataplaneContext): void {
+  if (usesOwnState()) return;
+  const text = "this server has not caught up with the leader: use another one";
+  throw new GrpcError("unavailable", text);
 }
 
 /** Rethrows an error with the status that Consul's method has for it. */

@@ -14,7 +14,13 @@ import { requireLocalScope } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { DEFAULT_QUERY, ipAddress, TOKEN_METADATA } from "../../rpc/index.ts";
 import { readBootstrapParams } from "./bootstrap-params.ts";
-import { acceptAnyToken, callerOf, rethrowAs, type DataplaneContext } from "./dataplane-context.ts";
+import {
+  acceptAnyToken,
+  callerOf,
+  requireOwnState,
+  rethrowAs,
+  type DataplaneContext,
+} from "./dataplane-context.ts";
 import * as proto from "./dataplane-proto.ts";
 
 /** Watching servers, signing certificates and bootstrap parameters are supported; FIPS is not. */
@@ -47,7 +53,7 @@ export const dataplaneRoutes = (context: DataplaneContext): readonly Route[] => 
 ];
 
 /**
- * Returns the route of a method that sends a value, and again after each change, as long as the token exists.
+ * Returns the route of a method that sends a value, and again after each change, as long as the token exists and the store may be read.
  * @param open returns the function that reads the value
  */
 const watchRoute = <Request, Response>(
@@ -60,6 +66,7 @@ const watchRoute = <Request, Response>(
     const read = await open(request, signal);
     let last: Uint8Array | undefined;
     while (!signal.aborted) {
+      requireOwnState(context);
       const message = encode(method.response, read());
       if (last === undefined || Buffer.compare(last, message) !== 0) {
         call.retain(message.length - (last?.length ?? 0));

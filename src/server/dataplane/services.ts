@@ -1,8 +1,8 @@
 /** Groups the methods for dataplanes into services, behind the limits of the server. */
-import { GrpcError, routeCalls, type GrpcService, type Route } from "../../grpc/index.ts";
+import { routeCalls, type GrpcService, type Route } from "../../grpc/index.ts";
 import { checkRequest, heapFull, LimitLog, type MemoryBudget } from "../../limits/index.ts";
 import type { Logger, Meter, Scheduler } from "../../platform/index.ts";
-import type { DataplaneContext } from "./dataplane-context.ts";
+import { requireOwnState, type DataplaneContext } from "./dataplane-context.ts";
 import { dataplaneRoutes } from "./routes.ts";
 
 interface DataplaneOptions extends DataplaneContext {
@@ -23,20 +23,13 @@ export function dataplaneServices(options: DataplaneOptions): readonly GrpcServi
   return [...names].map((name) => ({ name, start }));
 }
 
-const withLimits = (
-  route: Route,
-  { memory, requestLimits, isCaughtUp }: DataplaneOptions,
-): Route => ({
+const withLimits = (route: Route, options: DataplaneOptions): Route => ({
   ...route,
   handle: async (request, call, signal) => {
+    const { memory, requestLimits } = options;
     if (memory.isHeapFull) throw heapFull();
-    // A read replica is listed before it has any data. A dataplane tries the next server after this status.
-    if (!isCaughtUp()) {
-      throw new GrpcError(
-        "unavailable",
-        "this server has not caught up with the leader: use another one",
-      );
-    }
+    // A read replica is listed before it has any data.
+    requireOwnState(options);
     // Before the request is decoded: the port accepts the much larger ones of Envoy.
     checkRequest(undefined, request.length, "query");
     return requestLimits.run(route.path, () => route.handle(request, call, signal), call.from);

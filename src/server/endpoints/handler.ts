@@ -185,7 +185,8 @@ export interface Leadership {
   /** RPC address of the leader, `host:port`; empty without a leader. */
   leader(): string;
   peers(): readonly string[];
-  lastContactMs(): number;
+  /** See `Consensus.stateAgeMs`. */
+  stateAgeMs(): number;
   /** The Raft configuration as this server knows it. */
   servers(): readonly ServerState[];
   /** Index of the log entry with that configuration. */
@@ -229,7 +230,7 @@ export function valueOf(
 export const metaOf = ({ leadership }: EndpointContext, Index: number): QueryMeta => ({
   Index,
   KnownLeader: leadership.leader() !== "",
-  LastContactMs: leadership.lastContactMs(),
+  LastContactMs: leadership.stateAgeMs(),
 });
 
 /** Whether a connection without an intention is allowed. */

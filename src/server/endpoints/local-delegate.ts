@@ -44,12 +44,11 @@ const HANDLERS: { readonly [M in MethodName]: Handler<M> } = {
 };
 
 /** Returns a delegate that handles every call with this server's own state, also if it does not lead. */
-export function localDelegate(endpointContext: EndpointContext): Delegate {
-  const { clock } = endpointContext.platform;
-  const context: HandlerContext = {
-    ...endpointContext,
-    timeouts: new TimerBuckets(clock),
-  };
+export function localDelegate(
+  endpointContext: EndpointContext,
+  timeouts = new TimerBuckets(endpointContext.platform.clock),
+): Delegate {
+  const context: HandlerContext = { ...endpointContext, timeouts };
   const { acl } = context;
   const access = acl && { acl, context: accessContextOf(context, acl) };
   const repeated = new RepeatedAnswers(context);

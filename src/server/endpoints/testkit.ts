@@ -108,7 +108,7 @@ export function endpointsUnderTest(
     leadership: {
       leader: () => "127.0.0.1:8300",
       peers: () => ["127.0.0.1:8300"],
-      lastContactMs: () => 0,
+      stateAgeMs: () => 0,
       servers: () => [],
       serversIndex: () => 1,
       transferTo: () => Promise.resolve(),

@@ -17,7 +17,7 @@ export class TimerBucket {
 
   constructor(clock: Clock, atMs: number, onEmpty: () => void) {
     this.#onEmpty = onEmpty;
-    this.#timer = clock.after(Math.max(0, atMs - clock.now()), () => this.#expire());
+    this.#timer = clock.after(Math.max(0, atMs - clock.now()), () => this.expire());
   }
 
   add(waiting: Expiring): void {
@@ -29,7 +29,8 @@ export class TimerBucket {
     this.#onEmpty();
   }
 
-  #expire(): void {
+  expire(): void {
+    this.#timer[Symbol.dispose]();
     this.#onEmpty();
     const expired = [...this.#waiting];
     this.#waiting.clear();
@@ -43,6 +44,11 @@ export class TimerBuckets {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** Lets all timeouts pass now. */
+  expireAll(): void {
+    for (const bucket of this.#buckets.values()) bucket.expire();
   }
 
   /** @param delayMs from now; rounded up to a multiple of `grainMs` on the clock */

@@ -4,7 +4,6 @@ import { GrpcServer, routeCalls, streamRoute, unaryRoute, type Route } from "../
 import { LimitLog, type MemoryBudget } from "../../limits/index.ts";
 import type { DisposableScope, Logger, Meter } from "../../platform/index.ts";
 import { TOKEN_METADATA, TRANSFER_LEADER } from "../../rpc/index.ts";
-import type { TokenResolver } from "../access/index.ts";
 import { peeringRoutes, type CounterpartOptions } from "./peering-routes.ts";
 import { SUBSCRIBE } from "./subscribe-proto.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
@@ -21,8 +20,6 @@ export interface GrpcServicesOptions extends SubscriptionsOptions {
   readonly memory: MemoryBudget;
   readonly requestLimits: CounterpartOptions["requestLimits"];
   readonly config: Pick<RuntimeConfig, "enableStreaming">;
-  /** Undefined if access control is disabled. */
-  readonly tokens: Pick<TokenResolver, "resolve"> | undefined;
 }
 
 export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {

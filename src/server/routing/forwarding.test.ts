@@ -1,7 +1,8 @@
 /** Stale queries on a follower: answered by the leader or from its own store. */
 import { expect, test } from "vitest";
-import { RollcallError } from "../../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import { CURRENT } from "../../raft/index.ts";
 import { DEFAULT_QUERY, notSent, type RemoteServer } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus.ts";
 import { forwardingDelegate } from "./forwarding.ts";
@@ -13,15 +14,13 @@ const NO_LOCAL_READS = {
 };
 
 /** A follower that has applied fewer entries than its leader. Both answer with their names. */
-function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex = 0) {
+function follower(callRemote?: (...call: unknown[]) => Promise<never>) {
   const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const state = {
     isLeader: false,
     appliedIndex: 5,
-    condition: { hasState: true },
-    lastIndex,
-    storedIndex: lastIndex,
-    lastContactMs: undefined as number | undefined,
+    condition: { kind: "behind", hasState: true },
+    stateAgeMs: undefined as number | undefined,
     leader: { name: "s1", address: "10.0.0.1:8300" } as RemoteServer | undefined,
   };
   const answerOf = (value: string, Index: number) => {
@@ -78,7 +77,7 @@ test("forwards equal blocking queries once", async () => {
 test("indexes do not go back while a restarted follower catches up", async () => {
   const { clock, state, query } = follower();
   expect(await query()).toEqual(["leader's"]);
-  state.lastContactMs = 0;
+  state.stateAgeMs = 0;
   expect(await query()).toEqual(["leader's"]);
   // A blocking query answered by the leader returns once its index is applied here.
   clock.after(50, () => (state.appliedIndex = 10));
@@ -91,25 +90,44 @@ test("indexes do not go back while a restarted follower catches up", async () =>
 });
 
 test("a restarted server answers no stale query before it has applied its log", async () => {
-  const { clock, state, query } = follower(undefined, 10);
+  const { clock, state, query } = follower();
   const { leader } = state;
-  // It has voted for a candidate.
-  state.lastContactMs = 0;
+  state.condition.hasState = false;
+  state.stateAgeMs = 0;
   state.leader = undefined;
   clock.after(100, () => (state.leader = leader));
   expect(await query()).toEqual(["leader's"]);
   state.appliedIndex = 10;
+  state.condition.hasState = true;
   expect(await query()).toEqual(["own"]);
 });
 
+test.each([
+  ["current", true, "own", "own"],
+  ["behind", true, "own", "own"],
+  ["stalled", true, "leader's", "own"],
+  ["damaged", true, "leader's", "own"],
+  ["behind", false, "leader's", "No cluster leader"],
+  ["damaged", false, "leader's", "No cluster leader"],
+])(
+  "a %s server with hasState %s answers a stale query with %s, and without a leader with %s",
+  async (kind, hasState, ...expected) => {
+    const { state, query } = follower();
+    Object.assign(state, { condition: { kind, hasState }, stateAgeMs: 0, appliedIndex: 10 });
+    const first = String(await query());
+    state.leader = undefined;
+    expect([first, await query().then(String, messageOf)]).toEqual(expected);
+  },
+);
+
 test("a watch fails rather than going back to an older index after the leader is lost", async () => {
   const { clock, state, query } = follower();
-  state.lastContactMs = 0;
+  state.stateAgeMs = 0;
   state.appliedIndex = 0;
   expect(await query(3)).toEqual(["own"]);
-  state.lastContactMs = undefined;
+  state.stateAgeMs = undefined;
   expect(await query(3)).toEqual(["leader's"]); // index 10
-  state.lastContactMs = 0;
+  state.stateAgeMs = 0;
   state.appliedIndex = 5;
   state.leader = undefined;
   await expect(query(10)).rejects.toThrow("No cluster leader");
@@ -128,7 +146,7 @@ test.each([
     () =>
       new Promise((__, reject) => {
         clock.after(failsAfterMs, () => {
-          state.lastContactMs = 0;
+          state.stateAgeMs = 0;
           state.leader = undefined;
           reject(notSent(new Error("EOF")));
         });
@@ -149,7 +167,11 @@ test("long consistent reads that one heartbeat confirms start in portions, round
     random,
     holdTimeoutMs: 7000,
     maxQueryTimeMs: 600_000,
-    consensus: { isLeader: true, confirm: () => confirmed } as unknown as Consensus,
+    consensus: {
+      isLeader: true,
+      condition: CURRENT,
+      confirm: () => confirmed,
+    } as unknown as Consensus,
     answersLocally: SERVER_RULES.answersLocally,
     local: {
       call: async (_, args) => {
@@ -191,6 +213,6 @@ test("an index that a client has chosen does not make a follower forward later q
   await clock.until(
     delegate.call("Internal.RecentChanges", { ...DEFAULT_QUERY, Consistency: "stale", After: 10 }),
   );
-  state.lastContactMs = 0;
+  state.stateAgeMs = 0;
   expect(await query()).toEqual(["own"]);
 });

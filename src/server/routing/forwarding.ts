@@ -13,6 +13,7 @@ import {
   isSilence,
   outcomeOf,
   priorityOf,
+  returningEarly,
   routingOf,
   sharingDelegate,
   type LeaderRetryOptions,
@@ -27,6 +28,7 @@ import type {
 } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus.ts";
 import type { ServerRules } from "../server-rules.ts";
+import { CONDITION_CHANGED, usesOwnState, type ConditionGuard } from "./condition-guard.ts";
 import type { LocalReads } from "./local-reads.ts";
 
 /** Followers apply an entry up to about 50 ms after the leader has committed it. */
@@ -42,7 +44,7 @@ interface ForwardingOptions {
   readonly consensus: Consensus;
   readonly answersLocally: ServerRules["answersLocally"];
   /** Handles calls with this server's own store. */
-  readonly local: Delegate;
+  readonly local: Pick<ConditionGuard, "call">;
   readonly localReads: Pick<LocalReads, "prepare" | "call">;
   /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
   readonly leader: () => RemoteServer | undefined;
@@ -73,6 +75,10 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       return isSilence(error) ? undefined : interruptionOf(error);
     },
     isOverloaded: isLeaderRateLimited,
+    waitedMs: (error) =>
+      error === CONDITION_CHANGED && consensus.condition.kind === "behind"
+        ? (consensus.stateAgeMs ?? 0)
+        : 0,
     onChange: (listener) =>
       consensus.subscribe(() => {
         if (consensus.leader !== undefined) listener();
@@ -113,33 +119,29 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
    */
   const waitUntilApplied = async <R>(reply: R): Promise<R> => {
     const end = clock.now() + APPLY_WAIT_MS;
-    while (consensus.appliedIndex < latestIndexSeen && clock.now() < end) {
+    const isApplying = (): boolean =>
+      consensus.appliedIndex < latestIndexSeen && usesOwnState(consensus);
+    while (isApplying() && clock.now() < end) {
       await new Promise<void>((resolve) => clock.after(APPLY_POLL_MS, resolve));
     }
     return reply;
   };
-  const startedAt = clock.now();
-  /**
-   * Whether this server has restarted, and is about to apply its log. Until then its store has an older state than before the restart, in
-   * which deleted tokens are valid.
-   */
-  const isReplaying = (): boolean =>
-    consensus.appliedIndex < Math.min(consensus.storedIndex, consensus.lastIndex) &&
-    (consensus.lastContactMs ?? Infinity) <= Math.min(holdTimeoutMs, clock.now() - startedAt);
+  /** A server that has restarted does not know the age of its state while a leader may still respond. */
   const hasState = (): boolean =>
-    consensus.lastContactMs !== undefined && consensus.condition.hasState;
-  return {
+    consensus.condition.hasState && consensus.stateAgeMs !== undefined;
+  const delegate: Delegate = {
     call: (method, args, options = {}) => {
       const { Consistency: consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
       const isBehind = (): boolean => consensus.appliedIndex < latestIndexSeen;
       /** Whether the client has a newer state than this server. It would miss changes if it got the older one. */
       const wouldGoBack = (): boolean => isBehind() && MinQueryIndex > consensus.appliedIndex;
-      const isLeaderNeeded =
-        wouldGoBack() || isReplaying() || (isBehind() && leader() !== undefined);
-      const hasContact = hasState() && !isLeaderNeeded;
+      const isLeaderNeeded = wouldGoBack() || (isBehind() && leader() !== undefined);
+      const hasContact =
+        !isLeaderNeeded && usesOwnState(consensus) && consensus.stateAgeMs !== undefined;
       const isLeader = forwarding.isReady() && !mustApplyFirst(consensus, method, consistency);
       const call = { method, consistency, isLeader, hasContact };
-      if (answersLocally(call)) return local.call(method, args, options);
+      const routeAgain = () => delegate.call(method, returningEarly(args), options);
+      if (answersLocally(call)) return local.call(method, args, options, routeAgain);
       const { signal } = options;
       /** Whether this server may answer the query itself if the leader cannot be reached. */
       const mayAnswerStale = (): boolean => consistency === "stale" && hasState() && !wouldGoBack();
@@ -147,7 +149,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       const answerStale = async (current: typeof args) => {
         await waitForTurn(forwarding, method, current, signal);
         if (!mayAnswerStale()) throw new RollcallError("raft/no-leader");
-        return local.call(method, current, options);
+        return local.call(method, current, options, routeAgain);
       };
       let attemptCount = 0;
       const attempt = (
@@ -157,7 +159,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
         if (consensus.isLeader)
           return callAsLeader(forwarding, method, current, options, attemptCount > 1);
         if (leader() !== undefined) return callAsFollower(method, current, options);
-        return mayAnswerStale() && !isReplaying() ? answerStale(current) : undefined;
+        return mayAnswerStale() ? answerStale(current) : undefined;
       };
       const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });
       if (consistency !== "stale") return reply;
@@ -167,10 +169,11 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       return answered.catch((error: unknown) => {
         const hasNoAnswer = isNoLeader(error) || outcomeOf(error) !== undefined;
         if (!hasNoAnswer || !mayAnswerStale() || signal?.aborted === true) throw error;
-        return answerStale(args);
+        return answerStale(returningEarly(args));
       });
     },
   };
+  return delegate;
 }
 
 /** Calls that have waited for the same event, such as an election, would otherwise all continue without a pause. */

@@ -2,7 +2,7 @@
  * Answers default and consistent reads on a server that does not lead: it applies the leader's read index, and reads its own store.
  * Blocking queries wait here too, also during an election.
  */
-import type { Clock, Scheduler } from "../../platform/index.ts";
+import { every, type Clock } from "../../platform/index.ts";
 import {
   routingOf,
   unknownOutcome,
@@ -32,21 +32,14 @@ const CA_READS: ReadonlySet<MethodName> = new Set([
   "DiscoveryChain.Get",
 ]);
 
-/**
- * While queries block, the server checks at this interval that it still receives and applies the log. These requests also make the leader
- * send its commit indexes without delay.
- */
-const CHECK_MS = 1000;
-/** The blocking queries end if no check succeeds for longer than an election takes: this time, times `raft_multiplier`. */
-const ELECTION_MS = 2000;
+/** While queries block, the server asks for a read index at this interval. That makes the leader send its commit indexes without delay. */
+const READ_INDEX_MS = 1000;
 
 interface LocalReadsOptions {
   readonly clock: Clock;
-  readonly scheduler: Scheduler;
   readonly consensus: Pick<Consensus, "isLeader" | "condition" | "followerRead">;
-  readonly raftMultiplier: number;
   readonly store: Pick<Store, "view">;
-  /** Handles calls with this server's own store. */
+  /** Handles calls with this server's own store, and fails them after a change of its condition. */
   readonly local: Delegate;
   /** Whether the current leader returns read indexes. */
   readonly hasReadIndex: () => boolean;
@@ -56,9 +49,8 @@ interface LocalReadsOptions {
 
 export class LocalReads {
   readonly #options: LocalReadsOptions;
-  readonly #blocking = new Set<AbortController>();
-  #checkTimer: Disposable | undefined;
-  #missedChecks = 0;
+  #blockingCount = 0;
+  #timer: Disposable | undefined;
 
   constructor(options: LocalReadsOptions) {
     this.#options = options;
@@ -74,13 +66,8 @@ export class LocalReads {
   ): Promise<boolean> | undefined {
     const { consensus, store, hasReadIndex, hasTokens } = this.#options;
     if (consistency === "stale" || routingOf(method) !== "by-consistency") return undefined;
-    if (
-      LEADER_READS.has(method) ||
-      !consensus.condition.hasState ||
-      !hasReadIndex() ||
-      !hasTokens()
-    )
-      return undefined;
+    if (LEADER_READS.has(method) || consensus.condition.kind !== "current") return undefined;
+    if (!hasReadIndex() || !hasTokens()) return undefined;
     if (CA_READS.has(method) && store.view().ca.roots().length === 0) return undefined;
     return consensus.followerRead(consistency === "consistent" ? "round" : "lease");
   }
@@ -95,56 +82,30 @@ export class LocalReads {
     options: CallOptions,
   ): Promise<Methods[M]["reply"]> {
     const { MinQueryIndex = 0 } = args as Partial<QueryOptions>;
-    if (MinQueryIndex > 0) return this.#block(method, args, options.signal);
+    if (MinQueryIndex > 0) return this.#block(method, args, options);
     return this.#options.local.call(method, args, options).then(withoutAge);
   }
 
   async #block<M extends MethodName>(
     method: M,
     args: Methods[M]["args"],
-    signal: AbortSignal | undefined,
+    options: CallOptions,
   ): Promise<Methods[M]["reply"]> {
-    const { clock, local } = this.#options;
-    signal?.throwIfAborted();
-    // `AbortSignal.any` needs more memory, for each of thousands of queries.
-    const aborting = new AbortController();
-    const abort = (): void => aborting.abort(signal?.reason);
-    signal?.addEventListener("abort", abort);
-    this.#blocking.add(aborting);
-    this.#missedChecks = 0;
-    this.#checkTimer ??= clock.after(CHECK_MS, () => this.#check());
+    const { clock, consensus, local } = this.#options;
+    this.#blockingCount += 1;
+    this.#timer ??= every(clock, READ_INDEX_MS, () => void this.#isCurrent("lease"));
     try {
-      const reply = await local.call(method, args, { signal: aborting.signal });
+      const reply = await local.call(method, args, options);
       const isConsistent = (args as Partial<QueryOptions>).Consistency === "consistent";
       if (isConsistent && !(await this.#isCurrent("round"))) throw notCurrent();
-      return withoutAge(reply);
+      return consensus.condition.kind === "current" ? withoutAge(reply) : reply;
     } finally {
-      signal?.removeEventListener("abort", abort);
-      this.#blocking.delete(aborting);
-      if (this.#blocking.size === 0) this.#stopChecks();
-    }
-  }
-
-  #check(): void {
-    const { clock, scheduler, raftMultiplier } = this.#options;
-    this.#missedChecks += 1;
-    if (this.#missedChecks * CHECK_MS > ELECTION_MS * raftMultiplier + CHECK_MS) {
-      const error = notCurrent();
-      for (const query of this.#blocking) {
-        scheduler.add({ kind: "blocking queries", run: () => query.abort(error) });
+      this.#blockingCount -= 1;
+      if (this.#blockingCount === 0) {
+        this.#timer?.[Symbol.dispose]();
+        this.#timer = undefined;
       }
-      this.#blocking.clear();
-      return this.#stopChecks();
     }
-    this.#checkTimer = clock.after(CHECK_MS, () => this.#check());
-    void this.#isCurrent("lease").then((isCurrent) => {
-      if (isCurrent) this.#missedChecks = 0;
-    });
-  }
-
-  #stopChecks(): void {
-    this.#checkTimer?.[Symbol.dispose]();
-    this.#checkTimer = undefined;
   }
 
   /** This server can be elected while a query blocks. */

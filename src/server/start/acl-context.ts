@@ -6,6 +6,7 @@ import type { Platform } from "../../platform/index.ts";
 import { TokenResolver } from "../access/index.ts";
 import type { AclContext, BootstrapReset } from "../endpoints/index.ts";
 import type { Logins } from "../login/index.ts";
+import { ServerPermissions } from "../server-permissions.ts";
 import { TokenCatchUp } from "../token-catch-up.ts";
 import { recordToken } from "../token-recording.ts";
 import type { Leader } from "./create-leader.ts";
@@ -14,6 +15,7 @@ import type { LocalState, ServerSetup } from "./server-setup.ts";
 
 interface AclOptions {
   readonly state: LocalState;
+  readonly raft: RaftParts;
   readonly rpc: RpcPool;
   readonly leader: Leader;
   /** Handles calls for the primary datacenter. */
@@ -22,7 +24,7 @@ interface AclOptions {
 
 export function createTokenCatchUp(
   { platform, config: { datacenter, primaryDatacenter } }: ServerSetup,
-  { state, raft, rpc, leader, delegate }: AclOptions & { readonly raft: RaftParts },
+  { state, raft, rpc, leader, delegate }: AclOptions,
 ): TokenCatchUp {
   const { consensus } = raft;
   return new TokenCatchUp({
@@ -46,7 +48,7 @@ export function createAclContext(
   options: AclOptions & { readonly tokenCatchUp: TokenCatchUp },
 ): AclContext | undefined {
   const { platform, config, currentConfig, lookup } = setup;
-  const { state, rpc, leader, delegate, tokenCatchUp } = options;
+  const { state, raft, rpc, leader, delegate, tokenCatchUp } = options;
   const { store } = state;
   const logger = setup.logger.named("acl");
   const { acl, datacenter, nodeName, primaryDatacenter: source } = config;
@@ -73,6 +75,7 @@ export function createAclContext(
       ...resolving,
       meter: setup.meter,
       memory: setup.memory,
+      hasState: () => raft.consensus.condition.hasState,
       catchUp: (secret) => tokenCatchUp.waitFor(secret),
     }),
     pending: state.pendingOwners,
@@ -96,6 +99,15 @@ export function createAclContext(
       ),
     logins: loadLogins(platform),
   };
+}
+
+export function createPermissions(
+  { platform: { clock, scheduler }, memory, logger, currentConfig: config }: ServerSetup,
+  { raft: { consensus }, delegate }: Pick<AclOptions, "raft" | "delegate">,
+  { tokens }: AclContext,
+): ServerPermissions {
+  const parts = { clock, scheduler, memory, config, consensus, delegate, tokens };
+  return new ServerPermissions({ ...parts, logger: logger.named("acl") });
 }
 
 /** Returns a function that loads the code for logins at its first call, because few servers have auth methods. */

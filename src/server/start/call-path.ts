@@ -4,8 +4,9 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import { callAsNewClient, isForNewClients, type Delegate, type RpcPool } from "../../rpc/index.ts";
-import { localDelegate, type EndpointContext } from "../endpoints/index.ts";
+import { localDelegate, TimerBuckets, type EndpointContext } from "../endpoints/index.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
+import { ConditionGuard } from "../routing/condition-guard.ts";
 import { datacenterForwardingDelegate } from "../routing/datacenter-router.ts";
 import { forwardingDelegate } from "../routing/forwarding.ts";
 import { LocalReads } from "../routing/local-reads.ts";
@@ -32,14 +33,15 @@ type Wrapper = (next: Delegate) => Delegate;
 
 /** Returns the delegate that handles the calls for all datacenters. Calls from outside of the server pass `RequestLimits` before it. */
 export function createCallPath(setup: ServerSetup, options: CallPathOptions): Delegate {
-  const { metrics } = setup;
+  const { platform, metrics } = setup;
+  const timeouts = new TimerBuckets(platform.clock);
   const wrappers: readonly Wrapper[] = [
     toDatacenter(setup, options),
-    toLeader(setup, options),
+    toLeader(setup, options, timeouts),
     (next) => metrics.countQueries(next),
     toPrimaryDatacenter(setup, options),
   ];
-  const authorizeAndHandle = localDelegate(options.endpoints);
+  const authorizeAndHandle = localDelegate(options.endpoints, timeouts);
   return wrappers.reduceRight((next, wrap) => wrap(next), authorizeAndHandle);
 }
 
@@ -59,19 +61,12 @@ function toLeader(
     scope,
   }: ServerSetup,
   { endpoints: { store, acl }, raft, rpc, leaderLoop, tokenCatchUp, isLeaving }: CallPathOptions,
+  timeouts: TimerBuckets,
 ): Wrapper {
   // A development agent is always the leader.
   if (config.devMode) return (next) => next;
   const { consensus } = raft;
-  let target = raft.remoteLeader();
-  scope.use(
-    consensus.subscribe(() => {
-      const previous = target;
-      target = raft.remoteLeader();
-      if (previous !== undefined && previous.address !== target?.address)
-        rpc.interrupt(previous, "the server is no longer the leader");
-    }),
-  );
+  scope.use(endCallsToPreviousLeader(raft, rpc));
   const callRemote: RpcPool["call"] = (server, method, args, options) => {
     if (!isForNewClients(method)) return rpc.call(server, method, args, options);
     // As in Consul, the leader accepts the call of a new client agent only on a connection for such agents.
@@ -79,7 +74,16 @@ function toLeader(
     const signal = options?.signal ?? new AbortController().signal;
     return callAsNewClient({ clock, scheduler, memory, dial, signal }, method, args as never);
   };
-  return (local) => {
+  return (next) => {
+    const local = scope.use(
+      new ConditionGuard({
+        clock,
+        consensus,
+        raftMultiplier: config.raft.multiplier,
+        local: next,
+        wakeQueries: () => rules.wakesQueries && timeouts.expireAll(),
+      }),
+    );
     const forwarding = forwardingDelegate({
       clock,
       scheduler,
@@ -91,9 +95,7 @@ function toLeader(
       local,
       localReads: new LocalReads({
         clock,
-        scheduler,
         consensus,
-        raftMultiplier: config.raft.multiplier,
         store,
         local,
         hasReadIndex: raft.hasReadIndex,
@@ -101,7 +103,7 @@ function toLeader(
       }),
       leader: raft.remoteLeader,
       callRemote,
-      isReady: () => leaderLoop.isReady,
+      isReady: () => leaderLoop.isReady && consensus.condition.hasState,
       waitUntilReady: (signal) => leaderLoop.waitUntilReady(signal, config.rpcHoldTimeoutMs),
       isLeaving,
       noLeader: () =>
@@ -109,6 +111,22 @@ function toLeader(
     });
     return withAppliedPermissions(forwarding, tokenCatchUp);
   };
+}
+
+/** Ends the forwarded calls when the leader changes. Writes still get their replies from a previous leader that responds. */
+function endCallsToPreviousLeader(
+  { consensus, remoteLeader }: RaftParts,
+  rpc: RpcPool,
+): Disposable {
+  let previous = remoteLeader();
+  return consensus.subscribe(() => {
+    const { leader } = consensus;
+    if (previous !== undefined && previous.address !== leader?.address) {
+      rpc.interrupt(previous, "leadership lost while forwarding the call");
+      if (leader !== undefined) rpc.closeIfSilent(previous, "the previous leader does not respond");
+    }
+    if (leader !== undefined) previous = remoteLeader();
+  });
 }
 
 function toPrimaryDatacenter(

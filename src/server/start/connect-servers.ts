@@ -9,13 +9,13 @@ import {
   type KeyringResponse,
   type RemoteServer,
 } from "../../rpc/index.ts";
-import type { TokenResolver } from "../access/index.ts";
 import { localMeshGateways } from "../endpoints/index.ts";
 import {
   DatacenterRouter,
   forwardKeyringRequest,
   forwardToDatacenter,
 } from "../routing/datacenter-router.ts";
+import type { ServerPermissions } from "../server-permissions.ts";
 import type { Store } from "../state/index.ts";
 import type { ServerSetup } from "./server-setup.ts";
 
@@ -65,7 +65,7 @@ export interface Wan {
   readonly forward: <R>(name: string, call: (server: RemoteServer) => Promise<R>) => Promise<R>;
   /** Calls a server of another datacenter. */
   readonly call: RpcPool["call"];
-  readonly tokenForOtherDatacenter: (token: string) => string;
+  readonly tokenForOtherDatacenter: (token: string) => Promise<string>;
   /** Applies a keyring request in all datacenters. */
   readonly keyring: (request: KeyringRequest) => Promise<readonly KeyringResponse[]>;
   /** Fires a user event in the datacenter that it names. */
@@ -76,7 +76,7 @@ export interface Wan {
 export function connectDatacenters(
   { platform, logger, meter, config: { datacenter }, pool, gateways, scope }: ServerSetup,
   rpc: RpcPool,
-  tokens: TokenResolver | undefined,
+  tokens: ServerPermissions | undefined,
 ): Wan {
   const datacenters = scope.use(
     new DatacenterRouter({
@@ -91,12 +91,15 @@ export function connectDatacenters(
   );
   const router = { logger, meter, datacenter, datacenters };
   const forward: Wan["forward"] = (name, send) => forwardToDatacenter(router, name, send);
-  const tokenForOtherDatacenter = (token: string): string =>
-    tokens?.tokenForOtherDatacenter(token) ?? token;
-  const call: RpcPool["call"] = (server, method, args, options) => {
+  const tokenForOtherDatacenter = (token: string): Promise<string> =>
+    tokens?.tokenForOtherDatacenter(token) ?? Promise.resolve(token);
+  const call: RpcPool["call"] = async (server, method, args, options) => {
     const { Token = "" } = args as { readonly Token?: string };
     if (Token === "") return rpc.call(server, method, args, options);
-    const forwarded = { ...(args as object), Token: tokenForOtherDatacenter(Token) } as typeof args;
+    const forwarded = {
+      ...(args as object),
+      Token: await tokenForOtherDatacenter(Token),
+    } as typeof args;
     return rpc.call(server, method, forwarded, options);
   };
   return {

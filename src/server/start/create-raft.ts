@@ -3,7 +3,7 @@ import { MILLISECOND } from "../../go/index.ts";
 import type { Command } from "../../model/index.ts";
 import { withoutDiskDeadlines } from "../../platform/index.ts";
 import { StreamTransport } from "../../raft/index.ts";
-import type { RemoteServer, RpcPool } from "../../rpc/index.ts";
+import { outcomeOf, type RemoteServer, type RpcPool } from "../../rpc/index.ts";
 import { BootstrapExpect } from "../bootstrap-expect.ts";
 import { inMemoryConsensus, type Consensus } from "../consensus.ts";
 import { valueOf, type EndpointContext } from "../endpoints/index.ts";
@@ -63,18 +63,26 @@ export function createRaft(
             rpcClientTimeoutMs > 0 ? rpcClientTimeoutMs : Infinity,
           );
           const server = { name: nameOf(id), address };
-          return rpc.call(server, "Status.ReadIndex", args, { ...limits, timeoutMs });
+          const replying = rpc.call(server, "Status.ReadIndex", args, { ...limits, timeoutMs });
+          return replying.catch((error: unknown) => {
+            // The reads are forwarded next, on the same connection.
+            if (outcomeOf(error) === "unknown") rpc.closeIfSilent(server);
+            throw error;
+          });
         },
         onFailure: (error) => onFailure(`raft has failed: ${error.message}`),
       });
   const recordLeader = (): void => {
-    const { leader, lastIndex } = consensus;
+    const { leader, lastIndex, condition } = consensus;
+    // The changes may be wrong, and the repair applies old commands again.
+    if (condition.kind === "damaged" && !condition.hasState) return changes.clear();
     const known = leader && { name: nameOf(leader.id), isSelf: leader.id === self.id };
     changes.leaderChanged(known, lastIndex);
   };
   recordLeader();
   scope.use(metrics.countStateChanges(consensus));
   scope.use(consensus.subscribe(recordLeader));
+  scope.use(consensus.onCondition(recordLeader));
   return {
     consensus,
     transport,

@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { requireAccess } from "../../acl/index.ts";
 import { LimitLog } from "../../limits/index.ts";
 import { CONNECTION_TYPE, dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
-import type { TokenResolver } from "../access/index.ts";
 import { BackupSchedule } from "../backup/index.ts";
 import type { Consensus } from "../consensus.ts";
 import { omitsAuthMethods, runsConsul } from "../feature-gates.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
+import type { ServerPermissions } from "../server-permissions.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "../snapshots.ts";
 import { ReadView, type Store } from "../state/index.ts";
 import type { StorageQuota } from "../storage-quota.ts";
@@ -22,7 +22,7 @@ interface SnapshotsOptions {
   readonly quota: StorageQuota;
   readonly leaderLoop: LeaderLoop;
   /** Undefined if access control is disabled. */
-  readonly tokens: TokenResolver | undefined;
+  readonly tokens: ServerPermissions | undefined;
 }
 
 export function createSnapshots(

@@ -63,7 +63,7 @@ export function createEndpointContext(
     leadership: {
       leader: () => consensus.leader?.address ?? "",
       peers: () => consensus.members.map(({ address }) => address),
-      lastContactMs: () => consensus.lastContactMs ?? 0,
+      stateAgeMs: () => consensus.stateAgeMs ?? 0,
       servers: () => leader.routines.serverStates,
       serversIndex: () => consensus.membersIndex,
       transferTo: (id) => consensus.transferLeadership(id),

@@ -1,10 +1,11 @@
 /** Creates the services that a server has on `ports.grpc` and `ports.grpc_tls`, at the first connection to one of them. */
 import type { GrpcService } from "../../grpc/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
-import type { TokenResolver } from "../access/index.ts";
 import type { CatalogInstances } from "../catalog-instances.ts";
 import type { AnswerDns } from "../dataplane/index.ts";
+import { usesOwnState } from "../routing/condition-guard.ts";
 import type { RequestLimits } from "../routing/request-limits.ts";
+import type { ServerPermissions } from "../server-permissions.ts";
 import type { Store } from "../state/index.ts";
 import type { RaftParts } from "./create-raft.ts";
 import type { ServerSetup } from "./server-setup.ts";
@@ -17,7 +18,7 @@ interface GrpcServicesOptions {
   readonly delegate: Delegate;
   readonly requestLimits: RequestLimits;
   /** Undefined if access control is disabled. */
-  readonly tokens: TokenResolver | undefined;
+  readonly tokens: ServerPermissions | undefined;
 }
 
 export async function loadGrpcServices(
@@ -34,7 +35,7 @@ export async function loadGrpcServices(
     config,
     logger: logger.named("grpc"),
     findInstance: instances.find,
-    isCaughtUp: () => raft.consensus.condition.hasState,
+    usesOwnState: () => usesOwnState(raft.consensus),
     readyServers: () =>
       raft.consensus.members.flatMap(({ id, isVoter }) => {
         const server = lookup.byId(id);

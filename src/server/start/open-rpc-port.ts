@@ -2,7 +2,6 @@
 import { RollcallError } from "../../errors/index.ts";
 import { heapFull } from "../../limits/index.ts";
 import { priorityOf, type Delegate, type RpcHandlers, type Snapshots } from "../../rpc/index.ts";
-import type { TokenResolver } from "../access/index.ts";
 import { raftStatsOf } from "../consensus.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import { datacenterMaps } from "../routing/datacenter-router.ts";
@@ -24,8 +23,6 @@ interface PortOptions {
   readonly requestLimits: RequestLimits;
   readonly snapshots: Snapshots;
   readonly verifier: Verifier;
-  /** Undefined if access control is disabled. */
-  readonly tokens: TokenResolver | undefined;
   /** Connections are closed until it returns true. */
   readonly isOpen: () => boolean;
 }
@@ -54,7 +51,6 @@ export function openRpcPort(
     requestLimits,
     snapshots,
     verifier,
-    tokens,
     isOpen,
   }: PortOptions,
 ): Promise<RpcPort> {
@@ -97,7 +93,7 @@ export function openRpcPort(
     loadGrpc: async () => {
       const { createGrpcServer } = await import("../grpc/index.ts");
       const { clock, scheduler } = platform;
-      const parts = { clock, scheduler, meter, memory, config, scope, store, delegate, tokens };
+      const parts = { clock, scheduler, meter, memory, config, scope, store, delegate };
       return createGrpcServer({ ...parts, requestLimits, logger: logger.named("grpc") });
     },
     acceptGossip: gateways?.acceptGossip.bind(gateways),

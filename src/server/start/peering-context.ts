@@ -12,7 +12,7 @@ import type { ServerSetup } from "./server-setup.ts";
 
 /** The part of `ports.grpc_tls` that peers use. */
 export interface PeerListener {
-  /** Returns the name that peers ask for in their handshakes; undefined while the cluster has no certificate authority. */
+  /** Returns the name that peers ask for in their handshakes; undefined while this server knows no certificate authority. */
   serverName(): string | undefined;
   /** @throws {RollcallError} `net/dial` */
   certificate(): Promise<Pick<TlsContext, "cert" | "key">>;
@@ -24,7 +24,8 @@ export interface PeeringParts extends PeeringContext {
   /** Runs the leader's duty until the result is disposed. */
   lead(): Disposable;
   gauges(): readonly Gauge[];
-  createListener(options: CounterpartOptions): PeerListener;
+  /** @param hasState see `Condition`; default: true */
+  createListener(options: CounterpartOptions, hasState?: () => boolean): PeerListener;
 }
 
 interface PeeringOptions {
@@ -77,11 +78,12 @@ export function createPeeringContext(setup: Setup, options: PeeringOptions): Pee
         },
       };
     },
-    createListener: (counterpart) => {
+    createListener: (counterpart, hasState) => {
       let port: PeeringPort | undefined;
       scope.defer(() => port?.[Symbol.dispose]());
       return {
         serverName: () => {
+          if (hasState?.() === false) return undefined;
           const { TrustDomain } = store.view().ca.publicRoots();
           return TrustDomain === "" ? undefined : peeringServerName(config.datacenter, TrustDomain);
         },

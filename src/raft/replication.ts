@@ -40,7 +40,7 @@ export function replicateTo(core: CoreState, id: ServerId): void {
   const peer = core.leadership?.progress.get(id);
   if (peer === undefined || peer.mode === "snapshot" || peer.isLoading) return;
   if (core.now < peer.retryAt) return;
-  const inflightMax = peer.mode === "probe" ? 1 : core.options.inflightMax;
+  const inflightMax = inflightMaxOf(core, peer);
   while (peer.inflight < inflightMax && peer.nextIndex <= core.log.lastIndex) {
     if (!sendFrom(core, id, peer)) return;
   }
@@ -49,10 +49,19 @@ export function replicateTo(core: CoreState, id: ServerId): void {
   }
 }
 
+/**
+ * Nothing is pipelined to a follower that has stopped responding. If it still receives, it would learn of its isolation only after
+ * the timeout of the oldest request, and keep its clients until then.
+ */
+function inflightMaxOf({ now, options }: CoreState, peer: Progress): number {
+  const isSilent = now - peer.unansweredSince > options.electionTimeoutMs;
+  return peer.mode === "probe" || isSilent ? 1 : options.inflightMax;
+}
+
 /** Sends the commit index to idle followers that do not know it. */
 export function sendCommitIndex(core: CoreState): void {
   for (const [id, peer] of core.leadership?.progress ?? []) {
-    const isIdle = peer.mode === "pipeline" && peer.inflight < core.options.inflightMax;
+    const isIdle = peer.mode === "pipeline" && peer.inflight < inflightMaxOf(core, peer);
     if (isIdle && !peer.isLoading && peer.sentCommit < core.commitIndex) sendFrom(core, id, peer);
   }
 }

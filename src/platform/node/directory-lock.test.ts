@@ -61,3 +61,24 @@ test("a holder whose files were deleted keeps the directory", async () => {
   await expect.poll(lockFiles).toHaveLength(2);
   await expect(lock()).rejects.toThrow("in use by process");
 });
+
+test.each([
+  ["a flipped bit", (text: string) => text.replace('"machine"', '"machind"')],
+  ["a zeroed block", (text: string) => "\0".repeat(text.length)],
+  ["a truncation", (text: string) => text.slice(0, 9)],
+])("a lock with %s counts while its process runs, and not afterward", async (_, damage) => {
+  const holder = await lock();
+  const [id = ""] = (await lockFiles()).sort();
+  const path = join(directory, "agent.lock", id);
+  const text = damage(await readFile(path, "utf8"));
+  await writeFile(path, text);
+  // Without a readable holder, the attempts end only after ten seconds.
+  let nowMs = 0;
+  const now = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 60_000));
+  onTestFinished(() => now.mockRestore());
+  await expect(lock()).rejects.toThrow("is in use by");
+  await holder[Symbol.asyncDispose]();
+  await writeFile(path, text);
+  await using _next = await lockDirectory(directory, () => {}, { ...TIMING, answerTimeoutMs: 100 });
+  expect(await lockFiles()).not.toContain(id);
+});

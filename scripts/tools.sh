@@ -4,7 +4,7 @@
 set -euo pipefail
 missing=()
 # PROGRAM, or PROGRAM:PACKAGE
-for row in chromium curl debootstrap dig:bind9-dnsutils ip:iproute2 iptables jq openssl perl pip:python3-pip ps:procps \
+for row in chromium curl debootstrap dig:bind9-dnsutils ip:iproute2 iptables jq openssl perl pip:python3-pip ps:procps strace \
   rpmbuild:rpm runc umoci unshare:util-linux wine; do
   command -v "${row%:*}" >/dev/null || missing+=("${row#*:}")
 done

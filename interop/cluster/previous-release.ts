@@ -25,9 +25,10 @@ export const hasPreviousRelease = (): boolean =>
   spawnSync("git", ["-C", ROOT, "cat-file", "-e", `${PREVIOUS_RELEASE.commit}^{tree}`]).status ===
   0;
 
-/** Returns the path of its command. */
-export async function buildPreviousRelease(): Promise<string> {
-  const { commit } = PREVIOUS_RELEASE;
+export const buildPreviousRelease = (): Promise<string> => buildRelease(PREVIOUS_RELEASE.commit);
+
+/** Returns the path of its command. @param commit that of the previous release, or a later one */
+export async function buildRelease(commit: string): Promise<string> {
   const command = join(BUILDS, commit, "bin/rollcall");
   if (existsSync(command)) return command;
   mkdirSync(BUILDS, { recursive: true });

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { VERSION } from "../../src/model/index.ts";
 import { request, send, TOKEN } from "../consul-1.16/move-workload.ts";
 import { eventually, ROLLCALL, run } from "../harness/index.ts";
+import { findLostKeys, KeyLoad } from "./key-load.ts";
 import { buildPreviousRelease, PREVIOUS_RELEASE, runOrThrow } from "./previous-release.ts";
 import {
   expectLeafOf,
@@ -13,14 +14,7 @@ import {
   ReleaseRecords,
   waitForRaftSnapshot,
 } from "./release-records.ts";
-import {
-  AGENTS,
-  CLIENT,
-  findLostKeys,
-  SERVERS,
-  UpgradeLoad,
-  UpgradingCluster,
-} from "./upgrading-cluster.ts";
+import { AGENTS, CLIENT, SERVERS, UpgradingCluster } from "./upgrading-cluster.ts";
 
 const { version } = PREVIOUS_RELEASE;
 const CONNECTION = [`-http-addr=${CLIENT}:8500`, `-token=${TOKEN}`];
@@ -49,7 +43,7 @@ test(
     await first.write(CLIENT);
     const records = [first];
     const Session = await acquireLock();
-    await using load = new UpgradeLoad();
+    await using load = new KeyLoad(AGENTS);
     await load.waitForProgress();
     const backup = join(cluster.directory, "before.snap");
     const keysOfBackup = [...load.acknowledged];

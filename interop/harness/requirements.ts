@@ -50,6 +50,8 @@ const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
   "executable-node": () => AGENT_NODE.endsWith("/.cache/node/node"),
   /** The git history with the commit of the previous release. */
   "previous-release": hasPreviousRelease,
+  /** Only root may attach it to a process that is not its child. */
+  strace: () => process.getuid?.() === 0 && findProgram("strace") !== undefined,
   /** For `Machines` and for containers. */
   "root-namespaces": () =>
     process.getuid?.() === 0 && outputOf("unshare", "--net", "--mount", "ip", "link") !== undefined,

@@ -4,7 +4,7 @@ import { refused } from "../../errors/index.ts";
 import type { ReplicaRequest } from "../../model/index.ts";
 import { noLogger, type Clock, type Scheduler } from "../../platform/index.ts";
 import { SimRandom } from "../../platform/sim/index.ts";
-import type { ReplicaHooks, RpcPool } from "../../rpc/index.ts";
+import type { ReplicaHooks } from "../../rpc/index.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
 import { writeArchive } from "../snapshot/index.ts";
 import { encodeSnapshot, Store } from "../state/index.ts";
@@ -83,7 +83,7 @@ function createCluster(layout: string) {
         markDamaged: async () => void marked.push(self.name),
         self: () => self,
         otherServers: () => servers.filter((server) => server !== self),
-        call: call as RpcPool["call"],
+        call,
         staleSnapshotOf: async (server) => {
           events.beforeSnapshot();
           return snapshotOf(reach(server).store);

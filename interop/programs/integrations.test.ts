@@ -259,8 +259,15 @@ describe("a secure cluster", () => {
       await machine.until("one instance is active", async () => /^\d+$/.test(await readActive()));
       const [stopped, remaining] =
         (await readActive()) === "8200" ? ports : ([8210, 8200] as const);
-      const expectFull = await machine.fillKeys();
+      // The standby waits, so that the filler also takes the room that the active instance frees.
+      await machine.signal(`vault-${remaining}`, "STOP");
       await machine.signal(`vault-${stopped}`, "TERM");
+      await machine.until("the lock is free", async () => {
+        const [lock] = await machine.api<{ Session?: string }[]>("kv/vault/core/lock");
+        return !lock?.Session;
+      });
+      const expectFull = await machine.fillKeys();
+      await machine.signal(`vault-${remaining}`, "CONT");
       await machine.until("the standby becomes active", readActive, String(remaining));
       await machine.until("Vault returns a secret", async () =>
         (await vault(remaining, "secret/before")).startsWith("200"),

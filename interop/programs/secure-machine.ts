@@ -119,7 +119,7 @@ export class SecureMachine implements AsyncDisposable {
     return program;
   }
 
-  async signal(name: string, signal: "KILL" | "TERM"): Promise<void> {
+  async signal(name: string, signal: "KILL" | "TERM" | "STOP" | "CONT"): Promise<void> {
     await this.succeed("sh", "-c", `kill -${signal} $(cat /run/${name}.pid)`);
   }
 

@@ -17,7 +17,7 @@ export PATH="$PWD/.cache/peers/bin:$PATH"
 vitest() {
   local path=$PWD/.cache/node:$PATH
   if [[ $* == *interop* ]]; then path=$PATH; fi
-  PATH=$path node node_modules/vitest/vitest.mjs run "$@"
+  PATH=$path nice -n "${NICENESS:-0}" node node_modules/vitest/vitest.mjs run "$@"
 }
 
 # stage NAME COMMAND…: runs a command, and records its exit code and its seconds for the summary.
@@ -49,6 +49,8 @@ beside() {
 }
 
 build_and_check() {
+  # The compiler and the linter are Go programs. Fewer garbage collections save a seventh of their time.
+  local -x GOGC=400 GOMEMLIMIT=3GiB
   stage build npm run --silent build && stage check npm run --silent check
 }
 quick_tests() {
@@ -65,17 +67,23 @@ install_programs() {
   stage programs scripts/peers.sh
 }
 source_tests() {
-  test_stage simulations --project simulations
   # The tests of each configuration key must fail without it.
   KEY_EFFECTS=1 test_stage key-effects --project unit $(grep -o 'src/[^"]*\.test\.ts' src/config/key-effects/testkit.ts)
   # Without FUZZ_RUNS each test has its own number of runs, up to 100,000.
   test_stage slow --project unit --tags-filter 'slow || fuzz' \
     $(grep -rlE '"(slow|fuzz)"|@module-tag (slow|fuzz)' src sim codegen ui/src --include '*.test.ts')
 }
+# They run in virtual time, and so can use the processor whenever the real programs wait.
+simulations() {
+  NICENESS=10 test_stage simulations --project simulations
+}
+program_tests() {
+  test_stage interop --project interop --exclude interop/cluster/smoke.test.ts
+}
 rest() {
   stage build npm run --silent build || return
   beside install_programs source_tests
-  test_stage interop --project interop --exclude interop/cluster/smoke.test.ts
+  beside simulations program_tests
 }
 
 scripts/install.sh || exit 1

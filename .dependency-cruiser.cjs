@@ -44,7 +44,7 @@ const MODULES = {
     "errors",
   ],
   "connect/proxy-config": ["connect/discovery-chain", "model", "go", "errors"],
-  "connect/intentions": ["model", "go", "errors"],
+  "connect/intentions": ["model", "go", "model/filter", "errors"],
   "connect/proxy": ["connect/csr", "tls", "model", "go", ...BASE],
   "connect/troubleshoot": [
     "connect/api-gateway",
@@ -66,6 +66,7 @@ const MODULES = {
     "connect/intentions",
     "model",
     "go",
+    "model/filter",
     ...BASE,
   ],
   "http-client": ["model", "go", ...BASE],

@@ -3,12 +3,16 @@
  * calls those of the other one. The servers also connect through the mesh gateways.
  * @module-tag envoy
  */
+import { createPrivateKey, createPublicKey, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { createServer as createHttpServer, get as httpGet } from "node:http";
 import { connect, createServer } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { issueCertificate } from "../../src/connect/ca/certificate.ts";
+import { createAuthorityKey } from "../../src/connect/ca/index.ts";
 import {
+  ENVOYS,
   eventually,
   http,
   nextAddress,
@@ -28,6 +32,10 @@ const PASSING = [{ Name: "up", TTL: "1h", Status: "passing" }];
 /** The listeners of `web`. */
 const PORTS = { db: 9001, api: 9002, store: 9003 };
 const GATEWAY_ADMIN = 19_000;
+/** Runs in `east`. Its regular expressions match only valid UTF-8. */
+const OLDEST_ENVOY = ENVOYS.at(-1) ?? "";
+/** The key of the CA of `west`, which so can issue any certificate. */
+const WEST_KEY = await createAuthorityKey({ type: "ec", bits: 256 });
 
 class PeeredCluster implements AsyncDisposable {
   readonly name: string;
@@ -70,6 +78,8 @@ class PeeredCluster implements AsyncDisposable {
   async start(Peer: string, wanPort?: number): Promise<void> {
     const { host, name } = this;
     const flags = [`-datacenter=${name}`, ACL];
+    if (name === "west" && this.isRollcall)
+      flags.push(`-hcl=connect { ca_config { private_key = ${JSON.stringify(WEST_KEY)} } }`);
     this.#owned.push(
       await startMeshAgent({
         implementation: this.#implementation,
@@ -156,6 +166,7 @@ class PeeredCluster implements AsyncDisposable {
     const { SecretID } = await this.send<{ SecretID: string }>("PUT acl/token", permissions);
     await this.send("PUT agent/service/register", { ...service, Address: host }, SecretID);
     const flags = [`-grpc-addr=${host}:8502`, `-token=${SecretID}`, `-proxy-id=${id}`];
+    if (this.hasExtras) flags.push(`-envoy-binary=${OLDEST_ENVOY}`);
     this.#owned.push(
       startEnvoy(host, this.#adminPort++, flags, { implementation: this.#implementation }),
     );
@@ -188,6 +199,19 @@ class PeeredCluster implements AsyncDisposable {
     return subjectaltname;
   }
 
+  /** Sends a request through the mesh gateway, with a certificate of `west`. Returns the reply; "" if there is none. */
+  readonly requestAs = (servername: string, cert: string): Promise<string> =>
+    new Promise((resolve) => {
+      const options = { host: this.host, port: 8443, servername, cert, key: WEST_KEY };
+      const socket = connectTls({ ...options, rejectUnauthorized: false });
+      socket.on("error", () => {}).once("close", () => resolve(""));
+      socket.once("data", (bytes: Buffer) => {
+        resolve(bytes.toString().split("\r")[0] ?? "");
+        socket.destroy();
+      });
+      socket.write("GET / HTTP/1.1\r\nHost: api\r\n\r\n");
+    });
+
   async [Symbol.asyncDispose](): Promise<void> {
     for (const one of this.#owned.toReversed()) await one[Symbol.asyncDispose]();
   }
@@ -203,71 +227,128 @@ for (const [first, second] of [
   ["rollcall", "consul-1.16"],
   ["consul-1.16", "rollcall"],
 ] as const)
-  describe(`${first} accepts a peering of ${second}`, { tags: tagsOf(first, second) }, () => {
-    const east = new PeeredCluster("east", first);
-    const west = new PeeredCluster("west", second);
-    const inBothDirections = (
-      check: (client: PeeredCluster, server: PeeredCluster) => Promise<void>,
-    ) => Promise.all([check(east, west), check(west, east)]);
+  describe(
+    `${first} accepts a peering of ${second}`,
+    { tags: [OLDEST_ENVOY, ...tagsOf(first, second)] },
+    () => {
+      const east = new PeeredCluster("east", first);
+      const west = new PeeredCluster("west", second);
+      const inBothDirections = (
+        check: (client: PeeredCluster, server: PeeredCluster) => Promise<void>,
+      ) => Promise.all([check(east, west), check(west, east)]);
 
-    beforeAll(async () => {
-      await Promise.all([east.start("west", nextPort()), west.start("east")]);
-    });
-    afterAll(() => inBothDirections((cluster) => cluster[Symbol.asyncDispose]()));
-
-    test("the servers connect through both mesh gateways", async () => {
-      const establish = async (): Promise<unknown> => {
-        const token = await east.send<object>("POST peering/token", { PeerName: "west" });
-        return west.send("POST peering/establish", { ...token, PeerName: "east" });
-      };
-      await eventually("the peering is established", establish, Boolean);
-      await inBothDirections(async (cluster, peer) => {
-        const read = () => cluster.send<{ State: string }>(`GET peering/${peer.name}`);
-        await until(async () => (await read()).State, "ACTIVE");
+      beforeAll(async () => {
+        await Promise.all([east.start("west", nextPort()), west.start("east")]);
       });
-      const stats = await east.request("/stats?filter=peering.*cx_active", {}, GATEWAY_ADMIN);
-      expect(stats).toMatch(/cluster\.server\.east\.peering\.\S+: [1-9]/);
-      // The dialer bypasses its own gateway while that has no route yet, so the test uses the route itself.
-      const { PeerServerName } = await west.send<{ PeerServerName: string }>("GET peering/east");
-      const hasName = (names: string): boolean => names.includes(`DNS:${PeerServerName}`);
-      await eventually("a server of east", () => west.namesBehindGateway(PeerServerName), hasName);
-    });
+      afterAll(() => inBothDirections((cluster) => cluster[Symbol.asyncDispose]()));
 
-    test("TCP crosses, also as a failover, while an intention names the peer", async () => {
-      await inBothDirections(async (client, server) => {
-        await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
-        await until(() => client.receive("db"), `db of ${server.name}`);
-        // Consul's proxies do not fail over to a gateway with a host name.
-        if (client.isRollcall || server === west)
-          await until(() => client.receive("store"), `db of ${server.name}`);
-        await server.allow("db", { Name: "web", Action: "allow" }, { Name: "*", Action: "allow" });
-        await until(() => client.receive("db"), "");
+      test("the servers connect through both mesh gateways", async () => {
+        const establish = async (): Promise<unknown> => {
+          const token = await east.send<object>("POST peering/token", { PeerName: "west" });
+          return west.send("POST peering/establish", { ...token, PeerName: "east" });
+        };
+        await eventually("the peering is established", establish, Boolean);
+        await inBothDirections(async (cluster, peer) => {
+          const read = () => cluster.send<{ State: string }>(`GET peering/${peer.name}`);
+          await until(async () => (await read()).State, "ACTIVE");
+        });
+        const stats = await east.request("/stats?filter=peering.*cx_active", {}, GATEWAY_ADMIN);
+        expect(stats).toMatch(/cluster\.server\.east\.peering\.\S+: [1-9]/);
+        // The dialer bypasses its own gateway while that has no route yet, so the test uses the route itself.
+        const { PeerServerName } = await west.send<{ PeerServerName: string }>("GET peering/east");
+        const hasName = (names: string): boolean => names.includes(`DNS:${PeerServerName}`);
+        await eventually(
+          "a server of east",
+          () => west.namesBehindGateway(PeerServerName),
+          hasName,
+        );
       });
-    });
 
-    test("HTTP crosses both gateways, with the permissions of the client", async () => {
-      await inBothDirections(async (client, server) => {
-        const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/public" } }];
-        const admin = { Name: "admin", Peer: client.name, Action: "allow" };
-        await server.allow("api", { Name: "web", Peer: client.name, Permissions }, admin);
-        await until(() => client.request("/public"), `200 api of ${server.name}`);
-        const { TrustDomain } = await client.send<{ TrustDomain: string }>("GET connect/ca/roots");
-        const forged = `By=a;Hash=0;URI=spiffe://${TrustDomain}/ns/default/dc/${client.name}/svc/admin`;
-        expect(await client.request("/secret", { "x-forwarded-client-cert": forged })).toBe(DENIED);
-        const all = { Name: "*", Peer: client.name, Action: "allow" };
-        await server.allow("api", all);
-        await until(() => client.request("/secret"), `200 api of ${server.name}`);
-        await server.allow("api", all, { Name: "web", Peer: client.name, Action: "deny" });
-        await until(() => client.request("/public"), DENIED);
+      test("TCP crosses, also as a failover, while an intention names the peer", async () => {
+        await inBothDirections(async (client, server) => {
+          await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
+          await until(() => client.receive("db"), `db of ${server.name}`);
+          // Consul's proxies do not fail over to a gateway with a host name.
+          if (client.isRollcall || server === west)
+            await until(() => client.receive("store"), `db of ${server.name}`);
+          await server.allow(
+            "db",
+            { Name: "web", Action: "allow" },
+            { Name: "*", Action: "allow" },
+          );
+          await until(() => client.receive("db"), "");
+        });
       });
-    });
 
-    test("a service that is no longer exported is not reached", async () => {
-      await inBothDirections(async (client, server) => {
-        await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
-        await until(() => client.receive("db"), `db of ${server.name}`);
-        await server.export(client.name, "api");
-        await until(() => client.receive("db"), "");
+      test("HTTP crosses both gateways, with the permissions of the client", async () => {
+        await inBothDirections(async (client, server) => {
+          const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/public" } }];
+          const admin = { Name: "admin", Peer: client.name, Action: "allow" };
+          await server.allow("api", { Name: "web", Peer: client.name, Permissions }, admin);
+          await until(() => client.request("/public"), `200 api of ${server.name}`);
+          const { TrustDomain } = await client.send<{ TrustDomain: string }>(
+            "GET connect/ca/roots",
+          );
+          const forged = `By=a;Hash=0;URI=spiffe://${TrustDomain}/ns/default/dc/${client.name}/svc/admin`;
+          expect(await client.request("/secret", { "x-forwarded-client-cert": forged })).toBe(
+            DENIED,
+          );
+          const all = { Name: "*", Peer: client.name, Action: "allow" };
+          await server.allow("api", all);
+          await until(() => client.request("/secret"), `200 api of ${server.name}`);
+          await server.allow("api", all, { Name: "web", Peer: client.name, Action: "deny" });
+          await until(() => client.request("/public"), DENIED);
+        });
       });
-    });
-  });
+
+      if (first === second)
+        test("a peer cannot pass as a local service with a second URI", async () => {
+          type Roots = { TrustDomain: string; Roots: { RootCert: string }[] };
+          const own = (await east.send<Roots>("GET connect/ca/roots")).TrustDomain;
+          const { TrustDomain, Roots } = await west.send<Roots>("GET connect/ca/roots");
+          const certificate = new X509Certificate(Roots[0]?.RootCert ?? "");
+          const issue = (...uris: readonly string[]): string =>
+            issueCertificate(
+              {
+                serialNumber: Uint8Array.of(1),
+                subject: [],
+                publicKey: createPublicKey(WEST_KEY),
+                notBeforeMs: Date.parse(certificate.validFrom),
+                notAfterMs: Date.parse(certificate.validTo),
+                isAuthority: false,
+                keyUsage: ["digitalSignature"],
+                uris,
+              },
+              { certificate, privateKey: createPrivateKey(WEST_KEY) },
+            );
+          const honest = issue(`spiffe://${TrustDomain}/ns/default/dc/west/svc/web`);
+          const admin = `spiffe://${own}/ns/default/dc/east/svc/admin`;
+          const forged = issue(`spiffe://${TrustDomain}/\xff`, admin);
+          for (const [service, name, allowed, denied] of [
+            ["db", `db.default.default.west.external.${own}`, "db of east", ""],
+            [
+              "api",
+              `api.default.east.internal.${own}`,
+              "HTTP/1.1 200 OK",
+              "HTTP/1.1 403 Forbidden",
+            ],
+          ] as const) {
+            const web = { Name: "web", Peer: "west", Action: "allow" };
+            await east.allow(service, { Name: "*", Peer: "west", Action: "deny" });
+            await until(() => east.requestAs(name, honest), denied);
+            await east.allow(service, web, { Name: "admin", Action: "allow" });
+            await until(() => east.requestAs(name, honest), allowed);
+            expect.soft(await east.requestAs(name, forged)).toBe(denied);
+          }
+        });
+
+      test("a service that is no longer exported is not reached", async () => {
+        await inBothDirections(async (client, server) => {
+          await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
+          await until(() => client.receive("db"), `db of ${server.name}`);
+          await server.export(client.name, "api");
+          await until(() => client.receive("db"), "");
+        });
+      });
+    },
+  );

@@ -11,7 +11,11 @@ import {
   type BoundApiGateway,
   type ResourceReference,
 } from "../../model/index.ts";
-import { compileChain, type ConfigEntries } from "../config-entries/index.ts";
+import {
+  compileChain,
+  validatePatternsOfEntry,
+  type ConfigEntries,
+} from "../config-entries/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { hostnamesOf, servicesOf, type Route } from "./api-listeners.ts";
 
@@ -121,6 +125,8 @@ function acceptanceOf(entries: ConfigEntries, route: Route): Condition {
     return condition("NoUpstreamServicesTargeted", text);
   }
   if (service === "") return condition("InvalidDiscoveryChain", "serviceName is required");
+  const invalid = validatePatternsOfEntry(route);
+  if (invalid !== undefined) return condition("InvalidDiscoveryChain", invalid);
   try {
     if (hasProtocol(entries, route, compileChain(entries.find, service).Protocol))
       return condition("Accepted", "route is valid");

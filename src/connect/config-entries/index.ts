@@ -16,3 +16,4 @@ export { HEADER_NAME, validateHeaderChanges } from "./validate-headers.ts";
 export { ENVOY_CIPHER_SUITES } from "./validate-mesh.ts";
 export { listenerTls, serviceTls } from "./validate-gateway.ts";
 export { apiListenerTls } from "./validate-api-gateway.ts";
+export { validatePatternsOfEntry } from "./regular-expressions.ts";

@@ -9,6 +9,7 @@ import {
 import { GLOBAL } from "../discovery-chain/index.ts";
 import { decodeConfigEntry } from "./decode-entry.ts";
 import { newestFieldOf, unsupportedPartOf, validateScopesAndRanges } from "./later-fields.ts";
+import { validatePatternsOfEntry } from "./regular-expressions.ts";
 import {
   normalizeApiGateway,
   validateApiGateway,
@@ -107,6 +108,7 @@ export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
   const error =
     (normalized.Name === "" ? "Name is required" : undefined) ??
     rules.validate?.(normalized) ??
+    validatePatternsOfEntry(normalized) ??
     (isKept ? undefined : validateScopesAndRanges(normalized));
   if (error !== undefined) throw refused(error);
   return normalized;

@@ -32,4 +32,6 @@ export {
   measurePermissions,
   requireFewPermissions,
   validateHttpMatch,
+  validatePatterns,
+  validatePermissionPatterns,
 } from "./validate-permissions.ts";

@@ -1,11 +1,13 @@
 /** Validates the permissions of intentions, and the conditions of which HTTP requests they apply to. */
 import { goQuote } from "../../go/index.ts";
 import { LimitError, LIMITS, memoryUpTo } from "../../limits/index.ts";
-import type {
-  Intention,
-  IntentionPermission,
-  ServiceRoute,
-  SourceIntention,
+import { validateEnvoyRegex } from "../../model/filter/index.ts";
+import {
+  oncePer,
+  type Intention,
+  type IntentionPermission,
+  type ServiceRoute,
+  type SourceIntention,
 } from "../../model/index.ts";
 
 type RouteMatch = NonNullable<NonNullable<ServiceRoute["Match"]>["HTTP"]>;
@@ -76,6 +78,37 @@ export function validateHttpMatch(match: HttpMatch): string | undefined {
     if (!HTTP_METHODS.has(method)) return `Methods contains an invalid method "${method}"`;
     if (methods.has(method)) return `Methods contains "${method}" more than once`;
     methods.add(method);
+  }
+  return undefined;
+}
+
+interface Patterns {
+  readonly PathRegex?: string;
+  readonly Header?: readonly { readonly Regex?: string }[] | null;
+  readonly QueryParam?: readonly { readonly Regex?: string }[] | null;
+}
+
+/** Returns the first regular expression that Envoy refuses. The state machine accepts them, so stored entries can have one. */
+export const validatePatterns = oncePer((match: Patterns): string | undefined => {
+  const patterns = [
+    ["PathRegex", match.PathRegex] as const,
+    ...(["Header", "QueryParam"] as const).flatMap((field) =>
+      (match[field] ?? []).map(({ Regex }, at) => [`${field}[${at}].Regex`, Regex] as const),
+    ),
+  ];
+  for (const [field, pattern] of patterns) {
+    const error = pattern ? validateEnvoyRegex(field, pattern) : undefined;
+    if (error !== undefined) return error;
+  }
+  return undefined;
+});
+
+export function validatePermissionPatterns(
+  permissions: readonly { readonly HTTP: Patterns | null }[],
+): string | undefined {
+  for (const [i, { HTTP }] of permissions.entries()) {
+    const error = HTTP === null ? undefined : validatePatterns(HTTP);
+    if (error !== undefined) return `Permissions[${i}].HTTP.${error}`;
   }
   return undefined;
 }

@@ -6,7 +6,7 @@
  */
 import { LIMITS, memoryUpTo } from "../../limits/index.ts";
 import { foldCase, oncePer, requiresJwt } from "../../model/index.ts";
-import { measurePermissions } from "../intentions/index.ts";
+import { measurePermissions, validatePermissionPatterns } from "../intentions/index.ts";
 import { jwtRules } from "./jwt-filter.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import { headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
@@ -136,6 +136,7 @@ function allowedRequests(
   const Permissions = given ?? [];
   if (Permissions.length === 0) return Action === "allow" ? { any: true } : undefined;
   if (layer === "tcp" || Permissions.some(({ HTTP }) => HTTP === null)) return undefined;
+  if (validatePermissionPatterns(Permissions) !== undefined) return undefined;
   const matchers = Permissions.map(({ HTTP }) => requestMatcher(HTTP ?? {}));
   const allowed = Permissions.flatMap((permission, index) =>
     permission.Action === "allow"
@@ -143,7 +144,25 @@ function allowedRequests(
       : [],
   );
   if (isAllowedByDefault) allowed.push(allOf([{ any: true }], matchers));
-  return allowed.length === 0 ? undefined : allOf([{ or_rules: { rules: allowed } }], [UNMERGED]);
+  if (allowed.length === 0) return undefined;
+  const unreadable = unreadableRequests(Permissions.map(({ HTTP }) => HTTP ?? {}));
+  return allOf([{ or_rules: { rules: allowed } }], [UNMERGED, ...unreadable]);
+}
+
+/** No regular expression matches a text that is not valid UTF-8. Such a request would avoid each rule that denies by one. */
+function unreadableRequests(conditions: readonly HttpPermission[]): readonly Message[] {
+  const anyText = "(?s:.*)";
+  const names = conditions.flatMap(({ Header }) =>
+    (Header ?? []).flatMap(({ Name, Regex }) => (Regex ? [Name] : [])),
+  );
+  return [
+    ...[...new Set(names)].map((Name) => ({
+      header: headerMatcher({ Name, Regex: anyText, Invert: true }),
+    })),
+    ...(conditions.some(({ PathRegex }) => PathRegex)
+      ? [{ not_rule: requestMatcher({ PathRegex: anyText }) }]
+      : []),
+  ];
 }
 
 /** Listeners merge slashes only while there are permissions. On a connection from before, `//admin` would pass a refusal of `/admin`. */

@@ -1,6 +1,7 @@
 /** The extension `builtin/ext-authz`: Envoy asks another service about each request, or each connection (Envoy docs: "External Authorization"). */
 import { refused } from "../../errors/index.ts";
 import { goQuote, MILLISECOND, parseDuration, PORT_MAX, SECOND } from "../../go/index.ts";
+import { validateEnvoyRegex } from "../../model/filter/index.ts";
 import {
   bool,
   int,
@@ -277,6 +278,8 @@ function matcherOf(matcher: NonNullable<Static<typeof Matchers>>[number]): Messa
     throw refused("exactly one of Contains, Exact, Prefix, SafeRegex or Suffix must be set");
   }
   const [kind, value] = first;
+  const error = kind === "SafeRegex" ? validateEnvoyRegex(kind, value) : undefined;
+  if (error !== undefined) throw refused(error);
   return kind === "SafeRegex"
     ? { safe_regex: regexMatcher(value) }
     : { [kind.toLowerCase()]: value, ignore_case };

@@ -7,7 +7,8 @@ import type { SourceIntention } from "./proxy-snapshot.ts";
 import { Mesh, sidecarOf, upstreamTo } from "./testkit.ts";
 
 interface Pattern {
-  readonly safe_regex: { readonly regex: string };
+  readonly safe_regex?: { readonly regex: string };
+  readonly prefix?: string;
 }
 interface Principal {
   readonly and_ids?: { readonly ids: readonly Principal[] };
@@ -21,9 +22,15 @@ interface Client {
   readonly header?: string;
 }
 
-/** Node 20 has no flags for groups. */
-const matchesText = ({ safe_regex: { regex } }: Pattern, text: string): boolean =>
-  new RegExp(`^(?:${regex.replaceAll(/\(\?[is]:/g, "(?:")})$`).test(text);
+/** Stands for a byte that is not valid in UTF-8. No regular expression matches a text with one. */
+const INVALID = "\ufffd";
+
+function matchesText({ safe_regex, prefix = "" }: Pattern, text: string): boolean {
+  if (safe_regex === undefined) return text.startsWith(prefix);
+  // Node 20 has no flags for groups.
+  const regex = safe_regex.regex.replaceAll(/\(\?[is]:/g, "(?:");
+  return !text.includes(INVALID) && new RegExp(`^(?:${regex})$`).test(text);
+}
 
 /** Evaluates a principal as Envoy does. */
 function matches(principal: Principal, client: Client): boolean {
@@ -87,6 +94,7 @@ test.each<[string, Client]>([
   ["a later element", { uris: [GATEWAY], header: `${element(id("us"))},${element(id("eu"))}` }],
   ["a second URI in the header", { uris: [GATEWAY], header: element(id("us"), id("eu")) }],
   ["a second URI of a local service", { uris: [id("us"), id("own")] }],
+  ["a URI behind an invalid one", { uris: [`spiffe://us/${INVALID}`, id("own")] }],
   ["a second URI of another peer", { uris: [id("us"), id("eu")] }],
   ["a second URI of a gateway", { uris: [id("us"), GATEWAY], header: element(id("eu")) }],
 ])("does not take the identity of web from %s", (_, client) => {

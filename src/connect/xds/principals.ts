@@ -63,11 +63,16 @@ function inHeader(pattern: string): Message {
   return { header: { name: CLIENT_CERTIFICATE_HEADER, string_match: { safe_regex } } };
 }
 
-/** Envoy selects the authority by the first URI of a certificate, but matches any of them. A peer could add the URI of another cluster. */
+/**
+ * Envoy selects the authority by the first URI of a certificate, but matches any of them. A peer could add the URI of another cluster.
+ * Uses prefixes, because no regular expression matches a URI that is not valid UTF-8.
+ */
 function onlyIn(origin: string, trust: Trust, principal: Message): Message {
   if (!trust.trustBundles?.length) return principal;
   const domains = new Set([trust.trustDomain, ...trust.trustBundles.map((one) => one.TrustDomain)]);
   domains.delete(origin.split("/")[0] ?? "");
-  const foreign = inCertificate(`spiffe://(?:${[...domains].map(escapeRegex).join("|")})/(?s:.*)`);
-  return allOf([principal, { not_id: foreign }]);
+  const foreign = [...domains].map((domain) => ({
+    not_id: { authenticated: { principal_name: { prefix: `spiffe://${domain}/` } } },
+  }));
+  return allOf([principal, ...foreign]);
 }

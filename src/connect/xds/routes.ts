@@ -1,5 +1,6 @@
 /** Routes: which cluster an HTTP request goes to. They follow from the discovery chain. */
 import type { ServiceRoute } from "../../model/index.ts";
+import { validatePatterns } from "../intentions/index.ts";
 import { clusterName } from "./clusters.ts";
 import { headerFields } from "./header-changes.ts";
 import { hashing } from "./load-balancing.ts";
@@ -13,6 +14,8 @@ type HttpMatch = NonNullable<NonNullable<ServiceRoute["Match"]>["HTTP"]>;
 /** Weights of clusters are hundredths of a percent. */
 const WEIGHT_UNIT = 100;
 const ANY: Message = { prefix: "/" };
+/** Each path starts with a slash, so no request matches. */
+const NONE: Message = { path: "invalid regular expression" };
 
 export const routeConfiguration = (name: string, virtualHosts: readonly Message[]): TypedMessage =>
   typed("envoy.config.route.v3.RouteConfiguration", { name, virtual_hosts: virtualHosts });
@@ -77,6 +80,7 @@ const destinationName = (upstream: UpstreamSnapshot, nodeName: string): Message 
 });
 
 export function matchOf(http: HttpMatch | null | undefined): Message {
+  if (http && validatePatterns(http) !== undefined) return NONE;
   const { PathExact, PathPrefix, PathRegex, Header, QueryParam, Methods } = http ?? {};
   const path = PathExact
     ? { path: PathExact }

@@ -2,6 +2,7 @@
 import { requiresJwt, type ConfigEntry } from "../../model/index.ts";
 import { extensionsOfEntry } from "../config-entries/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
+import { validatePermissionPatterns } from "../intentions/index.ts";
 import { isDefaultChain } from "./clusters.ts";
 import { faultsOfCustomMessages } from "./custom-messages.ts";
 import { faultsOfDestinations } from "./destinations.ts";
@@ -47,6 +48,12 @@ export function faultsOfSettings(proxy: ProxySnapshot): readonly string[] {
     ...(isTcp && intentions.some(({ JWT = null }) => requiresJwt({ JWT }))
       ? ["JWT: the protocol is not HTTP; the proxy denies the sources that need a token"]
       : []),
+    ...[proxy, ...identities]
+      .flatMap((one) => one.intentions)
+      .flatMap(({ SourceName, Permissions }) => {
+        const fault = validatePermissionPatterns(Permissions ?? []);
+        return fault === undefined ? [] : `${fault}; the proxy denies the source ${SourceName}`;
+      }),
     ...faultsOfDestinations(proxy),
     ...faultsOfCustomMessages(service.Proxy.Config),
     ...allUpstreams(proxy)

@@ -165,6 +165,37 @@ export function submatchFinder(pattern: string): (text: string) => readonly stri
   };
 }
 
+/** RE2 has about 700,000 instructions, and needs several for each range of a class. */
+const ENVOY_SIZE_MAX = 100_000;
+/** Capture groups: the name of a Unicode class, a code above 255. Later releases of Envoy match bytes, and refuse such a code. */
+const ESCAPE = /\\(?:p\{\^?([^}]*)|(x\{0*[1-9a-f][\da-f]{2,}\}|[4-7][0-7]{2})|.)/gis;
+/** re2js has further classes that RE2 does not know. */
+const ENVOY_CLASS =
+  /^(?!Cn|Lc)(?:[CLMNPSZ][a-z]?|Any|Arabic|Armenian|Bengali|Common|Cyrillic|Devanagari|Georgian|Greek|Han|Hangul|Hebrew|Hiragana|Katakana|Latin|Tamil|Thai)$/;
+
+/** Returns an error that starts with the name of the field, unless Envoy accepts the pattern. Only parses it. */
+export function validateEnvoyRegex(field: string, pattern: string): string | undefined {
+  const fault = faultForEnvoy(pattern);
+  return fault && `${field} is not a regular expression that Envoy accepts: ${fault}`;
+}
+
+function faultForEnvoy(pattern: string): string | undefined {
+  // The parser reads a repeated part only once, and RE2 repeats at most 1,000 times.
+  const parsedSize = estimateInstructions(pattern.replaceAll(/\{(?=\d)/g, "<"));
+  if (parsedSize > INSTRUCTIONS_MAX) return "expression too large";
+  for (const [escape, name, code] of pattern.matchAll(ESCAPE)) {
+    if (code !== undefined) return `invalid escape sequence: ${escape}`;
+    if (name !== undefined && !ENVOY_CLASS.test(name)) return `unsupported class: ${name}`;
+  }
+  try {
+    const size = measureSyntax(pattern, ENVOY_SIZE_MAX, ({ runes }) => runes?.length || 1);
+    return size > ENVOY_SIZE_MAX ? "expression too large" : undefined;
+  } catch (error) {
+    if (!(error instanceof RE2JSException)) throw error;
+    return messageOf(error);
+  }
+}
+
 /** re2js analyzes a pattern that begins with `^` for its one-pass engine, which takes cubic time. */
 const ONE_PASS_INSTRUCTIONS_MAX = 64;
 /** Prevents this analysis. It matches the empty text, and a repetition after it is still an error. */
@@ -257,20 +288,31 @@ interface SyntaxNode {
  * @returns 0 for an invalid pattern
  */
 function countInstructions(pattern: string): number {
-  const parsed = new RE2Set();
   try {
-    parsed.add("literal");
-    parsed.add(pattern);
+    return measureSyntax(pattern, INSTRUCTIONS_MAX, ({ runes }, isLiteral) =>
+      isLiteral ? (runes?.length ?? 1) : 1,
+    );
   } catch {
     return 0;
   }
+}
+
+/** Adds the sizes of all nodes, until they exceed `max`. @throws {RE2JSException} for an invalid pattern */
+function measureSyntax(
+  pattern: string,
+  max: number,
+  sizeOf: (node: SyntaxNode, isLiteral: boolean) => number,
+): number {
+  const parsed = new RE2Set();
+  parsed.add("literal");
+  parsed.add(pattern);
   const [literal, ...waiting] = parsed.regexps as SyntaxNode[];
-  let count = 0;
-  for (let node; count <= INSTRUCTIONS_MAX && (node = waiting.pop()) !== undefined;) {
-    count += node.op === literal?.op ? (node.runes?.length ?? 1) : 1;
+  let size = 0;
+  for (let node; size <= max && (node = waiting.pop()) !== undefined;) {
+    size += sizeOf(node, node.op === literal?.op);
     for (const part of node.subs ?? []) waiting.push(part);
   }
-  return count;
+  return size;
 }
 
 /** Also counts hyphens outside of classes, because only the parser knows where a class ends. */

@@ -5,6 +5,7 @@ import {
   normalizeIntentions,
   sourceOf,
   validateEntry,
+  validatePermissionPatterns,
   validateServiceName,
   requireFewPermissions,
 } from "../../connect/intentions/index.ts";
@@ -176,7 +177,10 @@ function sourceByName(given: Intention, entry: ServiceIntentions | undefined): S
     throw refused(`Meta must not be specified${exception}`);
   }
   const source = sourceOf({ ...given, ID: "" });
-  const error = validateServiceName(given.DestinationName) ?? validateServiceName(source.Name);
+  const error =
+    validateServiceName(given.DestinationName) ??
+    validateServiceName(source.Name) ??
+    validatePermissionPatterns(source.Permissions ?? []);
   if (error !== undefined) throw refused(error);
   requireFewPermissions(source);
   return source;

@@ -6,11 +6,13 @@ import { generateKeyPairSync, sign, type KeyObject } from "node:crypto";
 import { createServer, get as httpGet } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import { get as httpsGet } from "node:https";
+import { buffer } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { encodeMessage, typed } from "../../src/connect/xds/messages.ts";
 import { Mesh } from "../../src/connect/xds/testkit.ts";
-import { eventually, http, nextAddress, nextPort } from "../harness/index.ts";
+import { readArchive, writeArchive } from "../../src/server/snapshot/index.ts";
+import { ENVOYS, eventually, http, nextAddress, nextPort, type Program } from "../harness/index.ts";
 import { startEnvoy } from "./envoy-process.ts";
 import { startMeshAgent } from "./mesh-agent.ts";
 
@@ -18,6 +20,9 @@ const HOST = nextAddress();
 /** External authorization must listen on this address. */
 const LOOPBACK = "127.0.0.1";
 const PORTS = { api: 5000, keys: 5001, secrets: 5002, authorizer: nextPort(), upstream: 9191 };
+
+/** Its regular expressions match only valid UTF-8. */
+const OLDEST_ENVOY = ENVOYS.at(-1) ?? "";
 
 async function put(path: string, json: object): Promise<void> {
   const { status, body } = await http(HOST, path, { method: "PUT", body: JSON.stringify(json) });
@@ -43,6 +48,19 @@ const until = (expected: string, path: string, headers = {}): Promise<string> =>
     (text) => text === expected,
   );
 
+/** Changes a text in the state of the agent through a snapshot, which stores what a write refuses. Both have the same length. */
+async function replaceStored(text: string, replacement: string): Promise<void> {
+  const url = `http://${HOST}:8500/v1/snapshot`;
+  const archive = new Uint8Array(await (await fetch(url)).arrayBuffer());
+  let stored = "";
+  const meta = await readArchive([archive], {
+    write: async (part) => void (stored += Buffer.from(part).toString("latin1")),
+  });
+  const state = [Buffer.from(stored.replaceAll(text, replacement), "latin1")];
+  const body = await buffer(writeArchive({ meta, state, nowMs: 0 }));
+  expect((await fetch(url, { method: "PUT", body })).status).toBe(200);
+}
+
 const newKey = (): KeyObject => generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
 function keySetOf(key: KeyObject): string {
   const { d: _private, ...jwk } = key.export({ format: "jwk" });
@@ -58,6 +76,20 @@ function bearer(key: KeyObject, claims: object): { readonly authorization: strin
 describe("Envoy", () => {
   const servers: { close(): unknown }[] = [];
 
+  /** The Envoy of `api`. */
+  let sidecar: Program;
+
+  /** Runs another release of Envoy for `api`, until the result is disposed. */
+  async function replaceSidecar(program: string): Promise<AsyncDisposable> {
+    const restart = async (binary: string): Promise<void> => {
+      await sidecar.kill("SIGTERM");
+      sidecar = startEnvoy(HOST, 19_000, ["-sidecar-for=api", `-envoy-binary=${binary}`]);
+      await until("200 /", "/");
+    };
+    await restart(program);
+    return { [Symbol.asyncDispose]: () => restart("envoy") };
+  }
+
   beforeAll(async () => {
     await startMeshAgent({ address: HOST });
     const api = createServer({ maxHeaderSize: 200_000 }, ({ url, headers }, response) =>
@@ -69,6 +101,8 @@ describe("Envoy", () => {
       DestinationName: "api",
       LocalBindAddress: HOST,
       LocalBindPort: PORTS.upstream,
+      // Requests fail while a sidecar restarts, and must not exclude it.
+      Config: { passive_health_check: { max_failures: 1_000_000 } },
     };
     for (const [Name, adminPort, Upstreams] of [
       ["api", 19_000, []],
@@ -78,7 +112,8 @@ describe("Envoy", () => {
       const SidecarService = { Checks, Proxy: { LocalServiceAddress: HOST, Upstreams } };
       const service = { Name, Address: HOST, Port: PORTS.api, Connect: { SidecarService } };
       await put("/v1/agent/service/register", service);
-      startEnvoy(HOST, adminPort, [`-sidecar-for=${Name}`]);
+      const envoy = startEnvoy(HOST, adminPort, [`-sidecar-for=${Name}`]);
+      if (Name === "api") sidecar = envoy;
     }
     await until("200 /", "/");
   });
@@ -128,6 +163,68 @@ describe("Envoy", () => {
     for (const [name, response] of Object.entries(invalid))
       expect(await response, name).toBe(denied);
     await http(HOST, "/v1/config/service-intentions/api", { method: "DELETE" });
+    await until("200 /", "/");
+  });
+
+  const intend = (...Sources: readonly object[]): Promise<void> =>
+    write({ Kind: "service-intentions", Name: "api", Sources });
+  const DENIED = "403 RBAC: access denied";
+
+  test(
+    "a header that is not UTF-8 does not avoid a regular expression",
+    { tags: [OLDEST_ENVOY] },
+    async () => {
+      await using _oldest = await replaceSidecar(OLDEST_ENVOY);
+      const header = { Name: "x-role", Regex: ".*guest.*" };
+      for (const Permissions of [
+        [{ Action: "deny", HTTP: { Header: [header] } }],
+        [
+          { Action: "allow", HTTP: { Header: [{ ...header, Invert: true }] } },
+          { Action: "deny", HTTP: { PathPrefix: "/" } },
+        ],
+      ]) {
+        await intend({ Name: "web", Permissions });
+        await until(DENIED, "/", { "x-role": "guest" });
+        await until("200 /", "/", { "x-role": "admin" });
+        expect.soft(await request("/", { "x-role": "guest\xff" })).toBe(DENIED);
+        await http(HOST, "/v1/config/service-intentions/api", { method: "DELETE" });
+        await until("200 /", "/", { "x-role": "guest" });
+      }
+    },
+  );
+
+  test("a stored regular expression that Envoy refuses affects only its source or its route", async () => {
+    const [valid, invalid] = ["/(?:admin).*", "/(?!admin).*"];
+    const Permissions = (PathRegex: string) => [{ Action: "deny", HTTP: { PathRegex } }];
+    const routeTo = (HTTP: object, PrefixRewrite = "") => ({
+      Match: { HTTP },
+      Destination: { PrefixRewrite },
+    });
+    const Routes = [routeTo({ PathRegex: valid }), routeTo({ PathPrefix: "/old" }, "/first")];
+    await write({ Kind: "service-router", Name: "api", Routes });
+    const other = { Name: "other", Permissions: Permissions(valid) };
+    await intend(other, { Name: "web", Permissions: Permissions("/first-secret") });
+    await until(DENIED, "/first-secret");
+    await replaceStored(valid, invalid);
+    await replaceStored("/first", "/later");
+    await until("200 /later", "/old");
+    await until(DENIED, "/later-secret");
+    await replaceStored("/later-secret", "/later-secre(");
+    await until(DENIED, "/");
+    for (const kind of ["intentions", "router"])
+      await http(HOST, `/v1/config/service-${kind}/api`, { method: "DELETE" });
+    await until("200 /old", "/old");
+  });
+
+  test("splits with the same destination set different headers", async () => {
+    const Splits = [{ Weight: 50 }, { Weight: 50, RequestHeaders: { Set: { "x-added": "b" } } }];
+    await write({ Kind: "service-splitter", Name: "api", Splits });
+    await until("200 / b", "/");
+    await until("200 /", "/");
+    const single = [{ Weight: 100, RequestHeaders: { Set: { "x-added": "c" } } }];
+    await write({ Kind: "service-splitter", Name: "api", Splits: single });
+    await until("200 / c", "/");
+    await http(HOST, "/v1/config/service-splitter/api", { method: "DELETE" });
     await until("200 /", "/");
   });
 

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "./decode-entry.ts";
 import { laterFieldOf, newestFieldOf } from "./later-fields.ts";
+import { compileChain } from "./entry-change.ts";
 import { EntryList } from "./testkit.ts";
 import { normalizeConfigEntry } from "./validate-entry.ts";
 
@@ -274,4 +275,17 @@ test.each([
   ],
 ])("refuses a number that Envoy cannot use: %s", (error, entry) => {
   expect(() => normalizeConfigEntry(decodeConfigEntry(JSON.stringify(entry)))).toThrow(error);
+});
+
+test("splits with the same destination can differ in their headers", () => {
+  const entries = new EntryList();
+  entries.put({ Kind: "service-defaults", Name: "web", Protocol: "http" });
+  const RequestHeaders = { Set: { "x-variant": "b" } };
+  const Splits = [{ Weight: 90 }, { Weight: 10, RequestHeaders }];
+  expect(entries.put({ Kind: "service-splitter", Name: "web", Splits }).body).toBe("true");
+  const { Nodes, StartNode } = compileChain(entries.find, "web");
+  expect(Nodes?.[StartNode]?.Splits).toMatchObject([
+    { Weight: 90 },
+    { Weight: 10, Definition: { RequestHeaders } },
+  ]);
 });

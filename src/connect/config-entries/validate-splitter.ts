@@ -29,10 +29,12 @@ export function validateSplitter({ Name, Splits }: ServiceSplitter): string | un
     const key = JSON.stringify([Service === Name ? "" : Service, ServiceSubset, Namespace]);
     if (key.length > HASHED_MAX_CHARS)
       return `Splits[${i}] has a destination whose names are too long`;
-    if (destinations.has(key)) {
+    // As in Consul, a split with changes of headers equals no other one.
+    const hasHeaders = split.RequestHeaders !== null || split.ResponseHeaders !== null;
+    if (!hasHeaders && destinations.has(key)) {
       return `split destination occurs more than once: service="${Service || Name}", subset="${ServiceSubset}", namespace="${Namespace}", partition="${Partition}"`;
     }
-    destinations.add(key);
+    if (!hasHeaders) destinations.add(key);
     hundredths += Math.round(Weight * 100);
   }
   if (hundredths === 10_000) return undefined;

@@ -7,6 +7,7 @@ import {
   SYSTEM_METADATA,
   TrustBundle,
   ZERO_PROXY,
+  type Command,
   type NodeService,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
@@ -25,12 +26,14 @@ interface Sent {
   readonly laterRoots?: readonly string[];
   readonly service?: Partial<NodeService>;
   readonly entries?: readonly object[];
+  /** Applied after the import of `db`. */
+  readonly commands?: readonly Command[];
 }
 
 /** Returns the resources of a proxy as texts. The peer `eu` exports `db`, and imports everything. */
 async function configure(
   proxy: NodeService,
-  { bundle, laterRoots, service, entries = [] }: Sent = {},
+  { bundle, laterRoots, service, entries = [], commands = [] }: Sent = {},
 ) {
   const withBundle = (servers: Delegate): Delegate => ({
     call: async (method, args, options) => {
@@ -51,6 +54,7 @@ async function configure(
   const imported = sidecarOf("db", {}, { Port: 8443, Connect, ...service });
   const body = registration("gateway", { address: PEER_GATEWAY, service: imported });
   agent.apply({ type: "Register", body: { ...body, PeerName: "eu" } });
+  for (const command of commands) agent.apply(command);
   for (const entry of entries) await agent.write(entry);
   agent.state.markConfigured(proxy.ID);
   agent.connect();
@@ -119,6 +123,31 @@ test("a transparent proxy reaches an imported service only at its virtual IP", a
   expect(textOf("listener")).toMatch(/240\.0\.0\.1[^]*db\.default\.eu\.external/);
   expect(textOf("listener")).not.toMatch(/10\.[79]/);
 });
+
+test.each([
+  ["eu", "pay.default.us.external"],
+  ["", "pay.default.dc1.internal"],
+])(
+  "a virtual IP that the proxies of %j still show leads to its new owner",
+  async (peer, cluster) => {
+    const register = (PeerName: string, service: NodeService): Command => {
+      const Connect = { Native: false, ...(PeerName && { PeerMeta: META }) };
+      const body = registration("gateway", { service: { ...service, Connect } });
+      return { type: "Register", body: { ...body, PeerName } };
+    };
+    const removal = { Datacenter: "", Node: "gateway", ServiceID: "cart", CheckID: "" };
+    const commands: readonly Command[] = [
+      register(peer, { ...DEFAULT_SERVICE, ID: "cart", Service: "cart" }),
+      register(peer, sidecarOf("cart", {})),
+      { type: "Deregister", body: { ...removal, PeerName: peer } },
+      register(peer && "us", sidecarOf("pay", {})),
+      register(peer, sidecarOf("cart", {}, { ID: "second" })),
+    ];
+    const textOf = await configure(sidecarOf("web", { Mode: "transparent" }), { commands });
+    const [, chain = ""] = textOf("listener").split("240.0.0.2");
+    expect(/(pay|cart)\.default\.\w+\.(ex|in)ternal/.exec(chain)?.[0]).toBe(cluster);
+  },
+);
 
 test("an ingress gateway follows a redirect to a peer", async () => {
   const entries = [

@@ -54,7 +54,7 @@ export function readDialedServices(
   if (listed === undefined) return undefined;
   // The wildcard of a terminating gateway has a virtual IP too.
   const permitted = listed.map(({ Name }) => Name).filter((name) => name !== "*");
-  const imported = readImportedNames(context, Token, read);
+  const imported = readImportedServices(context, Token, read);
   const count = permitted.length + imported.length;
   if (count > limits.transparentProxyMaxServices) {
     const text = `intentions and peers permit ${count} services: deny some, or raise limits.transparent_proxy_max_services`;
@@ -87,7 +87,7 @@ export function readDialedServices(
   const upstreams = withSettings(
     context,
     { proxy, Token },
-    [...inMesh.map(upstreamNamed), ...imported],
+    [...inMesh.map(upstreamNamed), ...imported.map(({ upstream }) => upstream)],
     read,
   );
   if (upstreams === undefined) return undefined;
@@ -99,23 +99,28 @@ export function readDialedServices(
       context.previous.reuse(upstream) ??
       [],
   );
+  const addresses = new Map(imported.map(({ upstream, address }) => [keyOf(upstream), address]));
   return [...explicit.values(), ...implicit].map((upstream) => {
     const { DestinationName: Service, DestinationPeer: Peer } = upstream.upstream;
     if (Peer === "") return { upstream, instances: instancesOf(Service) };
     const proxies = readImportedProxies(context, { Service, Peer }, Token, read) ?? [];
-    return { upstream, instances: proxies.slice(0, 1).map(withOnlyVirtualIp) };
+    const address = addresses.get(keyOf(upstream.upstream));
+    return {
+      upstream,
+      instances: proxies.slice(0, 1).map((one) => withOnlyVirtualIp(one, address)),
+    };
   });
 }
 
 const keyOf = ({ DestinationPeer, DestinationName }: Upstream): string =>
   JSON.stringify([DestinationPeer, DestinationName]);
 
-/** Returns an upstream for each imported service of the mesh; none until they are known. */
-function readImportedNames(
+/** Returns an upstream for each imported service of the mesh, with its virtual IP or ""; none until they are known. */
+function readImportedServices(
   context: SnapshotContext,
   Token: string,
   read: Read,
-): readonly Upstream[] {
+): readonly { readonly upstream: Upstream; readonly address: string }[] {
   if (!context.config().peeringEnabled) return [];
   const result = readRequiredQuery(
     context,
@@ -123,18 +128,26 @@ function readImportedNames(
     { ...DEFAULT_QUERY, Token },
     read,
   );
-  return (result?.Services ?? []).map(({ Peer, ServiceName }) => ({
-    ...upstreamNamed(ServiceName.Name),
-    DestinationPeer: Peer,
+  return (result?.Services ?? []).map(({ Peer, ServiceName, VirtualIP }) => ({
+    upstream: { ...upstreamNamed(ServiceName.Name), DestinationPeer: Peer },
+    address: VirtualIP,
   }));
 }
 
-/** The local servers assign that address. With the other ones, a peer could receive the connections to any address. */
-const withOnlyVirtualIp = ({ Node, Service }: CheckServiceNode): CheckServiceNode => ({
+/**
+ * The local servers assign that address. With the other ones, a peer could receive the connections to any address.
+ * @param address replaces the copy in the instance, which can belong to another service by now
+ */
+const withOnlyVirtualIp = (
+  { Node, Service }: CheckServiceNode,
+  address = "",
+): CheckServiceNode => ({
   Node,
   Service: {
     ...DEFAULT_SERVICE,
-    TaggedAddresses: { [VIRTUAL_IP_TAG]: { Address: virtualIpOf(Service) ?? "", Port: 0 } },
+    TaggedAddresses: {
+      [VIRTUAL_IP_TAG]: { Address: address || (virtualIpOf(Service) ?? ""), Port: 0 },
+    },
   },
   Checks: null,
 });

@@ -44,11 +44,18 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   const chains = new FilterChains();
   // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in a loop.
   chains.add([LOOPBACK], []);
-  for (const { upstream, instances } of dialed) {
+  // Proxies keep their copy of a virtual IP after it is freed. So a copy counts last, and only without an address from the servers.
+  const hasOnlyCopies = ({ upstream: { upstream, chain } }: DialedService): number =>
+    Number(upstream.DestinationPeer === "" && !chain.AutoVirtualIPs?.length);
+  for (const { upstream, instances } of dialed.toSorted(
+    (a, b) => hasOnlyCopies(a) - hasOnlyCopies(b),
+  )) {
+    const { AutoVirtualIPs: assigned } = upstream.chain;
     const name = upstream.upstream.DestinationName;
-    const addresses = instances.map(({ Service }) => virtualIpFor(name, Service) ?? "");
-    const assigned = [...addresses, ...(upstream.chain.AutoVirtualIPs ?? [])];
-    chains.add(assigned.filter(isVirtualIp), [upstreamFilter(proxy, upstream)]);
+    const addresses = assigned?.length
+      ? assigned
+      : instances.map(({ Service }) => virtualIpFor(name, Service) ?? "");
+    chains.add(addresses.filter(isVirtualIp), [upstreamFilter(proxy, upstream)]);
   }
   for (const { upstream } of dialed) {
     chains.add(upstream.chain.ManualVirtualIPs ?? [], [upstreamFilter(proxy, upstream)]);

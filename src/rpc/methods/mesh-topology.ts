@@ -1,6 +1,7 @@
 /** Internal: the upstreams and gateways of a service, which the agents of Consul read for their proxies. */
 import {
   CheckServiceNode,
+  extension,
   GatewayService,
   HealthCheck,
   list,
@@ -55,6 +56,12 @@ const GatewayInstance = struct("ServiceInfo", {
   GatewayService,
 });
 
+/** Servers of Consul send no address. */
+const ImportedService = struct("PeeredServiceName", {
+  ...PeeredServiceName.properties,
+  VirtualIP: extension(text()),
+});
+
 export const MESH_TOPOLOGY = {
   /** The services that intentions permit a transparent proxy to reach. */
   "Internal.IntentionUpstreams": upstreams,
@@ -63,10 +70,10 @@ export const MESH_TOPOLOGY = {
   /** The imported services of the mesh. Intentions stay in their cluster, so a transparent proxy may try all of them. */
   "Internal.PeeredUpstreams": query<
     QueryOptions,
-    { readonly Services: readonly PeeredServiceName[] }
+    { readonly Services: readonly Static<typeof ImportedService>[] }
   >({
     args: queryArgs({}),
-    reply: listAnswer("Services", PeeredServiceName),
+    reply: listAnswer("Services", ImportedService),
     fallback: noServices,
   }),
   /** The services that each peer reaches through mesh gateways. */

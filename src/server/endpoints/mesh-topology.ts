@@ -62,7 +62,13 @@ const index = (indexes: IndexView): number =>
 const peeredUpstreams = queryHandler(() => ({
   cacheKey: cacheKeyOf("Internal.PeeredUpstreams"),
   evaluate: (view) => ({
-    Services: view.servicesWithVirtualIp().filter(({ Peer }) => Peer !== ""),
+    Services: view
+      .servicesWithVirtualIp()
+      .filter(({ Peer }) => Peer !== "")
+      .map((one) => ({
+        ...one,
+        VirtualIP: view.virtualIp(one.ServiceName.Name, one.Peer)?.address ?? "",
+      })),
   }),
   index: (indexes) => indexes.index(indexRow.virtualIps),
 }));

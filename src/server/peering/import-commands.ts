@@ -11,6 +11,7 @@ import {
   sameRecord,
   SIDECAR_SUFFIX,
   TrustBundle,
+  virtualIpOf,
   ZERO_CHECK,
   ZERO_PROXY,
   zeroValue,
@@ -76,7 +77,8 @@ function importInstances(
   const commands = instances.flatMap((instance) => {
     const known = stored.get(keyOf(instance));
     stored.delete(keyOf(instance));
-    if (known && sameRecord(toInstanceMessage(known), toInstanceMessage(instance))) return [];
+    const isSame = known && sameRecord(toInstanceMessage(known), toInstanceMessage(instance));
+    if (isSame && hasCurrentVirtualIp(view, peer, known)) return [];
     const checkIds = new Set(instance.Checks?.map(({ CheckID }) => foldCase(CheckID)));
     // The ID can have belonged to another service.
     const removed = catalog
@@ -99,6 +101,15 @@ function importInstances(
   }
   return commands;
 }
+
+/** The state store frees the address with the last instance of a service, although its proxies keep their copy. */
+const hasCurrentVirtualIp = (
+  view: ReadView,
+  peer: string,
+  { Service }: CheckServiceNode,
+): boolean =>
+  Service.Kind === "" ||
+  virtualIpOf(Service) === view.virtualIp(Service.Proxy.DestinationServiceName, peer)?.address;
 
 const ZERO_REGISTRATION = zeroValue(RegisterRequest);
 
@@ -189,20 +200,26 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
   }
   // During a rotation, the datacenters of a federation still have the former root in common.
   const sent = new Set(RootPEMs.map((pem) => pem.trim()));
-  const isOtherCluster = (other: TrustBundle): boolean =>
-    other.PeerName !== known?.PeerName &&
-    foldCase(other.TrustDomain) === foldCase(TrustDomain) &&
-    !other.RootPEMs.some((pem) => sent.has(pem.trim()));
-  if (view.peerings.trustBundles().some(isOtherCluster)) {
+  const sharing = view.peerings
+    .trustBundles()
+    .filter((other) => other.PeerName !== known?.PeerName)
+    .filter((other) => foldCase(other.TrustDomain) === foldCase(TrustDomain));
+  if (sharing.some((other) => !other.RootPEMs.some((pem) => sent.has(pem.trim())))) {
     throw refused(
       "the peer has the trust domain of another peer, but other certificate authorities",
     );
   }
+  // The intentions for a peer apply to all services of its trust domain.
+  const isChanged =
+    known !== undefined &&
+    (known.TrustDomain !== TrustDomain || known.ExportedPartition !== ExportedPartition);
+  if (isChanged && (sharing.length > 0 || foldCase(TrustDomain) === own.TrustDomain)) {
+    throw refused(
+      "the peer cannot change to a trust domain that is in use: delete the peering, and establish it again",
+    );
+  }
   const Bundle = { ...TrustBundle.zero, ...roots, PeerName: peering.Name };
-  const write: Command = { type: "TrustBundleWrite", body: { Bundle } };
-  if (known === undefined || known.TrustDomain === TrustDomain) return [write];
-  // Mesh gateways prefer the routes of the oldest bundle of a trust domain.
-  return [{ type: "TrustBundleDelete", body: { Key: peering.Name } }, write];
+  return [{ type: "TrustBundleWrite", body: { Bundle } }];
 }
 
 function importAddresses(peering: Peering, addresses: readonly string[]): Command[] {

@@ -5,7 +5,7 @@ import type { Encodable } from "../../grpc/index.ts";
 import { LIMITS } from "../../limits/index.ts";
 import type { Instance } from "./peer-stream-proto.ts";
 import { INSTANCE_LIST, RESOURCE_TYPE, ROOTS, TEXT_LIST } from "./resources.ts";
-import { dialWithToken, peeringWorld } from "./testkit.ts";
+import { dialWithToken, peeringWorld, type TestCluster } from "./testkit.ts";
 
 const CLUSTER_ID = "11111111-2222-3333-4444-555555555555";
 const RECORDING = JSON.parse(
@@ -55,6 +55,8 @@ async function streamUnderTest(hcl = "") {
     },
   };
 }
+
+type StreamUnderTest = Awaited<ReturnType<typeof streamUnderTest>>;
 
 const instancesIn = (resources: readonly { ID: string; Type: string; Value: Uint8Array }[]) =>
   Object.fromEntries(
@@ -137,21 +139,69 @@ describe("a stream", { tags: "slow" }, () => {
     expect(Items.length).toBe(count * INSTANCE_LIST.decode(one).Items.length);
   });
 
-  test("accepts the trust domain of another peer only with one of its roots", async () => {
-    await using under = await streamUnderTest();
-    const { east, clock, start } = under;
-    const recorded = ROOTS.decode(recordedRoots);
-    const send = (fields: object) =>
-      under.upsert(RESOURCE_TYPE.roots, "roots", ROOTS.encode({ ...recorded, ...fields }));
-    expect(await send({})).toBeUndefined();
-    await using north = await start("north");
+  /** Peers `east` with another cluster, and returns the trust bundle of that one. */
+  async function addPeer({ east, clock }: StreamUnderTest, north: TestCluster) {
     const PeeringToken = await east.tokenFor("north");
     await north.json("POST", "peering/establish", { PeerName: "east", PeeringToken });
     await clock.run(500);
     const { TrustDomain } = await north.json<{ TrustDomain: string }>("GET", "connect/ca/roots");
-    expect(await send({ TrustDomain })).toContain("the trust domain of another peer");
-    const RootPEMs = [...((await east.peering("north")).PeerCAPems ?? []), ...recorded.RootPEMs];
-    expect(await send({ TrustDomain, RootPEMs })).toBeUndefined();
+    return { TrustDomain, RootPEMs: (await east.peering("north")).PeerCAPems ?? [] };
+  }
+  const recorded = ROOTS.decode(recordedRoots);
+  const sendRoots = (under: StreamUnderTest, fields: object) =>
+    under.upsert(RESOURCE_TYPE.roots, "roots", ROOTS.encode({ ...recorded, ...fields }));
+
+  test("accepts the trust domain of another peer only with one of its roots", async () => {
+    await using under = await streamUnderTest();
+    await using north = await under.start("north");
+    const { TrustDomain, RootPEMs } = await addPeer(under, north);
+    expect(await sendRoots(under, { TrustDomain })).toContain("the trust domain of another peer");
+    const shared = { TrustDomain, RootPEMs: [...RootPEMs, ...recorded.RootPEMs] };
+    expect(await sendRoots(under, shared)).toBeUndefined();
+    expect(await sendRoots(under, { ...shared, ExportedPartition: "a" })).toContain(
+      "cannot change",
+    );
+  });
+
+  test("a peer cannot change to the trust domain of another peer, or of this cluster", async () => {
+    await using under = await streamUnderTest();
+    await using north = await under.start("north");
+    const { TrustDomain, RootPEMs } = await addPeer(under, north);
+    expect(await sendRoots(under, {})).toBeUndefined();
+    type Roots = { TrustDomain: string; Roots: { RootCert: string }[] };
+    const own = await under.east.json<Roots>("GET", "connect/ca/roots");
+    for (const bundle of [
+      { TrustDomain, RootPEMs: [...RootPEMs, ...recorded.RootPEMs] },
+      { TrustDomain: own.TrustDomain, RootPEMs: own.Roots.map(({ RootCert }) => RootCert) },
+    ])
+      expect(await sendRoots(under, bundle)).toContain("delete the peering");
+    expect(await sendRoots(under, { TrustDomain: "rebuilt.consul" })).toBeUndefined();
+  });
+
+  test("registers a proxy again if its service has another virtual IP", async () => {
+    await using under = await streamUnderTest();
+    const send = (Service: string, ...ids: readonly string[]) => {
+      const [DestinationServiceName, suffix] = Service.split("-");
+      const proxy = suffix && { Kind: "connect-proxy", Proxy: { DestinationServiceName } };
+      const Items = ids.map((ID) => ({ Node: { Node: "n" }, Service: { ID, Service, ...proxy } }));
+      return under.upsert(
+        RESOURCE_TYPE.instances,
+        Service,
+        INSTANCE_LIST.encode({ Items } as never),
+      );
+    };
+    await send("x", "x");
+    await send("x-sidecar-proxy", "x1");
+    await send("x");
+    await send("pay-sidecar-proxy", "pay1");
+    await send("x-sidecar-proxy", "x1", "x2");
+    type Found = { ServiceTaggedAddresses: Record<string, { Address: string }> }[];
+    const addressesOf = async (name: string) =>
+      (await under.east.json<Found>("GET", `catalog/service/${name}-sidecar-proxy?peer=west`)).map(
+        (one) => one.ServiceTaggedAddresses["consul-virtual"]?.Address,
+      );
+    expect(await addressesOf("pay")).toEqual(["240.0.0.1"]);
+    expect(await addressesOf("x")).toEqual(["240.0.0.2", "240.0.0.2"]);
   });
 
   test("refuses invalid resources, and then starts over", async () => {

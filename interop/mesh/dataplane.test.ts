@@ -191,10 +191,11 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
         0,
         1,
       ]);
-      const { message: reply } = await client.call<{ message: Buffer }>("Query", {
-        message,
-        protocol,
-      });
+      const query = { message, protocol };
+      if (implementation === "rollcall")
+        expect(await statusOf("Query", query)).toMatch(/^UNAUTHENTICATED An ACL token must be/);
+      const token = await logIn("web");
+      const { message: reply } = await client.call<{ message: Buffer }>("Query", query, token);
       const [id, answerCount] = [reply.readUInt16BE(0), reply.readUInt16BE(6)];
       expect([id, answerCount, reply.subarray(-4).join(".")]).toEqual([0x1234, 1, POD]);
     });
@@ -217,7 +218,8 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       };
       const signed = await client.call<{ pem: string }>("Sign", requestFor("db"), token);
       expect(new X509Certificate(signed.pem).verify(root.publicKey)).toBe(true);
-      expect(await statusOf("Sign", requestFor("web"), token)).toMatch(/^PERMISSION_DENIED/);
+      for (const other of [token, ""])
+        expect(await statusOf("Sign", requestFor("web"), other)).toMatch(/^PERMISSION_DENIED/);
 
       const Config = { PrivateKeyType: "ec", PrivateKeyBits: 384 };
       const body = JSON.stringify({ Provider: "consul", Config });

@@ -156,9 +156,10 @@ function caRoutes(context: DataplaneContext): readonly Route[] {
   ];
 }
 
-/** As in Consul 1.16, lookups use the DNS token of the server. */
-const dnsRoute = ({ answerDns }: DataplaneContext): Route =>
+/** Lookups use the DNS token of the server. The caller needs a token of its own, because peers reach this port too. */
+const dnsRoute = (context: DataplaneContext): Route =>
   unaryRoute(proto.QUERY, async ({ Message, Protocol }, call) => {
+    const { answerDns } = context;
     if (answerDns === undefined) {
       throw new GrpcError("failedPrecondition", "DNS is disabled on this server: set ports.dns");
     }
@@ -172,6 +173,7 @@ const dnsRoute = ({ answerDns }: DataplaneContext): Route =>
     if (Message.length < DNS_BYTES.min || Message.length > DNS_BYTES.max) {
       throw new GrpcError("internal", "failure decoding dns request: invalid length");
     }
+    await acceptAnyToken(context, call);
     const reply = await answerDns(Message, transport, call.from);
     if (reply === undefined) throw new GrpcError("unavailable", "the DNS query was dropped");
     return { Message: reply.subarray(transport === "tcp" ? 2 : 0) };

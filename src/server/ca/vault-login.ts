@@ -111,9 +111,19 @@ export function validateLogin(method: AuthMethod): void {
   );
 }
 
-/** Returns the files that a login would read and send. */
-export const filesOf = (method: AuthMethod | undefined): readonly string[] =>
-  words(FILE_PARAMS).flatMap((name) => (method && textsOf(method)[name]) ?? []);
+/** Returns the credentials of the server that a login would use: files, and the identity that a cloud gives its machine. */
+export function credentialsOf(method: AuthMethod | undefined): readonly string[] {
+  if (method === undefined) return [];
+  const { type } = method;
+  const params = textsOf(method);
+  const isDerived = words(DERIVATIONS.get(type)?.literal ?? "").every((name) => !(name in params));
+  if (!DERIVATIONS.has(type) || !isDerived) return [];
+  const files = words(FILE_PARAMS).flatMap((name) => params[name] ?? []);
+  if (type === "kubernetes" && !("token_path" in params)) return [SERVICE_ACCOUNT_TOKEN];
+  const hasOwnKeys = type === "aws" && "access_key" in params && "secret_key" in params;
+  const usesMachine = ["aws", "azure", "gcp"].includes(type) && !hasOwnKeys;
+  return usesMachine ? [...files, `the ${type} identity of the machine`] : files;
+}
 
 /** Returns the path and the body of a login request. @throws if a credential cannot be read */
 export async function loginRequest(

@@ -326,10 +326,25 @@ test("the API cannot make a login send any file, or change the key of a root", (
         current,
         reading("/etc/configured"),
       );
-  for (const path of ["/etc/stored", "/etc/configured", "/run/secrets/a"])
-    expect(change(path)).not.toThrow();
-  for (const path of ["/etc/shadow", "/run/secrets/../../etc/shadow"])
-    expect(change(path)).toThrow(`a login cannot read ${path}`);
+  for (const path of ["/etc/stored", "/etc/configured"]) expect(change(path)).not.toThrow();
+  for (const path of ["/etc/shadow", "/run/secrets/app/password"])
+    expect(change(path)).toThrow(`a login cannot use ${path}`);
+  const changeTo = (fields: object) => () =>
+    validateVaultChange({ ...Config, ...fields }, current, null);
+  for (const fields of [
+    { Address: "http://other:8200" },
+    login("kubernetes", { role: "r" }),
+    login("approle", { role_id_file_path: "/run/secrets/a" }),
+    login("aws", { sts_endpoint: "http://other" }),
+    login("azure", { role: "r", resource: "x" }),
+    login("gcp", { role: "r", type: "gce" }),
+  ])
+    expect(changeTo(fields)).toThrow("a login cannot use");
+  for (const fields of [
+    login("kubernetes", { role: "r", jwt: "given" }),
+    login("aws", { access_key: "a", secret_key: "s" }),
+  ])
+    expect(changeTo(fields)).not.toThrow();
   expect(change("/etc/stored", 521)).toThrow(
     "cannot update the PrivateKeyBits field without changing RootPKIPath",
   );

@@ -1,8 +1,7 @@
 /** The settings of the provider "vault", with Consul's names and error texts (Consul docs: "Vault as a Service Mesh Certificate Authority"). */
-import { posix } from "node:path";
 import { refused } from "../../errors/index.ts";
 import { parseUrl } from "../../http-client/index.ts";
-import type { CaConfiguration } from "../../model/index.ts";
+import { sameRecord, type CaConfiguration } from "../../model/index.ts";
 import {
   flagIn,
   invalid,
@@ -12,7 +11,7 @@ import {
   valueIn,
   type Config,
 } from "./ca-settings.ts";
-import { filesOf, validateLogin, type AuthMethod } from "./vault-login.ts";
+import { credentialsOf, validateLogin, type AuthMethod } from "./vault-login.ts";
 
 /** A PKI secrets engine. */
 export interface Mount {
@@ -47,9 +46,6 @@ const VARIABLES: Readonly<Record<string, string>> = {
   TLSServerName: "VAULT_TLS_SERVER_NAME",
   TLSSkipVerify: "VAULT_SKIP_VERIFY",
 };
-
-/** Kubernetes and Docker put the secrets of a container here. */
-const SECRETS_DIRECTORY = /^(?:\/var)?\/run\/secrets\//;
 
 /** @throws {RollcallError} `request/refused` */
 export function parseVaultSettings(
@@ -119,18 +115,18 @@ export function validateVaultSettings(config: Config): void {
  */
 export function validateVaultChange(next: Config, current: CaConfiguration, ofFiles: Config): void {
   const previous = current.Provider === "vault" ? current.Config : null;
-  const filesIn = (config: Config): readonly string[] => filesOf(authMethodIn(config));
-  const known = [...filesIn(previous), ...filesIn(ofFiles)];
-  // Otherwise `operator:write` could send any file of the leader to any address.
-  const file = filesIn(next).find(
-    (path) => !known.includes(path) && !SECRETS_DIRECTORY.test(posix.normalize(path)),
-  );
-  if (file !== undefined) {
+  const [stored, given] = [parseVaultSettings(previous), parseVaultSettings(next)];
+  const isSameLogin =
+    stored.address === given.address && sameRecord(stored.authMethod ?? {}, given.authMethod ?? {});
+  const permitted = credentialsOf(authMethodIn(ofFiles));
+  // Otherwise `operator:write` could send any secret of the leader to any address.
+  const secret = credentialsOf(given.authMethod).find((one) => !permitted.includes(one));
+  if (secret !== undefined && !isSameLogin) {
     throw invalid(
-      `a login cannot read ${file}: move it below /run/secrets, or name it in connect.ca_config of the servers`,
+      `a login cannot use ${secret}: name it in the auth_method of connect.ca_config on all servers`,
     );
   }
-  if (!isSameMount(parseVaultSettings(previous).root, parseVaultSettings(next).root)) return;
+  if (!isSameMount(stored.root, given.root)) return;
   const [before, after] = [parseCaSettings(previous).key, parseCaSettings(next).key];
   const hasOtherType = before.type !== "ec" && before.type !== after.type;
   if (!hasOtherType && (before.bits === 256 || before.bits === after.bits)) return;

@@ -39,4 +39,10 @@ export {
 } from "./policy-rules.ts";
 export { policiesOfToken, policyIdsOf, type PolicyRecords } from "./token-policies.ts";
 export { translateLegacyRules } from "./translate-legacy-rules.ts";
+export {
+  announcesGateways,
+  mergedEntriesOf,
+  privilegedSettingsOf,
+  requireChoices,
+} from "./trusted-choices.ts";
 export { UsedPermissions } from "./used-permissions.ts";

@@ -46,13 +46,23 @@ export function requireAccessToStored(
   throw deniedError(caller, resource, isReadable ? name : REDACTED_SECRET, access);
 }
 
-/** The text is that of Consul 1.16. Clients match its first two words. */
+/** Requires `write` on a resource without names. @throws {RollcallError} `request/forbidden` that also names the setting */
+export function requireAccessForSetting(
+  { authorizer, accessor }: ResolvedToken,
+  resource: AclResource,
+  setting: string,
+): void {
+  if (!authorizer.allows(resource, "", "write"))
+    throw lacksPermission(accessor, `'${resource}:write' on ${goQuote(setting)}`);
+}
+
 /** @throws {RollcallError} `request/forbidden` unless the caller may read the resource with every name */
 export function requireReadOfAll(caller: ResolvedToken, resource: AclResource): void {
   if (!caller.authorizer.allowsAll(resource, "read"))
     throw deniedError(caller, resource, "", "read");
 }
 
+/** The text is that of Consul 1.16. Clients match its first two words. */
 function deniedError(
   { accessor }: ResolvedToken,
   resource: AclResource,

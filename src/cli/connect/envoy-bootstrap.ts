@@ -378,7 +378,7 @@ function fillTemplate(template: string, options: BootstrapOptions): string {
     AgentPort: String(agent.port),
     AgentSocket: "path" in grpc.address ? grpc.address.path : "",
     AgentTLS: String(grpc.authorities !== undefined),
-    AgentCAPEM: JSON.stringify(grpc.authorities ?? "").slice(1, -1),
+    AgentCAPEM: grpc.authorities ?? "",
     AdminBindAddress: admin.host,
     AdminBindPort: String(admin.port),
     AdminAccessLogPath: options.adminAccessLog,
@@ -393,6 +393,7 @@ function fillTemplate(template: string, options: BootstrapOptions): string {
     if (value === undefined) {
       throw refused(`envoy_bootstrap_json_tpl contains {{ ${action} }}, which is not supported`);
     }
-    return value;
+    // A registration chooses its ID and its name, which must not end their text.
+    return JSON.stringify(value).slice(1, -1);
   });
 }

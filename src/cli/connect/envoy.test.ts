@@ -114,6 +114,9 @@ test("a template replaces everything", () => {
   expect(withTemplate('{"id":"{{ .ProxyID }}","port":{{.AgentPort}}}')).toBe(
     '{"id":"web-sidecar-proxy","port":8502}',
   );
+  const config = { envoy_bootstrap_json_tpl: '{"id":"{{ .ProxyID }}"}' };
+  const proxyId = 'a","admin":"b';
+  expect(JSON.parse(bootstrap({ ...OPTIONS, proxyId, config }))).toEqual({ id: proxyId });
   expect(() => withTemplate("{{ if .Token }}")).toThrow(
     "envoy_bootstrap_json_tpl contains {{ if .Token }}, which is not supported",
   );

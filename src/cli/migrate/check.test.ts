@@ -198,6 +198,29 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
   [
     entry({ Kind: "service-defaults", Name: "a", EnvoyExtensions: [{ Name: "builtin/lua" }] }),
     "blocker mesh-settings: service-defaults a missing Script value",
+    "difference mesh-write: service-defaults a (EnvoyExtensions)",
+  ],
+  [
+    proxyOnClient({ Proxy: { Config: { envoy_local_cluster_json: "{}" } } }),
+    "difference envoy: 1 proxy",
+    "difference mesh-write: p on c1 (envoy_*_json)",
+  ],
+  [
+    Buffer.concat([
+      entry({ Kind: "proxy-defaults", Name: "global", Config: { envoy_tracing_json: "{}" } }),
+      entry({ Kind: "mesh", Name: "mesh", Peering: { PeerThroughMeshGateways: true } }),
+      proxyOnClient({ Kind: "mesh-gateway", Proxy: { Config: { envoy_tracing_json: "{}" } } }),
+    ]),
+    "difference envoy: 1 proxy",
+    "difference mesh-write: p on c1 (mesh-gateway)",
+  ],
+  [
+    entry({
+      Kind: "service-router",
+      Name: "a",
+      Routes: [{ Match: { HTTP: { PathRegex: "(" } } }],
+    }),
+    expect.stringMatching(/^blocker regular-expressions: service-router a: .*PathRegex/) as string,
   ],
   [
     entry({ Kind: "service-intentions", Name: "a", JWT: { Providers: [{ Name: "idp" }] } }),
@@ -227,6 +250,10 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
   [
     record(15, { Provider: "vault", Config: { auth_method: { type: "alicloud" } } }),
     "blocker vault-login: alicloud",
+  ],
+  [
+    record(15, { Provider: "vault", Config: { AuthMethod: { Type: "jwt" } } }),
+    "difference vault-credentials: jwt",
   ],
   [record(27, { Name: "m", Type: "aws-iam" }), "blocker auth-methods: m (aws-iam)"],
   [
@@ -272,7 +299,9 @@ describe("a snapshot file", () => {
 
   test("with a peering and an API gateway is not blocked", async () => {
     const { stdout } = await run(read("../../server/state/testdata/consul-1.16/peering.snap"));
-    expect(stdout).toMatch(/^The snapshot has 193 records\.\n\nSteps:.*Nothing blocks the move/s);
+    expect(stdout).toMatch(
+      /^The snapshot has 193 records\.\n\nGood to know:\n[^*]*\*[^*]* service-defaults billing \(EnvoyExtensions\)\n\nSteps:.*Nothing blocks the move/s,
+    );
   });
 
   test("of Consul 1.8 with records of every type has no unknown field", async () => {

@@ -1,9 +1,14 @@
 /** The table of everything that `migrate check` looks for. To add a finding, add a row. */
-import { parsePolicy } from "../../acl/index.ts";
-import { unsupportedPartOf } from "../../connect/config-entries/index.ts";
+import {
+  announcesGateways,
+  mergedEntriesOf,
+  parsePolicy,
+  privilegedSettingsOf,
+} from "../../acl/index.ts";
+import { unsupportedPartOf, validatePatternsOfEntry } from "../../connect/config-entries/index.ts";
 import { faultOfEntry } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { isAtLeast, requiresJwt, unsupportedFieldOf } from "../../model/index.ts";
+import { foldCase, isAtLeast, requiresJwt, unsupportedFieldOf } from "../../model/index.ts";
 import { isReadReplica, type Cluster, type ClusterAgent } from "./read-cluster.ts";
 import type { SnapshotInventory } from "./snapshot-inventory.ts";
 
@@ -59,6 +64,34 @@ const proxies = (
 /** Read replicas do not count for a quorum, and a Consul leader always reports them as unhealthy. */
 const votingServers = (cluster: Cluster | undefined): Cluster["servers"] =>
   (cluster?.servers ?? []).filter(({ role }) => role !== "replica");
+
+/** Returns the type of the CA's login to Vault, if it matches. */
+function vaultLoginsOf({ snapshot: { ca } }: Facts, types: RegExp): string[] {
+  const method = ca.Config?.["AuthMethod"] ?? ca.Config?.["auth_method"] ?? {};
+  return Object.values(method).filter(
+    (one): one is string => typeof one === "string" && types.test(one),
+  );
+}
+
+/** Returns the records with settings for which their writers can lack the permission. Other kinds of entries always need it. */
+function privilegedRecordsOf({ snapshot: { entries, proxies: all } }: Facts): string[] {
+  const byName = new Map(entries.map((one) => [`${one.Kind}/${foldCase(one.Name)}`, one]));
+  const find = (kind: string, name: string) => byName.get(`${kind}/${foldCase(name)}`);
+  const describe = (record: string, ...args: Parameters<typeof privilegedSettingsOf>): string[] =>
+    privilegedSettingsOf(...args).map(([setting]) => `${record} (${setting})`);
+  return [
+    ...entries
+      .filter(({ Kind }) => Kind === "service-defaults")
+      .flatMap((entry) => describe(`${entry.Kind} ${entry.Name}`, { entry })),
+    ...all.flatMap(({ node, service }) =>
+      describe(
+        `${service.ID} on ${node}`,
+        { service: { ...service, announcesGateways: announcesGateways(find) } },
+        mergedEntriesOf(service, find),
+      ),
+    ),
+  ];
+}
 
 const isOfAcls = (field: string): boolean => field.startsWith("ACL");
 
@@ -136,6 +169,15 @@ const BLOCKERS: readonly Row[] = [
     ],
   ],
   [
+    "regular-expressions",
+    "Envoy refuses these expressions. Rollcall denies their sources, and skips their routes. Correct them.",
+    ({ snapshot }) =>
+      snapshot.entries.flatMap((entry) => {
+        const error = validatePatternsOfEntry(entry);
+        return error === undefined ? [] : [`${entry.Kind} ${entry.Name}: ${error}`];
+      }),
+  ],
+  [
     "ca-provider",
     'Only the built-in CA and Vault are implemented. Change to one with "consul connect ca set-config".',
     ({ snapshot: { ca } }) =>
@@ -144,10 +186,7 @@ const BLOCKERS: readonly Row[] = [
   [
     "vault-login",
     "The CA cannot log in to Vault with this auth method. Give it a token or another auth method.",
-    ({ snapshot: { ca } }) => {
-      const method = ca.Config?.["AuthMethod"] ?? ca.Config?.["auth_method"] ?? {};
-      return Object.values(method).includes("alicloud") ? ["alicloud"] : [];
-    },
+    (facts) => vaultLoginsOf(facts, /^alicloud$/),
   ],
   [
     "vault-with-1.8",
@@ -272,6 +311,16 @@ const DIFFERENCES: readonly Row[] = [
             ),
         )
         .map(({ Name }) => Name),
+  ],
+  [
+    "mesh-write",
+    "These settings keep working, but with ACLs only mesh:write can add or change them. Give it to the tokens that write them: an agent that has left registers its proxies again.",
+    privilegedRecordsOf,
+  ],
+  [
+    "vault-credentials",
+    "This login to Vault keeps working. To change it or its address, name its files or its cloud in connect.ca_config of the servers.",
+    (facts) => vaultLoginsOf(facts, /^(approle|aws|azure|gcp|jwt|kubernetes)$/),
   ],
   [
     "sessions",

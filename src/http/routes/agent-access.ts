@@ -3,14 +3,18 @@
  * without a service to the node. A change also needs access to the records whose IDs differ only in case, because the catalog has
  * one record for all of them.
  */
-import { requireAccess, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
+import {
+  requireAccess,
+  requireAccessToStored,
+  requireChoices,
+  type ResolvedToken,
+} from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
   checksOfService,
   COMMAND_BYTES_MAX,
   commandTooLarge,
-  CONSUL_SERVICE,
   foldCase,
   isCheckOfNode,
   serviceOfMaintenance,
@@ -63,13 +67,10 @@ function requireRegistration(
   caller: ResolvedToken,
   definition: ServiceDefinition,
 ): void {
-  const { ID, Name, Proxy } = definition;
-  const id = ID || Name;
-  // The leader registers this ID for each server.
-  const reserved = foldCase(id) === CONSUL_SERVICE ? CONSUL_SERVICE : "";
-  for (const name of new Set([Name, Proxy?.DestinationServiceName ?? "", reserved])) {
-    if (name !== "") requireAccess(caller, "service", name, "write");
-  }
+  const id = definition.ID || definition.Name;
+  const known = request.context.agent.services().get(id);
+  const service = { ...definition, Service: definition.Name };
+  requireChoices(caller, { service }, known && [{ service: known.service }]);
   requireServiceWrites(request, caller, id);
   const checks = checksOfService(definition);
   // The ID of each check can repeat that of the service.

@@ -3,10 +3,16 @@
  * that it replaces, renames or removes. They are found with the same lookups as the state store uses, which ignore case and also
  * find nodes by their ID. What commands in flight write counts as stored.
  */
-import { requireAccess, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
+import {
+  announcesGateways,
+  mergedEntriesOf,
+  requireAccess,
+  requireAccessToStored,
+  requireChoices,
+  type ResolvedToken,
+} from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
-  CONSUL_SERVICE,
   foldCase,
   isCheckOfNode,
   sameRecord,
@@ -73,7 +79,7 @@ export function requireRegistration(
         pending.mayChangeNode(nodeOf(request)) ||
         !canCompare()));
   if (writesNode) requireWrites(caller, affectedByNode(request, records));
-  if (Service !== null) requireWrites(caller, affectedByService(node, Service, records));
+  if (Service !== null) requireService(caller, node, Service, records);
   for (const check of [...(Checks ?? []), ...(Check === null ? [] : [Check])]) {
     requireWrites(caller, affectedByCheck(node, check, records, Service));
   }
@@ -102,19 +108,29 @@ function affectedByNode(
 
 export const idOfService = ({ ID, Service }: NodeService): string => (ID === "" ? Service : ID);
 
-/** A proxy acts for its destination, so it needs access to that as well. */
-function affectedByService(node: string, service: NodeService, records: Records): Owner[] {
-  const destination = service.Proxy?.DestinationServiceName ?? "";
-  const isProxy = service.Kind === "connect-proxy" && destination !== "";
-  return [
-    given("service", service.Service),
-    // Agents never deregister this ID.
-    ...(foldCase(idOfService(service)) === CONSUL_SERVICE
-      ? [given("service", CONSUL_SERVICE)]
-      : []),
-    ...(isProxy ? [given("service", destination)] : []),
-    ...ownersOfService(node, idOfService(service), records),
-  ];
+/** @param isDeleted the settings in the request then have no effect */
+function requireService(
+  caller: ResolvedToken,
+  node: string,
+  service: NodeService,
+  records: Records,
+  isDeleted = false,
+): void {
+  const { view } = records;
+  const { find } = view.configEntries;
+  const id = idOfService(service);
+  const choicesOf = (one: NodeService) => ({
+    service: { ...one, announcesGateways: one.Kind === "mesh-gateway" && announcesGateways(find) },
+  });
+  const known = isDeleted ? service : view.service(node, id)?.Service;
+  requireChoices(caller, choicesOf(service), [
+    ...(known === undefined ? [] : [choicesOf(known)]),
+    ...mergedEntriesOf(service, find),
+  ]);
+  const owners = ownersOfService(node, id, records);
+  // A deletion by ID needs no name.
+  const isUnowned = service.Service === "" && owners.length === 0;
+  requireWrites(caller, isUnowned ? [given("service", "")] : owners);
 }
 
 function ownersOfService(node: string, id: string, { view, pending }: Records): Owner[] {
@@ -231,9 +247,8 @@ export function requireTxnWrite(
     const { Node: name } = Node.Node;
     requireWrites(caller, isDeleted ? [given("node", name)] : affectedByNode(Node.Node, records));
   } else if (Service !== null) {
-    const owners = affectedByService(Service.Node, Service.Service, records);
-    // A deletion by ID needs no name.
-    requireWrites(caller, owners.length > 1 ? owners.filter(({ name }) => name !== "") : owners);
+    const isDeleted = Service.Verb.startsWith("delete");
+    requireService(caller, Service.Node, Service.Service, records, isDeleted);
   } else if (Check !== null) {
     const { Verb, Check: check } = Check;
     const owners = Verb.startsWith("delete")

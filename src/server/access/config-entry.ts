@@ -1,10 +1,10 @@
 /** Access to config entries: to the service that an entry is for, and to those where it sends requests. */
-import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
+import { requireAccess, requireChoices, type ResolvedToken } from "../../acl/index.ts";
 import { referencesOf } from "../../connect/discovery-chain/index.ts";
-import type { ConfigEntry } from "../../model/index.ts";
+import type { ConfigEntry, ConfigEntryKind } from "../../model/index.ts";
 import { filterValue, type AccessRules } from "./access-rule.ts";
 
-/** The other kinds concern several services. They need `mesh` permission to be written, whose default is that for `operator`. */
+/** The other kinds concern several services. */
 const isOfOneService = (kind: string): boolean => kind.startsWith("service-");
 const resourceOf = (kind: string): "intention" | "service" =>
   kind === "service-intentions" ? "intention" : "service";
@@ -27,16 +27,11 @@ export function canReadEntry(caller: ResolvedToken, entry: ConfigEntry): boolean
   return permission === undefined || caller.authorizer.allows(...permission, "read");
 }
 
-function requireWrite(
-  caller: ResolvedToken,
-  { Entry }: { readonly Entry: ConfigEntry },
-): undefined {
-  if (!isOfOneService(Entry.Kind)) {
-    requireAccess(caller, "mesh", "", "write");
-    return;
-  }
-  requireAccess(caller, resourceOf(Entry.Kind), Entry.Name, "write");
-  for (const service of new Set(referencesOf(Entry))) {
+/** @param stored the entry whose settings need no further permission */
+function requireWrite(caller: ResolvedToken, entry: ConfigEntry, stored?: ConfigEntry): undefined {
+  requireChoices(caller, { entry }, stored && [{ entry: stored }]);
+  if (!isOfOneService(entry.Kind)) return;
+  for (const service of new Set(referencesOf(entry))) {
     if (service !== "") requireAccess(caller, "service", service, "read");
   }
 }
@@ -50,8 +45,9 @@ const readableEntries = <V extends { readonly Entries: readonly ConfigEntry[] }>
   }));
 
 export const configEntryAccess: AccessRules<"ConfigEntry"> & AccessRules<"DiscoveryChain"> = {
-  "ConfigEntry.Apply": requireWrite,
-  "ConfigEntry.Delete": requireWrite,
+  "ConfigEntry.Apply": (caller, { Entry }, { view }) =>
+    requireWrite(caller, Entry, view.configEntries.find(Entry.Kind as ConfigEntryKind, Entry.Name)),
+  "ConfigEntry.Delete": (caller, { Entry }) => requireWrite(caller, Entry, Entry),
   "ConfigEntry.Get": (caller, query) => {
     const permission = readPermissionOf(caller, query);
     if (permission !== undefined) requireAccess(caller, ...permission, "read");

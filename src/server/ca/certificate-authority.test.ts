@@ -117,7 +117,8 @@ describe("a certificate", () => {
     ["gateway/mesh/dc/dc1", "KindURI", "mesh-gateway"],
   ])("for %s has the %s", async (path, field, Kind) => {
     const uri = `spiffe://${TRUST_DOMAIN}/${path}`;
-    const csr = requestFor({ uris: [uri], dnsNames: [`server.dc1.peering.${TRUST_DOMAIN}`] });
+    const dnsNames = Kind === "" ? [`server.dc1.peering.${TRUST_DOMAIN}`] : [];
+    const csr = requestFor({ uris: [uri], dnsNames });
     const issued = await authorityUnderTest().authority.sign(csr, anyName);
     expect(issued).toMatchObject({ [field]: uri, Kind, Service: "", Agent: "" });
   });
@@ -153,6 +154,14 @@ describe("a certificate", () => {
       { uris: [uri], dnsNames: ["Server.dc1.consul"] },
       "CSR must not have the name of a server: Server.dc1.consul",
     ],
+    ...["gateway/mesh/dc/dc1", "agent/client/dc/dc1/id/n"].map((path): [string, object, string] => [
+      `${path} with the name by which peers know the servers`,
+      {
+        uris: [`spiffe://${TRUST_DOMAIN}/${path}`],
+        dnsNames: [`server.dc2.peering.${TRUST_DOMAIN}`],
+      },
+      "CSR must not have the name of a server",
+    ]),
   ])("is refused for %s", async (_, names, error) => {
     const { authority, store } = authorityUnderTest();
     await authority.initialize();

@@ -6,6 +6,7 @@ import {
   parseSpiffeId,
   readCertificateRequest,
   spiffeUri,
+  type AlternativeNames,
   type CertificateRequest,
   type SpiffeId,
 } from "../../connect/csr/index.ts";
@@ -79,14 +80,17 @@ export class CertificateAuthority {
 
   /**
    * Signs the certificate of a service, an agent or a mesh gateway.
-   * @param authorize checks whether the caller may have a certificate with this name
+   * @param authorize checks whether the caller may have a certificate with these names
    * @throws {RollcallError} `request/refused`, `request/rate-limited`, the error of `authorize`
    */
-  async sign(csr: string, authorize: (id: SpiffeId) => void): Promise<IssuedCertificate> {
+  async sign(
+    csr: string,
+    authorize: (id: SpiffeId, names: AlternativeNames) => void,
+  ): Promise<IssuedCertificate> {
     const request = readCertificateRequest(csr);
     await this.initialize();
     const id = this.#identify(request);
-    authorize(id);
+    authorize(id, request);
     return this.#limiter.run(this.#state.settings, async () => {
       // A rotation may have started while the request waited.
       await this.initialize();
@@ -165,7 +169,10 @@ export class CertificateAuthority {
     }
     // Vault copies the subject of a request, and TLS clients can accept its common name.
     const commonNames = (leaf.subject || "").split("\n").filter((line) => line.startsWith("CN="));
-    this.#refuseServerNames(commonNames.map((line) => line.slice("CN=".length)));
+    this.#refuseServerNames(
+      id,
+      commonNames.map((line) => line.slice("CN=".length)),
+    );
     return {
       ...ZERO_ISSUED_CERTIFICATE,
       SerialNumber: leaf.serialNumber.toLowerCase().replace(/(..)(?!$)/g, "$1:"),
@@ -196,12 +203,15 @@ export class CertificateAuthority {
         `SPIFFE ID in CSR from a different datacenter: ${id.datacenter}, we are ${datacenter}`,
       );
     }
-    this.#refuseServerNames(dnsNames);
+    this.#refuseServerNames(id, dnsNames);
     return { ...id, trustDomain };
   }
 
-  #refuseServerNames(names: readonly string[]): void {
-    const name = names.find((one) => mayNameServer(one, this.#options.domain));
+  /** Only a server gets the name by which peers know it. */
+  #refuseServerNames({ kind }: SpiffeId, names: readonly string[]): void {
+    const ofPeers = kind === "server" ? [] : [`peering.${this.#state.trustDomain}`];
+    const domains = [this.#options.domain, ...ofPeers];
+    const name = names.find((one) => domains.some((domain) => mayNameServer(one, domain)));
     if (name !== undefined) throw refused(`CSR must not have the name of a server: ${name}`);
   }
 }

@@ -1,6 +1,6 @@
 /** ConnectCA: the certificate authority of the service mesh. Its code is loaded at the first use. */
-import { MANAGE_ALL, requireAccess, type ResolvedToken } from "../../acl/index.ts";
-import type { SpiffeId } from "../../connect/csr/index.ts";
+import { MANAGE_ALL, requireChoices, type ResolvedToken } from "../../acl/index.ts";
+import type { AlternativeNames, SpiffeId } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
 import { withoutPrivateKey, type CaRoots } from "../../model/index.ts";
 import type { QueryOptions } from "../../rpc/index.ts";
@@ -12,18 +12,22 @@ import { caOf, type EndpointContext, type Handlers } from "./handler.ts";
 const ANYONE: ResolvedToken = { accessor: "", authorizer: MANAGE_ALL };
 
 /**
- * Returns a function that checks whether a caller may have a certificate with a name.
+ * Returns a function that checks whether a caller may have a certificate with these names.
  * @throws {RollcallError} `request/forbidden` for an unknown token
  */
 async function nameAuthorizer(
-  { acl }: EndpointContext,
+  { acl, store }: EndpointContext,
   token: string,
-): Promise<(id: SpiffeId) => void> {
+): Promise<(id: SpiffeId, names: AlternativeNames) => void> {
   const caller = acl === undefined ? ANYONE : await acl.tokens.resolve(token);
-  return (id) => {
-    if (id.kind === "service") requireAccess(caller, "service", id.service, "write");
-    else if (id.kind === "agent") requireAccess(caller, "node", id.node, "write");
-    else requireAccess(caller, id.kind === "server" ? "acl" : "mesh", "", "write");
+  return (id, { dnsNames, ipAddresses }) => {
+    const { find } = store.view().configEntries;
+    const isGateway =
+      id.kind === "service" &&
+      (find("ingress-gateway", id.service) ?? find("api-gateway", id.service)) !== undefined;
+    requireChoices(caller, {
+      certificate: { id, hosts: [...dnsNames, ...ipAddresses], isGateway },
+    });
   };
 }
 

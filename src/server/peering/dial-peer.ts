@@ -1,4 +1,5 @@
 /** Connects to a server of a peer, and opens the stream of a peering as its dialer. */
+import { spiffeUri } from "../../connect/csr/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { encode, GrpcChannel, GrpcError } from "../../grpc/index.ts";
 import { LIMITS } from "../../limits/index.ts";
@@ -25,7 +26,7 @@ export async function withTimeout<T>(
   return await work(AbortSignal.any([signal, timeout.signal]));
 }
 
-/** Accepts only a server with a certificate of the peer's mesh. @throws {RollcallError} `net/dial`, or the signal's reason */
+/** Accepts only a certificate of the peer's mesh with the identity of its servers. @throws {RollcallError} `net/dial`, or the signal's reason */
 export async function connectToPeer(
   { platform: { clock, network }, memory }: PeeringServer,
   { Name, PeerServerName: serverName, PeerCAPems }: Peering,
@@ -35,7 +36,10 @@ export async function connectToPeer(
   if (PeerCAPems.length === 0 || serverName === "") {
     throw new RollcallError("net/dial", "the peering has no TLS: establish it with a new token");
   }
-  const tls = { serverName, context: { ca: PeerCAPems.join("\n") }, alpn: ["h2"] };
+  const [, datacenter = "", trustDomain = ""] =
+    /^server\.([^.]+)\.peering\.(.+)$/.exec(serverName) ?? [];
+  const uri = spiffeUri({ kind: "server", trustDomain, datacenter });
+  const tls = { serverName, uri, context: { ca: PeerCAPems.join("\n") }, alpn: ["h2"] };
   const socket = await withTimeout(clock, CONNECT_TIMEOUT_MS, signal, (connecting) =>
     network.connect(parseAddress(address), { signal: connecting, tls }),
   );

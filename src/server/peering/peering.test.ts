@@ -1,5 +1,7 @@
 /** Peerings between complete agents, in virtual time. */
+import { createPrivateKey, createPublicKey } from "node:crypto";
 import { describe, expect, test } from "vitest";
+import { createAuthorityKey, issueLeaf, issueRoot, readSigner } from "../../connect/ca/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { GrpcChannel } from "../../grpc/index.ts";
 import { PEERING } from "../../rpc/index.ts";
@@ -284,6 +286,35 @@ describe("a peering", slow, () => {
     expect((await establish(west, token))[0]).toBe(200);
     await clock.run(500);
     expect((await west.peering("east")).State).toBe("ACTIVE");
+  });
+
+  test("is not established with a service that has a certificate for the name of the servers", async () => {
+    const { world, start } = peeringWorld();
+    await using east = await start("east");
+    await using west = await start("west");
+    const token = decodeToken(await east.tokenFor("west"));
+    const [, trustDomain = ""] = token.ServerName.split(".peering.");
+    const key = await createAuthorityKey({ type: "ec", bits: 256 });
+    const issue = { serialNumber: 1, nowMs: world.clock.wallMs(), lifetimeMs: 3_600_000 };
+    const names = { commonName: "root", trustDomain };
+    const root = issueRoot(createPrivateKey(key), { ...issue, ...names }, issue.lifetimeMs);
+    const cert = issueLeaf(
+      readSigner(root, key),
+      { publicKey: createPublicKey(key), dnsNames: [token.ServerName], ipAddresses: [] },
+      { ...issue, id: { kind: "service", trustDomain, datacenter: "east", service: "web" } },
+    );
+    const network = world.network.at("10.0.0.9");
+    const tls = { context: { cert, key }, requiresCertificate: false, alpn: ["h2"] };
+    await using _impostor = await network.listen({ host: "10.0.0.9", port: 7443 }, (stream) => {
+      const { signal } = new AbortController();
+      network.secureAccepted(stream, { tls, signal }).then(
+        (one) => one.stream.destroy(),
+        () => {},
+      );
+    });
+    const forged = encodeToken({ ...token, CA: [root], ServerAddresses: ["10.0.0.9:7443"] });
+    const [, error] = await establish(west, forged);
+    expect(error).toContain(`/svc/web, not spiffe://${trustDomain}/agent/server/dc/east`);
   });
 
   test("is refused with a reason", async () => {

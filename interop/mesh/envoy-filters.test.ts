@@ -59,6 +59,8 @@ async function replaceStored(text: string, replacement: string): Promise<void> {
   const state = [Buffer.from(stored.replaceAll(text, replacement), "latin1")];
   const body = await buffer(writeArchive({ meta, state, nowMs: 0 }));
   expect((await fetch(url, { method: "PUT", body })).status).toBe(200);
+  // The restored entries have their former index, so only a write ends the blocking queries for them.
+  await write({ Kind: "service-defaults", Name: `after-${meta.Index}` });
 }
 
 const newKey = (): KeyObject => generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
@@ -186,7 +188,13 @@ describe("Envoy", () => {
         await intend({ Name: "web", Permissions });
         await until(DENIED, "/", { "x-role": "guest" });
         await until("200 /", "/", { "x-role": "admin" });
-        expect.soft(await request("/", { "x-role": "guest\xff" })).toBe(DENIED);
+        // The new intention also closes the open connections, and so can end a request before its decision.
+        const decided = await eventually(
+          "a decision",
+          () => request("/", { "x-role": "guest\xff" }),
+          (text) => /^(200|403)/.test(text),
+        );
+        expect.soft(decided).toBe(DENIED);
         await http(HOST, "/v1/config/service-intentions/api", { method: "DELETE" });
         await until("200 /", "/", { "x-role": "guest" });
       }

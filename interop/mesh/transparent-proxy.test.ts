@@ -113,6 +113,44 @@ describe("transparent proxies", () => {
     await expectResponse(`http://${machines.address("api")}:8080/`, "api");
   });
 
+  test("reach the new owner of a virtual IP that a proxy of its former owner still shows", async () => {
+    const register = (Service: object) =>
+      put("/v1/catalog/register", { Node: "other", Address: agent.address, Service });
+    const Proxy = { DestinationServiceName: "cart" };
+    const proxy = { Kind: "connect-proxy", Service: "cart-sidecar-proxy", Port: 1, Proxy };
+    const addressOf = async (name: string): Promise<string> => {
+      const { Chain } = (await agent.request(`/v1/discovery-chain/${name}`)).json() as {
+        Chain: { AutoVirtualIPs: string[] };
+      };
+      return Chain.AutoVirtualIPs.join();
+    };
+    await register({ Service: "cart" });
+    await register({ ...proxy, ID: "first" });
+    const address = await addressOf("cart");
+    await put("/v1/catalog/deregister", { Node: "other", ServiceID: "cart" });
+    const Redirect = { Service: "api" };
+    await put("/v1/config", { Kind: "service-resolver", Name: "pay", Redirect });
+    await register({ ...proxy, ID: "second" });
+    await register({ Service: "cart" });
+    expect(await addressOf("pay")).toBe(address);
+    const second = await addressOf("cart");
+    await eventually(
+      "web knows the new address of cart",
+      () =>
+        runInWeb(
+          "curl",
+          "-qs",
+          "--noproxy",
+          "*",
+          "127.0.0.1:19000/config_dump?resource=dynamic_listeners",
+        ),
+      (text) => text.includes(`"${second}"`),
+    );
+    await expectResponse(`http://${address}/`, "api");
+    await put("/v1/catalog/deregister", { Node: "other" });
+    await agent.request("/v1/config/service-resolver/pay", { method: "DELETE" });
+  });
+
   test("redirect inbound connections to the public listener, which refuses plain HTTP", async () => {
     const direct = await run([
       "curl",

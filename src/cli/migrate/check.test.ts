@@ -221,10 +221,12 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
       Routes: [{ Match: { HTTP: { PathRegex: "(" } } }],
     }),
     expect.stringMatching(/^blocker regular-expressions: service-router a: .*PathRegex/) as string,
+    "difference mesh-traffic: service-router a (paths)",
   ],
   [
     entry({ Kind: "service-intentions", Name: "a", JWT: { Providers: [{ Name: "idp" }] } }),
     "difference jwt: a",
+    "difference mesh-traffic: service-intentions a (JWT)",
   ],
   [
     entry({
@@ -233,10 +235,15 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
       Sources: [{ Name: "web", Permissions: [{ HTTP: { Header: [{ Contains: "ops" }] } }] }],
     }),
     "difference later-records: service-intentions db (Contains)",
+    "difference mesh-traffic: service-intentions db (paths)",
   ],
   [
     record(23, { ID: "a", Name: "r", TemplatedPolicies: [{ TemplateName: "builtin/dns" }] }),
     "difference later-records: role r (TemplatedPolicies)",
+  ],
+  [
+    entry({ Kind: "proxy-defaults", Name: "global", Mode: "transparent" }),
+    "difference mesh-traffic: proxy-defaults global (transparent proxies)",
   ],
   [
     record(17, { SecretID: "s", Bound: "x", Empty: "" }),
@@ -300,7 +307,7 @@ describe("a snapshot file", () => {
   test("with a peering and an API gateway is not blocked", async () => {
     const { stdout } = await run(read("../../server/state/testdata/consul-1.16/peering.snap"));
     expect(stdout).toMatch(
-      /^The snapshot has 193 records\.\n\nGood to know:\n[^*]*\*[^*]* service-defaults billing \(EnvoyExtensions\)\n\nSteps:.*Nothing blocks the move/s,
+      /^The snapshot has 193 records\.\n\nGood to know:\n[^*]*\*[^*]* service-defaults billing \(EnvoyExtensions\)\n[^*]*\*[^*]*\(peers\)[^*]*\n\nSteps:.*Nothing blocks the move/s,
     );
   });
 

@@ -9,6 +9,7 @@ import { unsupportedPartOf, validatePatternsOfEntry } from "../../connect/config
 import { faultOfEntry } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { foldCase, isAtLeast, requiresJwt, unsupportedFieldOf } from "../../model/index.ts";
+import { findMoreTraffic } from "./mesh-traffic.ts";
 import { isReadReplica, type Cluster, type ClusterAgent } from "./read-cluster.ts";
 import type { SnapshotInventory } from "./snapshot-inventory.ts";
 
@@ -321,6 +322,11 @@ const DIFFERENCES: readonly Row[] = [
     "vault-credentials",
     "This login to Vault keeps working. To change it or its address, name its files or its cloud in connect.ca_config of the servers.",
     (facts) => vaultLoginsOf(facts, /^(approle|aws|azure|gcp|jwt|kubernetes)$/),
+  ],
+  [
+    "mesh-traffic",
+    "With these settings, Envoy can pass traffic that it refuses with Consul. See docs/envoy-differences.md.",
+    ({ snapshot }) => findMoreTraffic(snapshot),
   ],
   [
     "sessions",

@@ -2,6 +2,7 @@
  * Real Envoys as proxies of services.
  * With `FULL_SIZE=1` all tests run with each supported release; otherwise the oldest one only gets random configurations.
  */
+import { once } from "node:events";
 import {
   createServer as createHttpServer,
   get as httpGet,
@@ -9,6 +10,7 @@ import {
 } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { FORMAT_VARIABLES } from "../../src/connect/config-entries/validate-format.ts";
 import {
@@ -409,6 +411,16 @@ for (const program of ENVOYS)
           ({ stdout }) => stdout === "v2",
         );
         expect((await run([...secure, "--tls-max", "1.2"])).stdout).toBe("");
+        const ALPNProtocols = ["h2", "http/1.1"];
+        const tls = connectTls({
+          host: HOST,
+          port: 8081,
+          ALPNProtocols,
+          rejectUnauthorized: false,
+        });
+        await once(tls, "secureConnect");
+        expect(tls.alpnProtocol).toBe("http/1.1");
+        tls.destroy();
         expect(await readAdmin(`${HOST}:19020`, "clusters")).toContain(
           "default_priority::max_connections::77",
         );

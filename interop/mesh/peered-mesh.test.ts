@@ -11,6 +11,7 @@ import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { issueCertificate } from "../../src/connect/ca/certificate.ts";
 import { createAuthorityKey } from "../../src/connect/ca/index.ts";
+import type { NodeService } from "../../src/model/index.ts";
 import {
   ENVOYS,
   eventually,
@@ -341,6 +342,29 @@ for (const [first, second] of [
             expect.soft(await east.requestAs(name, forged)).toBe(denied);
           }
         });
+
+      test("a gateway of the peer that refuses connections is excluded", async () => {
+        const Service = { Kind: "mesh-gateway", Service: "gateway", Port: 8445 };
+        await west.send("PUT catalog/register", { Node: "failed", Address: west.host, Service });
+        await west.allow("db", { Name: "web", Peer: "east", Action: "allow" });
+        const path = "agent/service/web-sidecar-proxy";
+        const { Proxy, Port, Address } = await east.send<NodeService>(`GET ${path}`);
+        const sidecar = { Kind: "connect-proxy", Name: "web-sidecar-proxy", Port, Address };
+        const register = (Upstreams: unknown) =>
+          east.send("PUT agent/service/register", { ...sidecar, Proxy: { ...Proxy, Upstreams } });
+        // Envoy's default excludes an instance after five errors.
+        await register(Proxy.Upstreams?.map((one) => ({ ...one, Config: null })));
+        const readClusters = async (): Promise<string> => {
+          await east.receive("db");
+          return east.request("/clusters", {}, GATEWAY_ADMIN + 3);
+        };
+        const isExcluded = (all: string) =>
+          all.includes(":8445::health_flags::/failed_outlier_check");
+        await eventually("Envoy excludes the gateway", readClusters, isExcluded);
+        await until(() => east.receive("db"), "db of west");
+        await west.send("PUT catalog/deregister", { Node: "failed" });
+        await register(Proxy.Upstreams);
+      });
 
       test("a service that is no longer exported is not reached", async () => {
         await inBothDirections(async (client, server) => {

@@ -9,7 +9,9 @@ import type { Job, Scheduler } from "../platform/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { CachedResult, Store } from "./state/index.ts";
 
-type Found = CachedResult<{ readonly service: NodeService | undefined }>;
+/** `service` has the settings of config entries, if it is a proxy. */
+type Instance = Readonly<Record<"service" | "registered", NodeService>>;
+type Found = CachedResult<{ readonly instance: Instance | undefined }>;
 
 /** Checks no permissions. */
 export interface CatalogInstances {
@@ -19,7 +21,7 @@ export interface CatalogInstances {
   readonly watch: (
     node: string,
     id: string,
-    listener: (service: NodeService | undefined) => void,
+    listener: (instance: Instance | undefined) => void,
   ) => Disposable;
 }
 
@@ -31,12 +33,14 @@ export function catalogInstances(
   const read = (node: string, id: string): Found =>
     store.read(JSON.stringify(["instance", node, id]), (view) => {
       const service = view.service(node, id)?.Service;
-      if (service === undefined || !isProxyKind(service.Kind)) return { service };
+      if (service === undefined || !isProxyKind(service.Kind)) {
+        return { instance: service && { service, registered: service } };
+      }
       const settings = resolveServiceConfig(view.configEntries.find, serviceConfigRequest(service));
-      return { service: mergeServiceConfig(service, settings) };
+      return { instance: { service: mergeServiceConfig(service, settings), registered: service } };
     });
   return {
-    find: (node, id) => read(node, id).value.service,
+    find: (node, id) => read(node, id).value.instance?.service,
     watch: (node, id, listener) => {
       let found: Found | undefined;
       const run = (): void => {
@@ -44,7 +48,7 @@ export function catalogInstances(
         if (!consensus.condition.hasState) return;
         found = read(node, id);
         found.addWaiter(waiter);
-        listener(found.value.service);
+        listener(found.value.instance);
       };
       // One config entry can change thousands of proxies.
       const job: Job = { priority: "bulk", client: "proxies", run };

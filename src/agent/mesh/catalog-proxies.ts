@@ -4,7 +4,7 @@
  */
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { ProxySource } from "../../connect/xds/index.ts";
-import { ANONYMOUS_SECRET, oncePer, sameRecord, type NodeService } from "../../model/index.ts";
+import { ANONYMOUS_SECRET, oncePer, sameRecord } from "../../model/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import type { Server } from "../../server/index.ts";
 import type { ProxyRegistration } from "./proxy-configuration.ts";
@@ -55,11 +55,13 @@ export function withCatalogProxies(
       // An empty token would be replaced with the default token of the server.
       const token = proxy.token || (options.permissions === undefined ? "" : ANONYMOUS_SECRET);
       const key = `${id} on ${node} (stream ${++streamCount})`;
-      const update = (service: NodeService | undefined): void => {
-        const known = services.get(key)?.service;
-        if (service === undefined) services.delete(key);
-        else if (known !== undefined && sameRecord(known, service)) return;
-        else services.set(key, { service, token, origin: "api" });
+      const update = (instance?: Pick<ProxyRegistration, "service" | "registered">): void => {
+        const known = services.get(key);
+        const isSame = (part: "service" | "registered"): boolean =>
+          known !== undefined && instance !== undefined && sameRecord(known[part], instance[part]);
+        if (instance === undefined) services.delete(key);
+        else if (isSame("service") && isSame("registered")) return;
+        else services.set(key, { ...instance, token, origin: "api" });
         for (const listener of listeners.get(key) ?? []) listener();
       };
       listeners.set(key, new Set());

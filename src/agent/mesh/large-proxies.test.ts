@@ -180,10 +180,7 @@ test("adds the clusters of a local authorizer and of a JWT provider beyond a lim
     JWT: { Providers: [{ Name: "p" }] },
     Sources: [{ Name: "b", Action: "allow" }],
   });
-  expect(await inboundClusters(agent)).toEqual([
-    "local_ext_authz_grpc_127.0.0.1_9191",
-    "jwks_cluster_p",
-  ]);
+  expect(await inboundClusters(agent)).toEqual(["local_ext_authz", "jwks_cluster_p"]);
 });
 
 test("an invalid custom cluster of the authorizer does not stop the updates", async () => {

@@ -74,7 +74,7 @@ function findFault(service: NodeService): Fault | undefined {
   return ["unimplemented", `${field} is not supported: remove it from the registration`];
 }
 
-export type ProxyRegistration = Pick<ServiceEntry, "service" | "token" | "origin">;
+export type ProxyRegistration = Pick<ServiceEntry, "service" | "registered" | "token" | "origin">;
 
 export interface MeshOptions extends Omit<
   SnapshotContext,

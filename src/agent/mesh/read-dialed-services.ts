@@ -26,9 +26,6 @@ import {
   type SnapshotContext,
 } from "./read-upstream.ts";
 
-/** The list of upstreams in a request has a limit. */
-const UPSTREAMS_PER_QUERY = 1000;
-
 /** A terminating gateway has no address for the services that only its wildcard covers. */
 const hasAddressFor = (service: string, { Service }: CheckServiceNode): boolean =>
   Service.Kind !== "terminating-gateway" || virtualIpFor(service, Service) !== undefined;
@@ -152,27 +149,18 @@ const withOnlyVirtualIp = (
   Checks: null,
 });
 
-/** Returns the upstreams with the settings of config entries; undefined until they are known. */
+/**
+ * Returns the upstreams with their overrides, or with the defaults for all upstreams; undefined until those are known.
+ * @param proxy as it was registered: only its own mode of mesh gateways takes precedence over the defaults
+ */
 function withSettings(
   context: SnapshotContext,
   { proxy, Token }: { readonly proxy: NodeService; readonly Token: string },
-  upstreams: readonly Upstream[],
+  Upstreams: readonly Upstream[],
   read: Read,
 ): readonly Upstream[] | undefined {
-  const parts = Array.from(
-    { length: Math.ceil(upstreams.length / UPSTREAMS_PER_QUERY) },
-    (_, at) => {
-      const part = upstreams.slice(at * UPSTREAMS_PER_QUERY, (at + 1) * UPSTREAMS_PER_QUERY);
-      const service = { ...proxy, Proxy: { ...proxy.Proxy, Upstreams: part } };
-      const request = { ...DEFAULT_QUERY, Token, ...serviceConfigRequest(service) };
-      const settings = readRequiredQuery(
-        context,
-        "ConfigEntry.ResolveServiceConfig",
-        request,
-        read,
-      );
-      return settings && mergeServiceConfig(service, settings).Proxy.Upstreams;
-    },
-  );
-  return parts.includes(undefined) ? undefined : parts.flatMap((part) => part ?? []);
+  const request = { ...DEFAULT_QUERY, Token, ...serviceConfigRequest(proxy) };
+  const settings = readRequiredQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
+  const service = { ...proxy, Proxy: { ...proxy.Proxy, Upstreams } };
+  return settings && (mergeServiceConfig(service, settings).Proxy.Upstreams ?? []);
 }

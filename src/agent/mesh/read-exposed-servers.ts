@@ -43,7 +43,7 @@ export function readExposedServers(
   const destination = (datacenter: string, instances: readonly CheckServiceNode[], node = "") => {
     // Envoy converts the names in handshakes to lower case.
     const name = serverNameOf(datacenter, dnsDomain, node).toLowerCase();
-    return { name, service: "", datacenter, instances, onlyPassing: false };
+    return { name, datacenter, instances, onlyPassing: false };
   };
   const query = { ...INSTANCES, Token, ServiceName: "consul" };
   const servers = readQuery(context, "Health.ServiceNodes", query, read)?.Nodes ?? [];
@@ -51,6 +51,9 @@ export function readExposedServers(
     ...[...remote].map(([datacenter, gateways]) => destination(datacenter, gateways)),
     destination(own, servers),
     // The sender has chosen this server, also if the catalog does not know yet that it is back.
-    ...servers.map((one) => destination(own, [{ ...one, Checks: null }], one.Node.Node)),
+    ...servers.map((one): GatewayDestination => ({
+      ...destination(own, [{ ...one, Checks: null }], one.Node.Node),
+      servers: "local_server",
+    })),
   ];
 }

@@ -122,7 +122,7 @@ const destinationOf = (
   name: string,
   datacenter: string,
   instances: readonly CheckServiceNode[],
-): GatewayDestination => ({ name, service: name, datacenter, instances, onlyPassing: false });
+): GatewayDestination => ({ name, datacenter, instances, onlyPassing: false });
 
 /** Returns the gateways of a peer, for each service that it exports. */
 function readImports(
@@ -155,7 +155,10 @@ function readServers(
   const remote = (peerings?.Peerings ?? [])
     .filter((one) => isActivePeering(one) && one.PeerServerName !== "")
     .toSorted((a, b) => a.ModifyIndex - b.ModifyIndex)
-    .map((one) => destinationOf(one.PeerServerName, "", addressesToDial(one).flatMap(serverAt)));
+    .map((one): GatewayDestination => ({
+      ...destinationOf(one.PeerServerName, "", addressesToDial(one).flatMap(serverAt)),
+      servers: "remote_peering_servers",
+    }));
   const servers = readServices(context, { Name: CONSUL_SERVICE, Token }, read) ?? [];
   const own = servers.flatMap((server) => {
     const { grpc_tls_port: port, read_replica: isReplica } = server.Service.Meta ?? {};
@@ -164,7 +167,8 @@ function readServers(
       ? [{ ...server, Service: { ...server.Service, Port } }]
       : [];
   });
-  return [...remote, destinationOf(`server.${datacenter}.peering.${trustDomain}`, datacenter, own)];
+  const name = `server.${datacenter}.peering.${trustDomain}`;
+  return [...remote, { ...destinationOf(name, datacenter, own), servers: "local_peering_server" }];
 }
 
 function serverAt(address: string): readonly CheckServiceNode[] {

@@ -10,7 +10,13 @@ import {
   type SourceOptions,
 } from "./proxy-sources.ts";
 import { readExposedServers, withReportedGateways } from "./read-exposed-servers.ts";
-import { readGateways, readProxies, type Read, type SnapshotContext } from "./read-upstream.ts";
+import {
+  readGateways,
+  readProxies,
+  readServices,
+  type Read,
+  type SnapshotContext,
+} from "./read-upstream.ts";
 import type { Source } from "./shared-sources.ts";
 
 const DATACENTERS_EVERY_MS = 30_000;
@@ -29,6 +35,20 @@ const datacentersSource = (options: SourceOptions): Source<readonly string[]> =>
     });
   },
 });
+
+/** Returns the services in the catalog, and those that have only proxies there. */
+function readMeshServices(context: SnapshotContext, Token: string, read: Read): readonly string[] {
+  const names = new Set(readServiceNames(context, Token, read));
+  const behindProxies = [...names].flatMap((Name) => {
+    const service = Name.replace(/-sidecar-proxy$/, "");
+    // Most names need no further query.
+    if (service !== Name) return service;
+    const proxies = readProxies(context, { service, Filter: "", Token, datacenter: "" }, read);
+    const instances = proxies?.length === 0 ? readServices(context, { Name, Token }, read) : [];
+    return (instances ?? []).flatMap(({ Service }) => Service.Proxy.DestinationServiceName || []);
+  });
+  return [...new Set([...names, ...behindProxies])];
+}
 
 /**
  * Returns what is known: a datacenter that does not respond does not affect the others.
@@ -52,26 +72,27 @@ export function readMeshGateway(
   const gateways = hasServers ? withReportedGateways(context, Token, ofCatalogs, read) : ofCatalogs;
   const servers = hasServers ? readExposedServers(context, Token, gateways, read) : [];
   const remote = [...gateways].map(([name, instances]): GatewayDestination => {
-    return { name: nameOf(name), service: "", datacenter: name, instances, onlyPassing: false };
+    return { name: nameOf(name), datacenter: name, instances, onlyPassing: false };
   });
-  const services = readServiceNames(context, Token, read) ?? [];
+  const services = readMeshServices(context, Token, read);
   const kind = { ...DEFAULT_QUERY, Token, Kind: "service-resolver", Name: "" };
   const list = readRequiredQuery(context, "ConfigEntry.List", kind, read);
   const resolvers = (list?.Entries ?? []) as readonly ServiceResolver[];
   const resolversByService = new Map(resolvers.map((one) => [one.Name, one]));
   const local = services.flatMap((service) => {
     const resolver = resolversByService.get(service);
+    const readInstances = (Filter: string) =>
+      readProxies(context, { service, Filter, Token, datacenter: "" }, read) ?? [];
+    if (readInstances("").length === 0) return [];
+    const { DefaultSubset = "", Subsets } = resolver ?? {};
     const all = [
-      ["", { Filter: "", OnlyPassing: false }] as const,
-      ...Object.entries(resolver?.Subsets ?? {}),
+      ["", Subsets?.[DefaultSubset] ?? { Filter: "", OnlyPassing: false }] as const,
+      ...Object.entries(Subsets ?? {}),
     ];
-    return all.flatMap(([subset, { Filter, OnlyPassing }]): readonly GatewayDestination[] => {
-      const instances =
-        readProxies(context, { service, Filter, Token, datacenter: "" }, read) ?? [];
-      if (instances.length === 0) return [];
+    return all.map(([subset, { Filter, OnlyPassing: onlyPassing }]): GatewayDestination => {
       const prefix = subset === "" ? service : `${subset}.${service}`;
       const name = `${prefix}.default.${nameOf(datacenter)}`;
-      return [{ name, service, datacenter, instances, onlyPassing: OnlyPassing }];
+      return { name, datacenter, instances: readInstances(Filter), onlyPassing, resolver };
     });
   });
   return [...remote, ...servers, ...local];

@@ -38,7 +38,7 @@ export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) 
  */
 export function readSnapshot(
   context: SnapshotContext,
-  entry: Pick<ServiceEntry, "service" | "token" | "origin">,
+  entry: Pick<ServiceEntry, "service" | "registered" | "token" | "origin">,
   read: Read,
   generationOf: FindGeneration,
 ): ProxySnapshot | undefined {
@@ -96,7 +96,7 @@ export function readSnapshot(
   if (proxy === undefined || ingress === undefined || terminating === undefined) return undefined;
   const isTransparent = isSidecar && service.Proxy.Mode === "transparent";
   const dialed = isTransparent
-    ? readDialedServices(context, { proxy: service, Token }, upstreams, read)
+    ? readDialedServices(context, { proxy: entry.registered, Token }, upstreams, read)
     : [];
   if (dialed === undefined) return undefined;
   const gatewayUpstreams = ingress.listeners.flatMap(({ services }) =>

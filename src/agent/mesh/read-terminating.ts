@@ -56,7 +56,17 @@ export function readTerminating(
     const subsets = read(key, subsetsSource(context, entry.Name, Token));
     if (proxy === undefined || chain === undefined || subsets === undefined) return [];
     const own = readServiceSettings(context, { Name: entry.Name, Token, isSidecar: false }, read);
-    return [{ proxy, chain, ...subsets, settings: entry, destination: own?.destination }];
+    // That of the chain can be the protocol of another service, to which it redirects.
+    const Protocol = own?.protocol || chain.Protocol;
+    return [
+      {
+        proxy,
+        chain: { ...chain, Protocol },
+        ...subsets,
+        settings: entry,
+        destination: own?.destination,
+      },
+    ];
   });
   return { linked, identities: identified.flatMap(({ proxy }) => proxy ?? []) };
 }

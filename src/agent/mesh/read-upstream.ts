@@ -1,6 +1,7 @@
 /** Reads how proxies reach a service: its discovery chain, and the instances of all targets. */
 import type { RuntimeConfig } from "../../config/index.ts";
-import { numberIn, protocolIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
+import { isHttpLike } from "../../connect/discovery-chain/index.ts";
+import { isHealthy, numberIn, protocolIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { MILLISECOND } from "../../go/index.ts";
 import type { LimitError } from "../../limits/index.ts";
 import {
@@ -91,7 +92,14 @@ export function readUpstream(
     OverrideMeshGateway: MeshGateway,
   };
   const chain = readChain(context, request, read);
-  return chain && readTargets(context, upstream, chain, Token, read);
+  return chain && readTargets(context, upstream, withOwnProtocol(chain, Config), Token, read);
+}
+
+/** Config entries add the key `protocol`. The key `Protocol` of a registration takes precedence, unless a router or splitter needs HTTP. */
+function withOwnProtocol(chain: DiscoveryChain, config: Upstream["Config"]): DiscoveryChain {
+  const Protocol = protocolIn({ protocol: config?.["Protocol"] });
+  const isPossible = isHttpLike(Protocol) || chain.Nodes?.[chain.StartNode]?.Type === "resolver";
+  return Protocol !== "" && isPossible ? { ...chain, Protocol } : chain;
 }
 
 /**
@@ -226,7 +234,7 @@ function readInstances(
   const gateways = readGateways(context, isLocal ? own : datacenter, Token, read);
   if (proxies === undefined || gateways === undefined) return undefined;
   // Envoy cannot see the health of instances behind gateways.
-  if (!hasHealthy(proxies)) return [];
+  if (!(Subset.OnlyPassing ? hasPassing : hasHealthy)(proxies)) return [];
   return isLocal ? withoutWanAddresses(gateways) : gateways;
 }
 
@@ -243,7 +251,10 @@ export function readGateways(
 
 /** Thousands of targets can have the same instances. */
 const hasHealthy = oncePer((instances: readonly CheckServiceNode[]) =>
-  instances.some(({ Checks }) => (Checks ?? []).every(({ Status }) => Status !== "critical")),
+  instances.some((one) => isHealthy(one, { OnlyPassing: false })),
+);
+const hasPassing = oncePer((instances: readonly CheckServiceNode[]) =>
+  instances.some((one) => isHealthy(one, { OnlyPassing: true })),
 );
 
 /** Gateways of the own datacenter are reached at their LAN address. */

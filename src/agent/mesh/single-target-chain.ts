@@ -12,12 +12,13 @@ export function singleTargetChain(
   datacenter: string,
   target: Partial<DiscoveryTarget>,
 ): DiscoveryChain {
-  const timeoutMs = numberIn(Config, "connect_timeout_ms") ?? DEFAULT_TIMEOUT_MS;
+  const timeoutMs = numberIn(Config, "connect_timeout_ms") || DEFAULT_TIMEOUT_MS;
   return {
     ...zeroValue(DiscoveryChain),
     ServiceName: DestinationName,
     Namespace: "default",
     Datacenter: Datacenter || datacenter,
+    Default: true,
     StartNode: ONLY_TARGET,
     Nodes: {
       [ONLY_TARGET]: {

@@ -82,6 +82,7 @@ function defaultBootstrap(options: BootstrapOptions): Json {
       ? []
       : [adminListener("ready", ready, { match: { path: "/ready" }, rewrite: "/ready" })]),
   ];
+  const extraClusters = jsonList(config, "envoy_extra_static_clusters_json");
   const sinks = statsSinks(options);
   const flushInterval = textOf(config, "envoy_stats_flush_interval");
   return {
@@ -113,11 +114,12 @@ function defaultBootstrap(options: BootstrapOptions): Json {
     static_resources: {
       clusters: [
         agentCluster(options.grpc),
-        ...(listeners.length === (backend.port === 0 ? 0 : metrics.length)
+        ...(listeners.length === (backend.port === 0 ? 0 : metrics.length) ||
+        extraClusters.some(({ name }) => name === ADMIN)
           ? []
           : [staticCluster(ADMIN, socketAddress(admin))]),
         ...(backend.port === 0 ? [] : [staticCluster(BACKEND, socketAddress(backend))]),
-        ...jsonList(config, "envoy_extra_static_clusters_json"),
+        ...extraClusters,
       ],
       listeners: [...listeners, ...jsonList(config, "envoy_extra_static_listeners_json")],
       ...(prometheus.tls && { secrets: metricsSecrets(prometheus.tls) }),
@@ -294,7 +296,9 @@ const SINKS = [
 function statsSinks({ config, env }: BootstrapOptions): readonly Json[] {
   const sinks = SINKS.flatMap(([key, name, type]) => {
     const given = textOf(config, key);
-    const url = given.startsWith("$") ? (env(given.slice(1)) ?? "") : given;
+    // As in Consul, only this variable can be a part of the address.
+    const expanded = given.replaceAll(/\$HOST_IP\b|\$\{HOST_IP\}/g, () => env("HOST_IP") ?? "");
+    const url = given.startsWith("$") ? (env(given.slice(1)) ?? "") : expanded;
     if (url === "") return [];
     const [, scheme = "", rest = ""] = /^(\w+):\/\/(.+)$/.exec(url) ?? [];
     const [, host = "", port = ""] = /^\[?([^[\]]+)\]?:(\d+)$/.exec(rest) ?? [];

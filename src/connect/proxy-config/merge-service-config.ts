@@ -3,8 +3,6 @@
  * (Consul: agent/configentry/merge_service_config.go).
  */
 import {
-  AccessLogsConfig,
-  isZeroValue,
   type ConnectProxyConfig,
   type NodeService,
   type ServiceConfig,
@@ -31,9 +29,7 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
       ...Proxy,
       Config: merge(Proxy.Config, config.ProxyConfig),
       MeshGateway,
-      AccessLogs: isZeroValue(AccessLogsConfig, Proxy.AccessLogs)
-        ? config.AccessLogs
-        : Proxy.AccessLogs,
+      AccessLogs: merge(Proxy.AccessLogs, config.AccessLogs) as typeof Proxy.AccessLogs,
       ...(proxy.Kind === "connect-proxy" ? mergeMode(Proxy, config) : {}),
       Expose: {
         Checks: Proxy.Expose.Checks || config.Expose.Checks,
@@ -46,7 +42,9 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
                 upstream,
                 ofUpstreams.get(
                   keyOfUpstream(upstream.DestinationName, upstream.DestinationPeer),
-                ) ?? {},
+                ) ??
+                  ofUpstreams.get(keyOfUpstream("*", "")) ??
+                  {},
                 MeshGateway,
               )
             : upstream,
@@ -120,13 +118,14 @@ function mergeUpstream(
   };
 }
 
-/** Merges maps in depth. Lists are not merged. */
+/** Merges maps in depth. Lists are not merged. As in Consul, a default also replaces 0, false and "". */
 function merge(own: Settings | null, defaults: Settings | null): Settings | null {
   if (defaults === null || Object.keys(defaults).length === 0) return own;
   const merged: Record<string, unknown> = { ...defaults, ...own };
   for (const [key, value] of Object.entries(own ?? {})) {
     const other = defaults[key];
     if (isMap(value) && isMap(other)) merged[key] = merge(value, other);
+    else if (!value && other !== undefined) merged[key] = other;
   }
   return merged;
 }

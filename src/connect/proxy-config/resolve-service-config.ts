@@ -173,8 +173,24 @@ export function ingressSettings(own: IngressLimits, defaults: IngressLimits | nu
       MaxPendingRequests: limit("MaxPendingRequests"),
       MaxConcurrentRequests: limit("MaxConcurrentRequests"),
     },
-    PassiveHealthCheck: own.PassiveHealthCheck ?? defaults?.PassiveHealthCheck ?? null,
+    PassiveHealthCheck: mergeChecks(own.PassiveHealthCheck, defaults?.PassiveHealthCheck ?? null),
   });
+}
+
+type HealthCheck = IngressLimits["PassiveHealthCheck"];
+
+/** Merges by field. As in Consul, a gateway cannot turn `EnforcingConsecutive5xx` off. */
+function mergeChecks(own: HealthCheck, defaults: HealthCheck): HealthCheck {
+  const base = defaults ?? own;
+  return (
+    base && {
+      ...base,
+      ...withoutNulls(own ?? {}),
+      Interval: own?.Interval || base.Interval,
+      MaxFailures: own?.MaxFailures || base.MaxFailures,
+      EnforcingConsecutive5xx: own?.EnforcingConsecutive5xx || base.EnforcingConsecutive5xx || null,
+    }
+  );
 }
 
 function limitSettings({

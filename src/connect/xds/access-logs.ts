@@ -57,9 +57,9 @@ function createLog(proxy: Proxy, fields: Message): Message {
   const isFile = Type === "file" && Path !== "";
   const type = isFile ? TYPES.file : TYPES[Type === "stderr" ? "stderr" : "stdout"];
   const log_format =
-    TextFormat === ""
+    TextFormat === "" || JSONFormat !== ""
       ? { json_format: JSONFormat === "" ? DEFAULT_FORMAT : parseFormat(JSONFormat) }
-      : { text_format_source: { inline_string: `${TextFormat}\n` } };
+      : { text_format_source: { inline_string: TextFormat.replace(/\n?$/, "\n") } };
   const logger = typed(type, { ...(isFile ? { path: Path } : {}), log_format });
   return { access_log: [{ name: "Consul Listener Log", typed_config: logger, ...fields }] };
 }

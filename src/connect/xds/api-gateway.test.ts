@@ -1,6 +1,13 @@
 import { expect, test } from "vitest";
-import type { ApiGateway, BoundApiGateway, ConfigEntry } from "../../model/index.ts";
+import type {
+  ApiGateway,
+  BoundApiGateway,
+  CertificateEntry,
+  ConfigEntry,
+} from "../../model/index.ts";
+import { nodePlatform } from "../../platform/node/index.ts";
 import { apiListenersOf } from "../api-gateway/index.ts";
+import { createAgentAuthority } from "../ca/index.ts";
 import { decodeConfigEntry, newestFieldOf, normalizeConfigEntry } from "../config-entries/index.ts";
 import { apiGatewayResources } from "./api-gateway.ts";
 import { Mesh, sidecarOf, upstreamTo } from "./testkit.ts";
@@ -54,6 +61,32 @@ test.each([
   ["SDS without a cluster", gateway(), route({}, { TLS: { SDS: { CertResource: "a" } } }), 0],
 ])("opens no listener that it cannot protect: %s", (_, entry, httpRoute, count) => {
   expect(resourcesOf(entry, httpRoute).listener).toHaveLength(count);
+});
+
+test.each([
+  [["shop"], ["shop"]],
+  [
+    ["shop", "blog"],
+    ["shop", "blog", "default"],
+  ],
+])("names the statistics of a listener after its certificates %s", (names, expected) => {
+  const certificates = names.map((Name) => {
+    const { certificate } = createAgentAuthority(nodePlatform(), {
+      days: 1,
+      commonName: `${Name}.example`,
+    });
+    return decode({
+      Kind: "inline-certificate",
+      Name,
+      Certificate: certificate,
+    }) as CertificateEntry;
+  });
+  const apiListeners = apiListenersOf(gateway() as ApiGateway, BOUND, () => route()).map((one) => ({
+    ...one,
+    certificates,
+  }));
+  const { listener } = apiGatewayResources(mesh.snapshot(sidecarOf("edge", {}), { apiListeners }));
+  expect(JSON.stringify(listener).match(/(?<=ingress_upstream_)\w+/g)).toEqual(expected);
 });
 
 test("applies the splitter of a service, and fails the share of an unknown service", () => {

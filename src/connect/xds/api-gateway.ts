@@ -1,5 +1,6 @@
 /** API gateways: accept connections from outside the mesh, and send them along their routes to services. */
-import type { CertificateEntry, HttpRoute } from "../../model/index.ts";
+import { X509Certificate } from "node:crypto";
+import { oncePer, type CertificateEntry, type HttpRoute } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { servicesOf, type ApiListener } from "../api-gateway/index.ts";
 import { accessLog, listenerLog } from "./access-logs.ts";
@@ -8,10 +9,10 @@ import { clusterName, socketAddress, upstreamClusters } from "./clusters.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
 import { boundHosts } from "./gateway-addresses.ts";
 import { httpConnections } from "./http-connections.ts";
-import { LISTENER, tcpProxy } from "./listeners.ts";
+import { LISTENER, tcpProxy, TLS_INSPECTOR, upstreamStatistics } from "./listeners.ts";
 import { typed, type Message, type TypedMessage, type ResourceMessages } from "./messages.ts";
 import { protectChain } from "./protect-chain.ts";
-import type { ProxySnapshot } from "./proxy-snapshot.ts";
+import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration } from "./routes.ts";
 import { otherSecret, publicTls, SECRET, secretConfig, secretsOf } from "./tls-sockets.ts";
 
@@ -59,56 +60,96 @@ function listenersOf(
   listener: ApiListener,
   find: FindUpstream,
 ): readonly TypedMessage[] {
-  const { Port: port, Protocol: protocol } = listener;
-  const filter =
-    protocol === "tcp" ? tcpFilter(proxy, listener, find) : httpFilter(proxy, listener);
-  // Without filters, Envoy closes the connection.
-  const chain = { ...tlsOf(proxy, listener), filters: filter === undefined ? [] : [filter] };
+  const { Port: port, Protocol: protocol, routes, tls, certificates, sds } = listener;
+  const service = protocol === "tcp" ? routes.flatMap(servicesOf)[0]?.Name : undefined;
+  const chainOf = ({ name, entries, hosts }: CertificateGroup): Message => {
+    const statPrefix =
+      name === undefined ? undefined : `ingress_upstream_${name.replaceAll(":", "_")}`;
+    const filter =
+      protocol === "tcp"
+        ? tcpFilter(proxy, find(service ?? ""), statPrefix)
+        : httpFilter(proxy, listener, statPrefix);
+    const secrets = [...entries.map(secretName).map(secretConfig), ...sds.map(otherSecret)];
+    return protectChain(
+      proxy,
+      { kind: "public" },
+      {
+        ...(hosts && { filter_chain_match: { server_names: hosts } }),
+        ...(tls.Enabled && { transport_socket: publicTls(proxy, tls, protocol, secrets) }),
+        // Without filters, Envoy closes the connection.
+        filters: filter === undefined ? [] : [filter],
+      },
+    );
+  };
+  const filter_chains = groupsOf(certificates).map(chainOf);
   return boundHosts(proxy).map((address) =>
     typed(LISTENER, {
-      name: `${protocol}:${hostPort({ host: address, port })}`,
+      name: `${service ?? protocol}:${hostPort({ host: address, port })}`,
       address: socketAddress(address, port),
       traffic_direction: "OUTBOUND",
       ...listenerLog(proxy),
-      filter_chains: [protectChain(proxy, { kind: "public" }, chain)],
+      ...(certificates.length > 0 && { listener_filters: [TLS_INSPECTOR] }),
+      filter_chains,
     }),
   );
 }
 
-/** Envoy selects the certificate by the name that the client requests, and otherwise the first one. */
-function tlsOf(proxy: ProxySnapshot, { Protocol, tls, certificates, sds }: ApiListener): Message {
-  if (!tls.Enabled) return {};
-  const secrets = [...certificates.map(secretName).map(secretConfig), ...sds.map(otherSecret)];
-  const protocols = Protocol === "http" ? ["http/1.1"] : ["h2", "http/1.1"];
-  return {
-    transport_socket: publicTls(proxy, tls, {
-      ...(secrets.length > 0 && { tls_certificate_sds_secret_configs: secrets }),
-      ...(Protocol !== "tcp" && { alpn_protocols: protocols }),
-    }),
-  };
+/** The certificates of a filter chain. Envoy selects one by the name that the client requests, and otherwise the first. */
+interface CertificateGroup {
+  /** For the statistics. */
+  readonly name: string | undefined;
+  readonly entries: readonly CertificateEntry[];
+  /** Missing for the chain of all other names. */
+  readonly hosts?: readonly string[];
 }
 
-function httpFilter(proxy: ProxySnapshot, listener: ApiListener): Message {
-  const { Port, Protocol: protocol, MaxRequestHeadersKB } = listener;
+/** As in Consul, each of several certificates has its own statistics for the hosts that no other one has. */
+function groupsOf(entries: readonly CertificateEntry[]): readonly CertificateGroup[] {
+  if (entries.length < 2) return [{ name: entries[0]?.Name, entries }];
+  const counts = new Map<string, number>();
+  for (const host of entries.flatMap(hostsOf)) counts.set(host, (counts.get(host) ?? 0) + 1);
+  const groups = entries.flatMap((entry) => {
+    const hosts = hostsOf(entry).filter((host) => counts.get(host) === 1);
+    return hosts.length === 0 ? [] : [{ name: entry.Name, entries: [entry], hosts }];
+  });
+  return [...groups, { name: "default", entries }];
+}
+
+/** Returns the names for which Envoy would select a certificate. Those in a file are unknown. */
+const hostsOf = oncePer(({ Kind, Certificate }: CertificateEntry): readonly string[] => {
+  if (Kind !== "inline-certificate") return [];
+  try {
+    const { subject, subjectAltName = "" } = new X509Certificate(Certificate);
+    const names = subjectAltName.match(/(?<=(^|, )DNS:)[^,]+/g) ?? subject.match(/(?<=^CN=).+/gm);
+    const valid = (names ?? []).filter((name) => /^(\*\.)?[\w.-]+$/.test(name));
+    return [...new Set(valid.map((name) => name.toLowerCase()))];
+  } catch {
+    // Envoy reports the invalid certificate.
+    return [];
+  }
+});
+
+function httpFilter(
+  proxy: ProxySnapshot,
+  { Port, Protocol: protocol, MaxRequestHeadersKB }: ApiListener,
+  statPrefix = `ingress_upstream_${Port}`,
+): Message {
   return httpConnections({
-    statPrefix: `ingress_upstream_${Port}`,
+    statPrefix,
     protocol,
     routes: String(Port),
     proxy:
       MaxRequestHeadersKB === null ? proxy : { ...proxy, maxRequestHeadersKb: MaxRequestHeadersKB },
-    log: accessLog(proxy),
   });
 }
 
 function tcpFilter(
   proxy: ProxySnapshot,
-  { routes }: ApiListener,
-  find: FindUpstream,
+  upstream: UpstreamSnapshot | undefined,
+  statPrefix: string | undefined,
 ): Message | undefined {
-  const upstream = find(routes.flatMap(servicesOf)[0]?.Name ?? "");
   const target = upstream?.chain.Nodes?.[lastNodeOf(upstream)]?.Resolver?.Target;
   if (upstream === undefined || target === undefined) return undefined;
-  const { ServiceName, Datacenter } = upstream.chain;
-  const statPrefix = `upstream.${ServiceName}.default.default.${Datacenter}`;
-  return tcpProxy(statPrefix, clusterName(upstream, target), accessLog(proxy));
+  const cluster = clusterName(upstream, target);
+  return tcpProxy(statPrefix ?? upstreamStatistics(upstream), cluster, accessLog(proxy));
 }

@@ -18,12 +18,15 @@ import {
 } from "./proxy-settings.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { balancing } from "./load-balancing.ts";
-import { ADS, clientTls } from "./tls-sockets.ts";
+import { adsOf, clientTls } from "./tls-sockets.ts";
 
 export const CLUSTER = "envoy.config.cluster.v3.Cluster";
 export const LOCAL_APP = "local_app";
 const DEFAULT_TIMEOUT_MS = 5000;
 const HTTP_OPTIONS = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
+
+/** Envoy prefers IPv6 by default, and tries only one address. */
+export const DNS_SETTINGS = { dns_lookup_family: "V4_PREFERRED", dns_refresh_rate: "10s" } as const;
 
 type Resolver = NonNullable<DiscoveryNode["Resolver"]> & Pick<DiscoveryNode, "LoadBalancer">;
 
@@ -35,7 +38,9 @@ export interface TargetCluster {
 
 /** Whether no config entry changes how the upstream is reached. Settings with JSON apply only then. */
 export function isDefaultChain({ chain }: UpstreamSnapshot): boolean {
-  return chain.Nodes?.[chain.StartNode]?.Resolver?.Default === true;
+  const { Default = false, Target = "" } = chain.Nodes?.[chain.StartNode]?.Resolver ?? {};
+  // Servers of Consul 1.8 do not send `Default` of the chain.
+  return chain.Default || (Default && chain.Targets?.[Target]?.Service === chain.ServiceName);
 }
 
 /** Returns the cluster of an upstream's settings; undefined without a valid one. */
@@ -82,7 +87,10 @@ export function upstreamClusters(
     const targets = targetsOf(upstream, resolver);
     const clusters = targets.map((target) => targetCluster(proxy, upstream, resolver, target));
     if (targets.length < 2) return clusters;
-    return [...clusters, failoverCluster(clusterName(upstream, resolver.Target), targets)];
+    return [
+      ...clusters,
+      failoverCluster(clusterName(upstream, resolver.Target), resolver, targets),
+    ];
   });
 }
 
@@ -99,17 +107,17 @@ function targetCluster(
   const tls = clientTls(proxy, identity);
   const custom = customCluster(snapshot);
   if (custom !== undefined) return { ...custom, transportSocket: tls };
-  const timeout = resolver.ConnectTimeout / 1e6 || DEFAULT_TIMEOUT_MS;
   return typed(CLUSTER, {
     name,
     alt_stat_name: name,
-    ...discoveryOf(name, peered?.hosts),
-    connect_timeout: milliseconds(timeout),
+    ...discoveryOf(proxy, name, peered?.hosts),
+    connect_timeout: connectTimeoutOf(resolver),
     circuit_breakers: circuitBreakers(Config),
-    // The health of a peer's gateways is not that of its service, so only errors can start a failover.
+    // The health of a peer's gateways is not that of its service, so only errors can exclude one, or start a failover.
     outlier_detection: {
       ...(peered && resolver.Failover && { max_ejection_percent: 100 }),
       ...outlierDetection(Config),
+      ...(upstream.DestinationPeer !== "" && { max_ejection_percent: 100 }),
     },
     // With too few healthy instances, requests would also go to the others.
     common_lb_config: { healthy_panic_threshold: { value: 0 } },
@@ -119,15 +127,23 @@ function targetCluster(
   });
 }
 
+/** @param source a resolver or a target */
+export const connectTimeoutOf = (source: { readonly ConnectTimeout: number } | undefined): string =>
+  milliseconds((source?.ConnectTimeout ?? 0) / 1e6 || DEFAULT_TIMEOUT_MS);
+
 /** Returns how a cluster finds its instances. @param hosts the result of `namedHosts` */
-export function discoveryOf(name: string, hosts: readonly ServiceAddress[] | undefined): Message {
-  if (hosts === undefined) return { type: "EDS", eds_cluster_config: { eds_config: ADS } };
+export function discoveryOf(
+  proxy: ProxySnapshot,
+  name: string,
+  hosts?: readonly ServiceAddress[],
+): Message {
+  if (hosts === undefined) return { type: "EDS", eds_cluster_config: { eds_config: adsOf(proxy) } };
   const lb_endpoints = hosts.map(({ Address, Port }) => ({
     endpoint: { address: socketAddress(Address, Port) },
   }));
   return {
     type: "STRICT_DNS",
-    dns_lookup_family: "V4_PREFERRED",
+    ...DNS_SETTINGS,
     load_assignment: { cluster_name: name, endpoints: [{ lb_endpoints }] },
   };
 }
@@ -138,11 +154,15 @@ const uriMatcher = (trustDomain: string, target: DiscoveryTarget): Message => {
 };
 
 /** Uses the first target that has healthy instances. */
-const failoverCluster = (name: string, targets: readonly TargetCluster[]): TypedMessage =>
+const failoverCluster = (
+  name: string,
+  resolver: Resolver,
+  targets: readonly TargetCluster[],
+): TypedMessage =>
   typed(CLUSTER, {
     name,
     alt_stat_name: name,
-    connect_timeout: milliseconds(DEFAULT_TIMEOUT_MS),
+    connect_timeout: connectTimeoutOf(resolver),
     lb_policy: "CLUSTER_PROVIDED",
     cluster_type: {
       name: "envoy.clusters.aggregate",
@@ -153,26 +173,36 @@ const failoverCluster = (name: string, targets: readonly TargetCluster[]): Typed
   });
 
 /** The service itself, beside the proxy. */
-export function localCluster({ service }: ProxySnapshot): TypedMessage {
-  const { Proxy } = service;
-  const custom = customMessage(Proxy.Config, "envoy_local_cluster_json");
+export function localCluster(proxy: ProxySnapshot): TypedMessage {
+  const { Config, LocalServicePort } = proxy.service.Proxy;
+  const custom = customMessage(Config, "envoy_local_cluster_json");
   if (typeof custom === "object") return custom;
   // The standard cluster could bypass what the custom one leads to, such as TLS or another proxy.
   if (custom !== undefined) return typed(CLUSTER, { name: LOCAL_APP, type: "STATIC" });
+  return serviceCluster(proxy, LOCAL_APP, LocalServicePort, protocolIn(Config));
+}
+
+/** Returns a cluster for one port of the service. A service with a socket has no ports. */
+export function serviceCluster(
+  { service: { Proxy } }: ProxySnapshot,
+  name: string,
+  port: number,
+  protocol: string,
+): TypedMessage {
   const { LocalServiceSocketPath: path } = Proxy;
   const address =
     path === ""
-      ? socketAddress(Proxy.LocalServiceAddress || "127.0.0.1", Proxy.LocalServicePort)
+      ? socketAddress(Proxy.LocalServiceAddress || "127.0.0.1", port)
       : { pipe: { path } };
   const maxConnections = numberIn(Proxy.Config, "max_inbound_connections") ?? 0;
-  return localAddressCluster(LOCAL_APP, address, {
+  return localAddressCluster(name, address, {
     connect_timeout: milliseconds(
-      numberIn(Proxy.Config, "local_connect_timeout_ms") ?? DEFAULT_TIMEOUT_MS,
+      numberIn(Proxy.Config, "local_connect_timeout_ms") || DEFAULT_TIMEOUT_MS,
     ),
     ...(maxConnections === 0
       ? {}
       : { circuit_breakers: { thresholds: [{ max_connections: maxConnections }] } }),
-    ...protocolOptions(protocolIn(Proxy.Config)),
+    ...protocolOptions(protocol),
   });
 }
 

@@ -7,13 +7,13 @@ import { DESTINATION_HOST, type DestinationConfig } from "../../model/index.ts";
 import { spiffeUri } from "../csr/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { accessLog } from "./access-logs.ts";
-import { CLUSTER, protocolOptions } from "./clusters.ts";
+import { CLUSTER, discoveryOf, protocolOptions } from "./clusters.ts";
 import { endpointOf } from "./endpoints.ts";
 import { httpConnections } from "./http-connections.ts";
-import { tcpProxy, TLS_INSPECTOR } from "./listeners.ts";
+import { tcpProxy, TLS_INSPECTOR, tracingOf } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { DialedDestination, ProxySnapshot } from "./proxy-snapshot.ts";
-import { ADS, clientTls } from "./tls-sockets.ts";
+import { clientTls } from "./tls-sockets.ts";
 
 /** Envoy's limit for the name in a TLS handshake. */
 const SERVER_NAME_MAX_BYTES = 255;
@@ -69,14 +69,14 @@ export function destinationClusters(proxy: ProxySnapshot): {
 } {
   const { datacenter, trustDomain } = proxy;
   const dialed = dialedAddresses(proxy);
-  const target = { Datacenter: datacenter, Subset: { Filter: "", OnlyPassing: false } };
+  // As in Consul, the gateways are reached at their WAN addresses.
+  const target = { Datacenter: "", Subset: { Filter: "", OnlyPassing: false } };
   return {
     clusters: dialed.map(({ name, service, protocol }) => {
       const uri = { exact: spiffeUri({ kind: "service", trustDomain, datacenter, service }) };
       return typed(CLUSTER, {
         name,
-        type: "EDS",
-        eds_cluster_config: { eds_config: ADS },
+        ...discoveryOf(proxy, name),
         connect_timeout: "5s",
         outlier_detection: {},
         common_lb_config: { healthy_panic_threshold: { value: 0 } },
@@ -116,9 +116,11 @@ export function destinationChains(
     domains,
     routes: [{ match: { prefix: "/" }, route: { cluster } }],
   });
-  const http = (name: string, protocol: string, virtual_hosts: readonly Message[]): Message => {
+  const http = (port: number, protocol: string, virtual_hosts: readonly Message[]): Message => {
+    const name = `destination.${port}.~http.default.${proxy.datacenter}.internal.${proxy.trustDomain}`;
     const routes = { name, virtual_hosts, validate_clusters: false };
-    return httpConnections({ statPrefix: `upstream.${name}`, protocol, routes, log, proxy });
+    const tracing = tracingOf(proxy.service);
+    return httpConnections({ statPrefix: `upstream.${name}`, protocol, routes, tracing, proxy });
   };
   const chains: DestinationChain[] = [];
   const hostsByPort = new Map<number, Map<string, Dialed>>();
@@ -130,7 +132,7 @@ export function destinationChains(
       const match = isIp ? { ip: address } : { serverName: address };
       chains.push({ port, ...match, filters: [tcpProxy(`upstream.${name}`, name, log)] });
     } else if (isIp) {
-      const filters = [http(name, protocol, [virtualHost(name, ["*"])])];
+      const filters = [http(port, protocol, [virtualHost(name, ["*"])])];
       chains.push({ port, ip: address, filters });
     } else {
       const hosts = hostsByPort.get(port) ?? new Map<string, Dialed>();
@@ -144,7 +146,7 @@ export function destinationChains(
       ...(otherCluster === undefined ? [] : [virtualHost(otherCluster, ["*"])]),
     ];
     const isGrpc = [...hosts.values()].every(({ protocol }) => protocol === "grpc");
-    const filters = [http(`destinations_${port}`, isGrpc ? "grpc" : "http", virtualHosts)];
+    const filters = [http(port, isGrpc ? "grpc" : "http", virtualHosts)];
     chains.push({ port, filters });
   }
   return chains;

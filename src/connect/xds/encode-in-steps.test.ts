@@ -2,6 +2,8 @@ import { createHash } from "node:crypto";
 import protojson from "protobufjs/ext/protojson.js";
 import { expect, test } from "vitest";
 import { authorizationConfig } from "./authorization.ts";
+import { DEFAULT_SERVICE } from "../../model/index.ts";
+import type { ProxySnapshot } from "./proxy-snapshot.ts";
 import { encodeInSteps, hashInSteps } from "./encode-in-steps.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER } from "./listeners.ts";
@@ -12,7 +14,14 @@ import { runSteps, TRUST_DOMAIN } from "./testkit.ts";
 const NAMES = Array.from({ length: 700 }, (_, at) => `é${at}`);
 const routes = NAMES.map((cluster) => ({ match: { prefix: "/" }, route: { cluster } }));
 const virtual_hosts = [{ name: "a", domains: NAMES, routes }];
-const filters = [httpConnections({ statPrefix: "a", protocol: "http", routes: { virtual_hosts } })];
+const filters = [
+  httpConnections({
+    proxy: { service: DEFAULT_SERVICE } as ProxySnapshot,
+    statPrefix: "a",
+    protocol: "http",
+    routes: { virtual_hosts },
+  }),
+];
 const struct = Object.fromEntries(NAMES.map((name) => [name, { fields: [name] }]));
 const listener = typed(LISTENER, {
   filter_chains: [{ filters }],

@@ -27,25 +27,35 @@ export const upstreamEndpoints = (
     });
   });
 
+const hasStatus = ({ Checks }: CheckServiceNode, status: string): boolean =>
+  (Checks ?? []).some(({ Status }) => Status === status);
+
+const weightOf = (instance: CheckServiceNode): number =>
+  instance.Service.Weights[hasStatus(instance, "warning") ? "Warning" : "Passing"];
+
+/** Reports whether an instance of a subset gets traffic. The subset does not apply to the mesh gateways in front of it. */
+export const isHealthy = (
+  instance: CheckServiceNode,
+  { OnlyPassing }: Pick<DiscoveryTarget["Subset"], "OnlyPassing">,
+): boolean =>
+  weightOf(instance) > 0 &&
+  !hasStatus(instance, "critical") &&
+  !(OnlyPassing && instance.Service.Kind !== "mesh-gateway" && hasStatus(instance, "warning"));
+
 /** Unhealthy instances are included, so that Envoy keeps their state. */
 export function endpointOf(
-  { Node, Service, Checks }: CheckServiceNode,
+  instance: CheckServiceNode,
   { Datacenter, Subset }: Pick<DiscoveryTarget, "Datacenter" | "Subset">,
   datacenter: string,
 ): Message {
-  const statuses = (Checks ?? []).map(({ Status }) => Status);
-  const isCritical = statuses.includes("critical");
-  const hasWarning = statuses.includes("warning");
-  const weight = hasWarning ? Service.Weights.Warning : Service.Weights.Passing;
-  const isHealthy = weight > 0 && !isCritical && !(Subset.OnlyPassing && hasWarning);
   const isRemote = Datacenter !== datacenter;
-  const { Address, Port } = instanceAddress(Node, Service, isRemote);
+  const { Address, Port } = instanceAddress(instance.Node, instance.Service, isRemote);
   // The catalog accepts any number. One invalid port would stop all updates of the proxy.
   const hasPort = Port >= 0 && Port <= PORT_MAX;
   return {
     endpoint: { address: socketAddress(Address, hasPort ? Port : 0) },
-    health_status: isHealthy && hasPort ? "HEALTHY" : "UNHEALTHY",
-    load_balancing_weight: Math.min(Math.max(weight, WEIGHT.min), WEIGHT.max),
+    health_status: isHealthy(instance, Subset) && hasPort ? "HEALTHY" : "UNHEALTHY",
+    load_balancing_weight: Math.min(Math.max(weightOf(instance), WEIGHT.min), WEIGHT.max),
   };
 }
 
@@ -61,7 +71,7 @@ export function namedHosts(
   const hostOf = ({ Node, Service }: CheckServiceNode) => instanceAddress(Node, Service, true);
   if (instances.every((one) => ipVersion(hostOf(one).Address) !== 0)) return undefined;
   return instances
-    .filter(({ Checks }) => (Checks ?? []).every(({ Status }) => Status !== "critical"))
+    .filter((one) => isHealthy(one, { OnlyPassing: false }))
     .map(hostOf)
     .filter(({ Address }) => ipVersion(Address) !== 0 || HOST_NAME.test(Address))
     .filter(({ Port }) => Port > 0 && Port <= PORT_MAX);

@@ -9,9 +9,9 @@ import { upstreamEndpoints } from "./endpoints.ts";
 import { headerFieldsForPeers } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
 import { tcpProxy } from "./listeners.ts";
-import type { Message, ResourceMessages } from "./messages.ts";
+import type { Message, ResourceMessages, TypedMessage } from "./messages.ts";
 import { protectChain } from "./protect-chain.ts";
-import type { ExportedService, GatewayDestination, ProxySnapshot } from "./proxy-snapshot.ts";
+import type { ExportedService, ProxySnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { secretsOf, trustSecret } from "./tls-sockets.ts";
 
@@ -21,8 +21,6 @@ export const exportedName = (service: string, peer: string, trustDomain: string)
 
 interface ExportResources extends Omit<ResourceMessages, "listener" | "extension"> {
   readonly chains: readonly Message[];
-  /** The targets of the services without HTTP. */
-  readonly destinations: readonly GatewayDestination[];
 }
 
 const isHttp = ({ upstream }: ExportedService): boolean => isHttpLike(upstream.chain.Protocol);
@@ -34,9 +32,8 @@ export function exportResources(gateway: ProxySnapshot): ExportResources {
   const ofPeers = trustBundles.map((one) => trustSecret(secretNameOf(one.PeerName), [one]));
   return {
     chains: exported.flatMap((one) => one.peers.map((peer) => chainOf(gateway, one, peer))),
-    destinations: exported.filter((one) => !isHttp(one)).flatMap(destinationsOf),
-    cluster: upstreams.flatMap((one) => upstreamClusters(gateway, one)),
-    endpoints: upstreams.flatMap((one) => upstreamEndpoints(gateway, one)),
+    cluster: exported.flatMap((one) => clustersOf(gateway, one)),
+    endpoints: exported.flatMap(({ upstream }) => upstreamEndpoints(gateway, upstream)),
     secret:
       ofPeers.length === 0 ? [] : [...secretsOf({ ...gateway, trustBundles: [] }), ...ofPeers],
     routes: upstreams.map((one) => {
@@ -46,14 +43,11 @@ export function exportResources(gateway: ProxySnapshot): ExportResources {
   };
 }
 
-const destinationsOf = ({ upstream }: ExportedService): readonly GatewayDestination[] =>
-  targetClusters(upstream).map(({ name, target }) => ({
-    name,
-    service: target.Service,
-    datacenter: target.Datacenter,
-    instances: upstream.instances.get(target.ID) ?? [],
-    onlyPassing: target.Subset.OnlyPassing,
-  }));
+/** Without HTTP, the connection has the TLS of the client. */
+function clustersOf(gateway: ProxySnapshot, service: ExportedService): readonly TypedMessage[] {
+  const clusters = upstreamClusters(gateway, service.upstream);
+  return isHttp(service) ? clusters : clusters.map(({ transport_socket: _, ...plain }) => plain);
+}
 
 /** Each peer has its own chain, which trusts only its authorities. */
 function chainOf(gateway: ProxySnapshot, service: ExportedService, peer: string): Message {
@@ -67,9 +61,7 @@ function chainOf(gateway: ProxySnapshot, service: ExportedService, peer: string)
     const cluster = targetClusters(service.upstream)[0]?.name ?? "";
     return { filter_chain_match, filters: [tcpProxy(statPrefix, cluster, log)] };
   }
-  const filters = [
-    httpConnections({ statPrefix, protocol, routes: ServiceName, proxy: gateway, log }),
-  ];
+  const filters = [httpConnections({ statPrefix, protocol, routes: ServiceName, proxy: gateway })];
   const clients = { kind: "peer", roots: secretNameOf(peer) } as const;
   return protectChain(gateway, clients, { filter_chain_match, filters });
 }

@@ -4,13 +4,8 @@
  */
 import { ipVersion } from "../../go/index.ts";
 import { hostPort } from "../../platform/index.ts";
-import {
-  addressRange,
-  LOCAL_APP,
-  localAddressCluster,
-  protocolOptions,
-  socketAddress,
-} from "./clusters.ts";
+import { listenerLog } from "./access-logs.ts";
+import { addressRange, LOCAL_APP, serviceCluster, socketAddress } from "./clusters.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
@@ -25,21 +20,21 @@ interface ExposedPaths {
 
 export function exposedPaths(proxy: ProxySnapshot): ExposedPaths {
   const { service, checks } = proxy;
-  const { Config, Expose, LocalServiceAddress, LocalServicePort } = service.Proxy;
+  const { Config, Expose, LocalServicePort } = service.Proxy;
   const paths = [...(Expose.Paths ?? []), ...(checks?.paths ?? [])].filter(
     ({ ListenerPort }) => ListenerPort > 0,
   );
-  const host = LocalServiceAddress || "127.0.0.1";
   const clusters = new Map<string, TypedMessage>();
+  /** Whether the first path to a port uses HTTP/2. A cluster has only one protocol. */
+  const firstIsHttp2 = new Map<number, boolean>();
   const clusterOf = ({ LocalPathPort, Protocol }: ExposedPath): string => {
     const port = LocalPathPort > 0 ? LocalPathPort : LocalServicePort;
     const hasSameProtocol = Protocol === "" || isHttp2(Protocol) === isHttp2(protocolIn(Config));
     if (port === LocalServicePort && (hasSameProtocol || port === 0)) return LOCAL_APP;
-    const name = `exposed_cluster_${port}${isHttp2(Protocol) ? "_http2" : ""}`;
-    clusters.set(
-      name,
-      localAddressCluster(name, socketAddress(host, port), protocolOptions(Protocol)),
-    );
+    if (!firstIsHttp2.has(port)) firstIsHttp2.set(port, isHttp2(Protocol));
+    const suffix = firstIsHttp2.get(port) === isHttp2(Protocol) ? "" : `_${Protocol || "http"}`;
+    const name = `exposed_cluster_${port}${suffix}`;
+    clusters.set(name, serviceCluster(proxy, name, port, Protocol));
     return name;
   };
   const onlyAgent = (): Message => sourcesMatch([checks?.agentAddress ?? "", service.Address]);
@@ -62,6 +57,7 @@ export function exposedPaths(proxy: ProxySnapshot): ExposedPaths {
       filters: [
         httpConnections({
           statPrefix: name,
+          proxy,
           protocol: ofPort[0]?.Protocol ?? "",
           routes: { name, virtual_hosts: [{ name, domains: ["*"], routes }] },
         }),
@@ -71,6 +67,7 @@ export function exposedPaths(proxy: ProxySnapshot): ExposedPaths {
       name: `exposed_path_${label}:${hostPort({ host: address, port })}`,
       address: socketAddress(address, port),
       traffic_direction: "INBOUND",
+      ...listenerLog(proxy),
       filter_chains: [protectChain(proxy, { kind: "public" }, chain)],
     });
   });

@@ -1,4 +1,5 @@
 /** The extension `builtin/ext-authz`: Envoy asks another service about each request, or each connection (Envoy docs: "External Authorization"). */
+import { isDeepStrictEqual } from "node:util";
 import { refused } from "../../errors/index.ts";
 import { goQuote, MILLISECOND, parseDuration, PORT_MAX, SECOND } from "../../go/index.ts";
 import { validateEnvoyRegex } from "../../model/filter/index.ts";
@@ -84,6 +85,7 @@ const Arguments = struct("Arguments", {
 
 const HTTP_FILTER = "envoy.extensions.filters.http.ext_authz.v3.ExtAuthz";
 const NETWORK_FILTER = "envoy.extensions.filters.network.ext_authz.v3.ExtAuthz";
+const LOCAL = "local_ext_authz";
 /** No cluster has this name. So each check fails, like one whose service is down. */
 const UNREACHABLE = "unreachable_ext_authz";
 /** The codes that Envoy can respond with. */
@@ -105,11 +107,11 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
     throw refused("exactly one of Target.Service or Target.URI must be set");
   }
   const timeout = timeoutOf(target);
-  const local = service === "" ? [localCluster(target.URI, grpc ? "grpc" : "http", timeout)] : [];
+  const clusterFor = (name: string) =>
+    localCluster(name, target.URI, grpc ? "grpc" : "http", timeout);
+  const local = service === "" ? clusterFor(LOCAL) : undefined;
   const clusterIn = (proxy: ProxySnapshot): string | undefined =>
-    service === ""
-      ? String(local[0]?.["name"])
-      : (proxy.authorizers?.get(service) ?? findAuthorizer(proxy, service)?.cluster);
+    proxy.authorizers?.get(service) ?? findAuthorizer(proxy, service)?.cluster;
   const shared = {
     stat_prefix: config.StatPrefix || "response",
     transport_api_version: "V3",
@@ -134,7 +136,12 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
   return {
     authorizer: service,
     apply: (messages, proxy) => {
-      const cluster = clusterIn(proxy) ?? UNREACHABLE;
+      // Several extensions can have their own services.
+      const isTaken = messages.cluster.some(
+        (one) => one["name"] === LOCAL && !isDeepStrictEqual(one, local),
+      );
+      const name = isTaken ? `${LOCAL}_${grpc ? "grpc" : "http"}_${target.URI}` : LOCAL;
+      const cluster = local ? name : (clusterIn(proxy) ?? UNREACHABLE);
       const forConnections = { ...shared, ...grpcService(grpc === null ? UNREACHABLE : cluster) };
       const listener = insertFilter(messages.listener, {
         direction,
@@ -142,10 +149,14 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
         http: filterOf("http", typed(HTTP_FILTER, forRequests(cluster))),
         network: filterOf("network", typed(NETWORK_FILTER, forConnections)),
       });
-      return { ...messages, cluster: [...messages.cluster, ...local], listener };
+      return {
+        ...messages,
+        cluster: [...messages.cluster, ...(local ? [clusterFor(name)] : [])],
+        listener,
+      };
     },
     faultOf: (proxy) => {
-      if (clusterIn(proxy) === undefined) return `${service} is no upstream of the proxy`;
+      if (!local && clusterIn(proxy) === undefined) return `${service} is no upstream of the proxy`;
       const protocol = protocolIn(proxy.service.Proxy.Config);
       return grpc === null && direction === "inbound" && !isHttpLike(protocol)
         ? "only a GrpcService can authorize TCP connections"
@@ -180,7 +191,12 @@ function timeoutOf({ Timeout }: Static<typeof Target>): string {
 }
 
 /** The connection has no TLS, so the service must run beside the proxy. */
-function localCluster(uri: string, protocol: string, connect_timeout: string): TypedMessage {
+function localCluster(
+  name: string,
+  uri: string,
+  protocol: string,
+  connect_timeout: string,
+): TypedMessage {
   const [, given, port] = /^(?:\w+:\/\/)?(|localhost|127\.0\.0\.1|::1):(\d+)$/.exec(uri) ?? [];
   if (given === undefined || Number(port) > PORT_MAX) {
     throw refused(
@@ -188,7 +204,6 @@ function localCluster(uri: string, protocol: string, connect_timeout: string): T
     );
   }
   const host = given || "localhost";
-  const name = `local_ext_authz_${protocol}_${host}_${port}`;
   return localAddressCluster(name, socketAddress(host, Number(port)), {
     connect_timeout,
     ...(host === "localhost" ? { type: "STRICT_DNS", dns_lookup_family: "V4_PREFERRED" } : {}),

@@ -19,7 +19,7 @@ test.each([
   ],
   [
     { envoy_gateway_bind_addresses: { a: [{ address: "::1" }] } },
-    ["http:10.0.0.1:8080", "http:[::1]:8080"],
+    ["http:[::1]:8080", "http:10.0.0.1:8080"],
   ],
   [{ envoy_gateway_no_default_bind: "true" }, []],
   [

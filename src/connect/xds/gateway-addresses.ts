@@ -1,4 +1,6 @@
 /** The addresses on which gateways listen, and the settings of their connections (Consul docs: "Gateway Options"). */
+import { MILLISECOND } from "../../go/index.ts";
+import type { ServiceResolver } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { listenerLog } from "./access-logs.ts";
 import { socketAddress } from "./clusters.ts";
@@ -36,9 +38,9 @@ function boundAddresses(service: ProxySnapshot["service"]): readonly BoundAddres
       }))
     : [];
   const own = { name: "default", address: Address || "0.0.0.0", port: Port };
-  const hasOwn = !isSet("no_default_bind");
-  const all = [...(hasOwn ? [own] : []), ...tagged, ...additional];
-  // A tagged address is often the default one.
+  const all = [...(isSet("no_default_bind") ? [] : [own]), ...tagged, ...additional];
+  all.sort((a, b) => (a.name < b.name ? -1 : 1));
+  // A tagged address is often the default one. The first name applies.
   const seen = new Set<string>();
   return all.filter(({ address, port }) => seen.size < seen.add(`${port} ${address}`).size);
 }
@@ -48,27 +50,35 @@ export const boundHosts = ({ service }: ProxySnapshot): readonly string[] => [
   ...new Set(boundAddresses(service).map(({ address }) => address)),
 ];
 
-/** Returns a listener of a terminating or mesh gateway for each address. They choose a filter chain by the name in the TLS handshake. */
+/**
+ * Returns a listener of a terminating or mesh gateway for each address. They choose a filter chain by the name in the TLS handshake.
+ * @param fieldsOf gets the name of the address
+ */
 export const gatewayListeners = (
   gateway: ProxySnapshot,
-  chains: Message,
+  fieldsOf: (name: string) => Message,
 ): readonly TypedMessage[] =>
   boundAddresses(gateway.service).map(({ name, address, port }) =>
     typed(LISTENER, {
       name: `${name}:${hostPort({ host: address, port })}`,
       address: socketAddress(address, port),
-      traffic_direction: "INBOUND",
       listener_filters: [TLS_INSPECTOR],
       ...listenerLog(gateway),
-      ...chains,
+      ...fieldsOf(name),
     }),
   );
 
 /** Returns the fields of a cluster of a terminating or mesh gateway. @param isRemote whether it is outside of this datacenter's mesh */
-export function gatewayConnections({ service }: ProxySnapshot, isRemote: boolean): Message {
+export function gatewayConnections(
+  { service }: ProxySnapshot,
+  isRemote: boolean,
+  resolver?: ServiceResolver | null,
+): Message {
   const { Config } = service.Proxy;
   const connect_timeout = milliseconds(
-    numberIn(Config, "connect_timeout_ms") || CONNECT_TIMEOUT_MS,
+    (resolver?.ConnectTimeout ?? 0) / MILLISECOND ||
+      numberIn(Config, "connect_timeout_ms") ||
+      CONNECT_TIMEOUT_MS,
   );
   if (!isRemote || !flagIn(Config, "envoy_gateway_remote_tcp_enable_keepalive"))
     return { connect_timeout };

@@ -1,9 +1,10 @@
 /** The filter that speaks HTTP in listeners: routing, and what gRPC needs. protect-chain.ts adds the protections of inbound ones. */
 import { REQUEST_HEADERS_MAX_KB } from "../config-entries/index.ts";
+import { accessLog } from "./access-logs.ts";
 import { HTTP_CONNECTIONS, typed, type Message } from "./messages.ts";
 import { numberIn } from "./proxy-settings.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
-import { ADS } from "./tls-sockets.ts";
+import { adsOf } from "./tls-sockets.ts";
 
 const HTTP = "envoy.extensions.filters.http";
 
@@ -12,11 +13,9 @@ export interface HttpConnections {
   readonly protocol: string;
   /** The routes, or the name of the resource that contains them. */
   readonly routes: Message | string;
-  /** Its limit for the size of headers applies. */
-  readonly proxy?: ProxySnapshot;
+  /** Its access log and its limit for the size of headers apply. */
+  readonly proxy: ProxySnapshot;
   readonly tracing?: Message | undefined;
-  /** Of `accessLog`. */
-  readonly log?: Message;
 }
 
 export const httpConnections = (options: HttpConnections): Message => {
@@ -30,13 +29,13 @@ export const httpConnections = (options: HttpConnections): Message => {
     typed_config: typed(HTTP_CONNECTIONS, {
       stat_prefix: options.statPrefix,
       ...(typeof routes === "string"
-        ? { rds: { route_config_name: routes, config_source: ADS } }
+        ? { rds: { route_config_name: routes, config_source: adsOf(proxy) } }
         : { route_config: routes }),
       http_filters: [
         ...(protocol === "grpc"
           ? [
-              filter("grpc_http1_bridge", "Config"),
               filter("grpc_stats", "FilterConfig", { stats_for_all_methods: true }),
+              filter("grpc_http1_bridge", "Config"),
             ]
           : []),
         filter("router", "Router"),
@@ -44,8 +43,8 @@ export const httpConnections = (options: HttpConnections): Message => {
       upgrade_configs: [{ upgrade_type: "websocket" }],
       // Traces only requests that are traced already, as long as no setting says otherwise.
       tracing: options.tracing ?? { random_sampling: {} },
-      ...(proxy && headersLimitOf(proxy)),
-      ...options.log,
+      ...headersLimitOf(proxy),
+      ...accessLog(proxy),
     }),
   };
 };

@@ -29,7 +29,7 @@ export {
   type Translate,
 } from "./proxy-resources.ts";
 export type { Steps } from "./encode-in-steps.ts";
-export { namedHosts } from "./endpoints.ts";
+export { isHealthy, namedHosts } from "./endpoints.ts";
 export { numberIn, protocolIn } from "./proxy-settings.ts";
 export { faultOfEntry, faultsOfSettings, withSharedSettings } from "./shared-settings.ts";
 export { terminatingResources } from "./terminating-gateway.ts";

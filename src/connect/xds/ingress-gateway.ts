@@ -1,13 +1,13 @@
 /** Ingress gateways: accept requests from outside the mesh, and connect as themselves to services. */
 import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
-import { accessLog } from "./access-logs.ts";
+import { accessLog, listenerLog } from "./access-logs.ts";
 import { clusterName, socketAddress, upstreamClusters } from "./clusters.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
 import { boundHosts } from "./gateway-addresses.ts";
 import { headerFields } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
-import { LISTENER, tcpProxy, TLS_INSPECTOR } from "./listeners.ts";
+import { LISTENER, tcpProxy, TLS_INSPECTOR, upstreamStatistics } from "./listeners.ts";
 import { typed, type Message, type TypedMessage, type ResourceMessages } from "./messages.ts";
 import { protectChain } from "./protect-chain.ts";
 import type { IngressListener, IngressService, ProxySnapshot } from "./proxy-snapshot.ts";
@@ -71,10 +71,10 @@ function listenerOf(
   const groups = groupsOf(listener);
   const chainOf = ({ routeName: routes, tls, serverNames }: ServiceGroup): Message => ({
     ...(serverNames && { filter_chain_match: { server_names: serverNames } }),
-    ...(tls.Enabled || tls.SDS ? { transport_socket: publicTls(proxy, tls) } : {}),
+    ...(tls.Enabled || tls.SDS ? { transport_socket: publicTls(proxy, tls, protocol) } : {}),
     filters: [
       tcp?.filter ??
-        httpConnections({ statPrefix: `ingress_upstream_${routes}`, protocol, routes, log, proxy }),
+        httpConnections({ statPrefix: `ingress_upstream_${routes}`, protocol, routes, proxy }),
     ],
   });
   return [
@@ -83,6 +83,7 @@ function listenerOf(
       address: socketAddress(address, port),
       traffic_direction: "OUTBOUND",
       ...(groups[0]?.serverNames && { listener_filters: [TLS_INSPECTOR] }),
+      ...listenerLog(proxy),
       filter_chains: groups.map((group) => protectChain(proxy, { kind: "public" }, chainOf(group))),
     }),
   ];
@@ -91,9 +92,8 @@ function listenerOf(
 function tcpService({ upstream }: IngressService, log: Message): { name: string; filter: Message } {
   const { chain } = upstream;
   const target = chain.Nodes?.[chain.StartNode]?.Resolver?.Target ?? "";
-  const name = chain.ServiceName;
-  const statPrefix = `upstream.${name}.default.default.${chain.Datacenter}`;
-  return { name, filter: tcpProxy(statPrefix, clusterName(upstream, target), log) };
+  const filter = tcpProxy(upstreamStatistics(upstream), clusterName(upstream, target), log);
+  return { name: chain.ServiceName, filter };
 }
 
 function routesOf(port: number, { routeName, services }: ServiceGroup): TypedMessage {

@@ -2,7 +2,7 @@
 import { oncePer } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
-import { accessLog } from "./access-logs.ts";
+import { accessLog, listenerLog } from "./access-logs.ts";
 import { clusterName, isDefaultChain, LOCAL_APP, socketAddress } from "./clusters.ts";
 import { customMessage } from "./custom-messages.ts";
 import { changeChains } from "./extension.ts";
@@ -26,7 +26,7 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
     protectChain(proxy, { kind: "mesh", protocol, isCustom: custom !== undefined }, chain);
   if (typeof custom === "object") return changeChains(custom, protect);
   const address = textIn(Proxy.Config, "bind_address") || Address || ANY_ADDRESS;
-  const port = numberIn(Proxy.Config, "bind_port") ?? Port;
+  const port = numberIn(Proxy.Config, "bind_port") || Port;
   const filter = isHttpLike(protocol)
     ? httpConnections({
         statPrefix: "public_listener",
@@ -34,7 +34,6 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
         proxy,
         routes: localRoutes("public_listener", proxy),
         tracing: tracingOf(proxy.service),
-        log: accessLog(proxy),
       })
     : tcpProxy("public_listener", LOCAL_APP, accessLog(proxy));
   const plain = custom === undefined ? plainChains(proxy, port) : [];
@@ -43,12 +42,31 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
     address: socketAddress(address, port),
     traffic_direction: "INBOUND",
     ...balancingOf(textIn(Proxy.Config, "balance_inbound_connections")),
+    ...listenerLog(proxy),
     filter_chains: [
-      custom === undefined ? protect({ filters: [filter] }) : CLOSING_CHAIN,
+      custom === undefined
+        ? protect({ filters: [...connectionLimit(proxy), filter] })
+        : CLOSING_CHAIN,
       ...plain,
     ],
     ...(plain.length === 0 ? {} : { listener_filters: [ORIGINAL_DESTINATION] }),
   });
+}
+
+/** Returns the filter that closes connections beyond `max_inbound_connections`; none without a limit. */
+function connectionLimit({ service }: ProxySnapshot): readonly Message[] {
+  const max_connections = Math.floor(
+    numberIn(service.Proxy.Config, "max_inbound_connections") ?? 0,
+  );
+  const typed_config = typed(
+    "envoy.extensions.filters.network.connection_limit.v3.ConnectionLimit",
+    {
+      stat_prefix: "inbound_connection_limit",
+      max_connections,
+    },
+  );
+  const name = "envoy.filters.network.connection_limit";
+  return max_connections === 0 ? [] : [{ name, typed_config }];
 }
 
 /** Restores the address that a client has dialed, before iptables redirected the connection. */
@@ -87,7 +105,7 @@ function localRoutes(name: string, { service }: ProxySnapshot): Message {
 }
 
 /** Thousands of filters share the result. */
-const tracingOf = oncePer((service: ProxySnapshot["service"]): Message | undefined => {
+export const tracingOf = oncePer((service: ProxySnapshot["service"]): Message | undefined => {
   const custom = customMessage(service.Proxy.Config, "envoy_listener_tracing_json");
   if (typeof custom !== "object") return undefined;
   const { "@type": _type, ...tracing } = custom;
@@ -128,20 +146,27 @@ export function upstreamListener(proxy: ProxySnapshot, snapshot: UpstreamSnapsho
     address: path === "" ? socketAddress(address, upstream.LocalBindPort) : pipeOf(upstream),
     traffic_direction: "OUTBOUND",
     ...balancingOf(textIn(upstream.Config, "balance_outbound_connections")),
+    ...listenerLog(proxy),
     filter_chains: [
       custom === undefined ? { filters: [upstreamFilter(proxy, snapshot)] } : CLOSING_CHAIN,
     ],
   });
 }
 
+/** Returns the prefix of the statistics of a filter that leads to an upstream. */
+export function upstreamStatistics({ upstream, chain }: UpstreamSnapshot): string {
+  const { DestinationName: name, DestinationPeer: peer, DestinationType } = upstream;
+  if (peer !== "") return `upstream_peered.${name}.default.${peer}`;
+  return DestinationType === "prepared_query"
+    ? `upstream.${upstreamName(upstream).replaceAll(":", "_")}`
+    : `upstream.${name}.default.default.${chain.Datacenter}`;
+}
+
 /** Passes the connections or requests of the service on to an upstream. */
 export function upstreamFilter(proxy: ProxySnapshot, snapshot: UpstreamSnapshot): Message {
   const { upstream, chain } = snapshot;
   const name = upstreamName(upstream);
-  const statPrefix =
-    upstream.DestinationPeer === ""
-      ? `upstream.${name}.default.default.${chain.Datacenter}`
-      : `upstream_peered.${upstream.DestinationName}.default.${upstream.DestinationPeer}`;
+  const statPrefix = upstreamStatistics(snapshot);
   const log = accessLog(proxy);
   if (isHttpLike(chain.Protocol)) {
     return httpConnections({
@@ -150,13 +175,15 @@ export function upstreamFilter(proxy: ProxySnapshot, snapshot: UpstreamSnapshot)
       routes: name,
       proxy,
       tracing: tracingOf(proxy.service),
-      log,
     });
   }
   const start = chain.Nodes?.[chain.StartNode];
   return tcpProxy(statPrefix, clusterName(snapshot, start?.Resolver?.Target ?? ""), log);
 }
 
-const pipeOf = ({ LocalBindSocketPath: path, LocalBindSocketMode: mode }: Upstream): Message => ({
-  pipe: { path, ...(mode === "" ? {} : { mode: Number.parseInt(mode, 8) }) },
-});
+/** As in Consul, a mode without a leading 0 is decimal. It is octal if Envoy would refuse the decimal one, such as 660. */
+function pipeOf({ LocalBindSocketPath: path, LocalBindSocketMode: text }: Upstream): Message {
+  const readings = [/^0\d/.test(text) ? NaN : Number(text), Number(`0o${text}`)];
+  const mode = readings.find((one) => Number.isInteger(one) && one > 0 && one <= 0o777);
+  return { pipe: { path, ...(mode && { mode }) } };
+}

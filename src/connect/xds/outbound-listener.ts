@@ -13,14 +13,20 @@ import {
 } from "../../model/index.ts";
 import { spiffeUri } from "../csr/index.ts";
 import { accessLog, listenerLog } from "./access-logs.ts";
-import { addressRange, CLUSTER, socketAddress } from "./clusters.ts";
+import { addressRange, CLUSTER, connectTimeoutOf, socketAddress } from "./clusters.ts";
 import {
   destinationChains,
   destinationClusters,
   serverNameSettings,
   type DestinationChain,
 } from "./destinations.ts";
-import { LISTENER, ORIGINAL_DESTINATION, tcpProxy, upstreamFilter } from "./listeners.ts";
+import {
+  LISTENER,
+  ORIGINAL_DESTINATION,
+  tcpProxy,
+  upstreamFilter,
+  upstreamStatistics,
+} from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { DialedService, ProxySnapshot } from "./proxy-snapshot.ts";
 import { clientTls } from "./tls-sockets.ts";
@@ -70,15 +76,15 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
       [upstreamFilter(proxy, upstream)],
     );
   }
-  const direct = dialed.filter(({ instances }) => instances.some(isDialedDirectly));
+  const direct = dialed.filter((one) => directInstances(one).length > 0);
   for (const one of direct) {
-    const addresses = one.instances
-      .filter(isDialedDirectly)
-      .map(({ Node, Service }) => Service.Address || Node.Address);
+    const addresses = directInstances(one).map(
+      ({ Node, Service }) => Service.Address || Node.Address,
+    );
     const name = passthroughName(proxy, one);
     chains.add(
       addresses.filter((address) => !isVirtualIp(address)),
-      [tcpProxy(`upstream.${name}`, name, log)],
+      [tcpProxy(upstreamStatistics(one.upstream), name, log)],
     );
   }
   const isMeshOnly = mesh?.TransparentProxy.MeshDestinationsOnly ?? false;
@@ -102,7 +108,7 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   });
   const { clusters: toGateways, endpoints } = destinationClusters(proxy);
   const clusters = [
-    originalDestination(OUTSIDE_MESH),
+    ...(isMeshOnly ? [] : [originalDestination(OUTSIDE_MESH)]),
     ...direct.map((one) => passthroughCluster(proxy, one)),
     ...toGateways,
   ];
@@ -167,8 +173,19 @@ class FilterChains {
 /** The addresses of a terminating gateway are not those of its services. */
 const isOwn = ({ Service }: CheckServiceNode): boolean => Service.Kind !== "terminating-gateway";
 
-const isDialedDirectly = (instance: CheckServiceNode): boolean =>
-  isOwn(instance) && instance.Service.Proxy.TransparentProxy.DialedDirectly;
+/** Returns the target that is the service itself, unless its chain leads only to others. */
+const ownTarget = ({ upstream: { chain } }: DialedService) =>
+  Object.values(chain.Targets ?? {}).find(
+    (one) => one.Service === chain.ServiceName && one.Datacenter === chain.Datacenter,
+  );
+
+/** Proxies that are only in the catalog lack the settings of config entries, so the target has those. */
+function directInstances(service: DialedService): readonly CheckServiceNode[] {
+  const isCentral = ownTarget(service)?.TransparentProxy.DialedDirectly === true;
+  return service.instances
+    .filter(isOwn)
+    .filter(({ Service }) => isCentral || Service.Proxy.TransparentProxy.DialedDirectly);
+}
 
 const serverName = (
   { datacenter, trustDomain }: ProxySnapshot,
@@ -193,5 +210,6 @@ function passthroughCluster(proxy: ProxySnapshot, dialed: DialedService): TypedM
   const service = dialed.upstream.chain.ServiceName;
   const uri = { exact: spiffeUri({ kind: "service", trustDomain, datacenter, service }) };
   const transport_socket = clientTls(proxy, { sni: serverName(proxy, dialed), uri });
-  return originalDestination(passthroughName(proxy, dialed), { transport_socket });
+  const connect_timeout = connectTimeoutOf(ownTarget(dialed));
+  return originalDestination(passthroughName(proxy, dialed), { connect_timeout, transport_socket });
 }

@@ -60,7 +60,8 @@ function protectHttp(proxy: ProxySnapshot, clients: Clients, settings: Message):
     ...header.filters,
   ];
   return withFields(
-    changeHttpFilters(normalized, (filters) => [...first, ...filters]),
+    // The filters of gRPC also count and translate the refusals.
+    changeHttpFilters(normalized, (all) => all.toSpliced(clients.isCustom ? 0 : -1, 0, ...first)),
     {
       ...header.settings,
       // Otherwise, `//admin` would pass a refusal of `/admin`. Some services need such paths, so that this is not the default.

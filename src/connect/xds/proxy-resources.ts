@@ -3,7 +3,8 @@ import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { authorizationConfig } from "./authorization.ts";
-import { localCluster, upstreamClusters } from "./clusters.ts";
+import { isDefaultChain, localCluster, upstreamClusters } from "./clusters.ts";
+import { customMessage } from "./custom-messages.ts";
 import type { Resource, Resources, ResourceSet, ResourceType } from "./delta-stream.ts";
 import { encodeInSteps, hashInSteps, type Steps } from "./encode-in-steps.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
@@ -23,8 +24,12 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   const { dialed } = proxy;
   const upstreams = allUpstreams(proxy);
   // The upstreams of a transparent proxy need no address of their own.
-  const hasListener = ({ upstream }: UpstreamSnapshot): boolean =>
-    dialed === undefined || upstream.LocalBindPort > 0 || upstream.LocalBindSocketPath !== "";
+  const hasListener = (one: UpstreamSnapshot): boolean =>
+    dialed === undefined ||
+    one.upstream.LocalBindPort > 0 ||
+    one.upstream.LocalBindSocketPath !== "" ||
+    (typeof customMessage(one.upstream.Config, "envoy_listener_json") === "object" &&
+      isDefaultChain(one));
   const exposed = exposedPaths(proxy);
   const outbound = outboundResources(proxy);
   return {

@@ -135,12 +135,14 @@ type LinkedServiceEntry = NonNullable<TerminatingGateway["Services"]>[number];
 export interface GatewayDestination {
   /** Clients name it in the TLS handshake: this name, or one that ends with the name of a datacenter. */
   readonly name: string;
-  /** "" for another datacenter. */
-  readonly service: string;
   /** "" for a peer. */
   readonly datacenter: string;
   readonly instances: readonly CheckServiceNode[];
   readonly onlyPassing: boolean;
+  /** That of a local service. */
+  readonly resolver?: ServiceResolver | undefined;
+  /** Only of servers, which have statistics of their own: those of this datacenter, for peers, or of a peer. */
+  readonly servers?: "local_server" | "local_peering_server" | "remote_peering_servers";
 }
 
 /** A port of an ingress gateway. */

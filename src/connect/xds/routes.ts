@@ -57,10 +57,14 @@ export function destinationOf(
   if (node?.Type !== "splitter") {
     return { cluster: clusterName(upstream, node?.Resolver?.Target ?? ""), ...settings };
   }
-  const clusters = (node.Splits ?? []).map(({ Definition, Weight, NextNode }) => ({
+  // Consul accepts weights such as 150 and -50. It rounds down, and adds the rest to the first split.
+  const weights = (node.Splits ?? []).map(({ Weight }) =>
+    Math.floor(Math.fround(Math.fround(Math.min(Math.max(0, Weight), 100)) * WEIGHT_UNIT)),
+  );
+  const rest = weights.reduce((all, weight) => all - weight, 100 * WEIGHT_UNIT);
+  const clusters = (node.Splits ?? []).map(({ Definition, NextNode }, at) => ({
     ...destinationName(upstream, NextNode),
-    // Consul accepts weights such as 150 and -50.
-    weight: Math.round(Math.min(Math.max(0, Weight), 100) * WEIGHT_UNIT),
+    weight: (weights[at] ?? 0) + (at === 0 ? Math.max(0, rest) : 0),
     ...headersOf(Definition),
   }));
   return { weighted_clusters: { clusters }, ...settings };

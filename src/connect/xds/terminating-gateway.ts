@@ -14,21 +14,19 @@ import {
 import { hashableKeyOf } from "../../platform/index.ts";
 import { accessLog } from "./access-logs.ts";
 import { authorizationConfig } from "./authorization.ts";
-import { CLUSTER, protocolOptions } from "./clusters.ts";
+import { CLUSTER, discoveryOf, DNS_SETTINGS, protocolOptions } from "./clusters.ts";
 import { addressesOf } from "./destinations.ts";
-import { endpointOf } from "./endpoints.ts";
+import { endpointOf, isHealthy } from "./endpoints.ts";
 import { exportedName } from "./exported-services.ts";
 import { gatewayConnections, gatewayListeners } from "./gateway-addresses.ts";
 import { httpConnections } from "./http-connections.ts";
-import { tcpProxy } from "./listeners.ts";
+import { tcpProxy, tracingOf } from "./listeners.ts";
 import { balancing, hashing } from "./load-balancing.ts";
 import { typed, type Message, type TypedMessage, type ResourceMessages } from "./messages.ts";
 import { protectChain } from "./protect-chain.ts";
 import { milliseconds, textIn } from "./proxy-settings.ts";
 import type { LinkedService, ProxySnapshot } from "./proxy-snapshot.ts";
-import { ADS, externalTls, secretsOf } from "./tls-sockets.ts";
-
-const DNS_REFRESH = "10s";
+import { externalTls, secretsOf } from "./tls-sockets.ts";
 
 export function terminatingResources(gateway: ProxySnapshot): ResourceMessages {
   const services = gateway.linked ?? [];
@@ -38,14 +36,13 @@ export function terminatingResources(gateway: ProxySnapshot): ResourceMessages {
       services.flatMap(targetsOf).map((one) => [hashableKeyOf(one.target.SNI), one]),
     ).values(),
   ];
+  const filter_chains = targets.length === 0 ? [NO_SERVICES] : targets.map(filterChainOf);
   return {
     cluster: targets.map(clusterOf),
     endpoints: targets.filter((one) => hostOf(one) === undefined).map(endpointsOf),
     secret: services.flatMap(({ proxy }) => secretsOf(proxy)),
     extension: services.map(({ proxy, chain }) => authorizationConfig(layerOf(chain), proxy)),
-    listener: gatewayListeners(gateway, {
-      filter_chains: targets.length === 0 ? [NO_SERVICES] : targets.map(filterChainOf),
-    }),
+    listener: gatewayListeners(gateway, () => ({ traffic_direction: "INBOUND", filter_chains })),
     routes: [],
   };
 }
@@ -66,9 +63,19 @@ function targetsOf(linked: LinkedService): readonly Linked[] {
     ({ Service, External }) => External && Service === chain.ServiceName,
   );
   const all = { Filter: "", OnlyPassing: false };
+  const { DefaultSubset = "", Subsets } = resolver ?? {};
   return [
-    { ...linked, target: { Datacenter, Name, SNI: external?.SNI ?? Name, Subset: all } },
-    ...Object.entries(resolver?.Subsets ?? {}).map(([subset, Subset]) => ({
+    {
+      ...linked,
+      instances: subsets.get(DefaultSubset) ?? linked.instances,
+      target: {
+        Datacenter,
+        Name,
+        SNI: external?.SNI ?? Name,
+        Subset: Subsets?.[DefaultSubset] ?? all,
+      },
+    },
+    ...Object.entries(Subsets ?? {}).map(([subset, Subset]) => ({
       ...linked,
       instances: subsets.get(subset) ?? [],
       target: { Datacenter, Name: `${subset}.${Name}`, SNI: `${subset}.${Name}`, Subset },
@@ -76,6 +83,8 @@ function targetsOf(linked: LinkedService): readonly Linked[] {
     ...(destination ? addressesOf(proxy, chain.ServiceName, destination) : []).map((one) => ({
       ...linked,
       instances: [instanceAt(one.address, one.port)],
+      // The client has chosen this address.
+      settings: { ...linked.settings, DisableAutoHostRewrite: true },
       target: { Datacenter, Name: one.name, SNI: one.name, Subset: all },
     })),
   ];
@@ -106,7 +115,7 @@ function filterChainOf({ proxy, chain, target, resolver, settings }: Linked): Me
   const routes = { virtual_hosts: [{ name: identity, domains: ["*"], routes: [route] }] };
   const [protocol, log] = [chain.Protocol, accessLog(proxy)];
   const filter = isHttpLike(protocol)
-    ? httpConnections({ statPrefix, protocol, proxy, routes, log })
+    ? httpConnections({ statPrefix, protocol, proxy, routes, tracing: tracingOf(proxy.service) })
     : tcpProxy(statPrefix, target.Name, log);
   const server_names = [target.SNI, ...namesForPeers({ proxy, chain, target })];
   const unprotected = { filter_chain_match: { server_names }, filters: [filter] };
@@ -128,21 +137,17 @@ function namesForPeers({
 function clusterOf(linked: Linked): TypedMessage {
   const { proxy, chain, target, resolver } = linked;
   const discovery = textIn(proxy.service.Proxy.Config, "envoy_dns_discovery_type");
-  const timeout = resolver?.ConnectTimeout ?? 0;
   const host = hostOf(linked);
   return typed(CLUSTER, {
     name: target.Name,
-    ...gatewayConnections(proxy, true),
-    ...(timeout === 0 ? {} : { connect_timeout: milliseconds(timeout / MILLISECOND) }),
+    ...gatewayConnections(proxy, true, resolver),
     ...balancing(resolver?.LoadBalancer ?? null),
     outlier_detection: {},
     ...(host === undefined
-      ? { type: "EDS", eds_cluster_config: { eds_config: ADS } }
+      ? discoveryOf(proxy, target.Name)
       : {
           type: /^strict_dns$/i.test(discovery) ? "STRICT_DNS" : "LOGICAL_DNS",
-          // Envoy prefers IPv6 by default, and tries only one address.
-          dns_lookup_family: "V4_PREFERRED",
-          dns_refresh_rate: DNS_REFRESH,
+          ...DNS_SETTINGS,
           load_assignment: assignment(target, [host]),
         }),
     ...externalTls(linked),
@@ -151,13 +156,11 @@ function clusterOf(linked: Linked): TypedMessage {
 }
 
 /** Returns the first healthy instance whose address is a name, which Envoy has to resolve. */
-function hostOf({ instances }: Linked): CheckServiceNode | undefined {
+function hostOf({ instances, target }: Linked): CheckServiceNode | undefined {
   const named = instances.filter(
     ({ Node, Service }) => ipVersion(Service.Address || Node.Address) === 0,
   );
-  const isHealthy = ({ Checks }: CheckServiceNode): boolean =>
-    (Checks ?? []).every(({ Status }) => Status !== "critical");
-  return named.find(isHealthy) ?? named[0];
+  return named.find((one) => isHealthy(one, target.Subset)) ?? named.at(-1);
 }
 
 const endpointsOf = ({ target, instances }: Linked): TypedMessage =>

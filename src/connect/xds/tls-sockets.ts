@@ -5,9 +5,16 @@
 import { oncePer, type GatewayTlsConfig } from "../../model/index.ts";
 import { ENVOY_CIPHER_SUITES } from "../config-entries/index.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
+import { isHttp2, milliseconds, numberIn, protocolIn } from "./proxy-settings.ts";
 import type { LinkedService, PeerBundle, PeeredTarget, ProxySnapshot } from "./proxy-snapshot.ts";
 
-export const ADS = { ads: {}, resource_api_version: "V3" } as const;
+const ADS = { ads: {}, resource_api_version: "V3" } as const;
+
+/** Returns the source of endpoints and routes, with the time for which a starting Envoy waits for them. */
+export function adsOf({ service }: Pick<ProxySnapshot, "service">): Message {
+  const timeoutMs = numberIn(service.Proxy.Config, "xds_fetch_timeout_ms");
+  return timeoutMs === undefined ? ADS : { ...ADS, initial_fetch_timeout: milliseconds(timeoutMs) };
+}
 
 export const secretConfig = (name: string): Message => ({ name, sds_config: ADS });
 
@@ -95,9 +102,15 @@ function tlsParameters(config: TlsConfig | undefined): Message {
   return Object.keys(parameters).length === 0 ? {} : { tls_params: parameters };
 }
 
+/** Returns the protocols that a listener offers in its TLS handshake. Clients of gRPC require one. */
+function alpnOf(protocol: string): Message {
+  if (isHttp2(protocol)) return { alpn_protocols: ["h2", "http/1.1"] };
+  return protocol === "http" ? { alpn_protocols: ["http/1.1"] } : {};
+}
+
 /** Accepts clients with a certificate of the mesh, or of a peer. @param roots names the secret with their authorities */
 export const serverTls = (
-  proxy: Pick<ProxySnapshot, "mesh"> & Identity,
+  proxy: Pick<ProxySnapshot, "mesh" | "service"> & Identity,
   roots = clientRootsName(proxy),
 ): Message =>
   tlsSocket(
@@ -106,6 +119,8 @@ export const serverTls = (
         ...tlsParameters(proxy.mesh?.TLS?.Incoming),
         tls_certificate_sds_secret_configs: [secretConfig(leafName(proxy))],
         validation_context_sds_secret_config: secretConfig(roots),
+        // The protocol of a terminating gateway is not that of its services.
+        ...(proxy.identity === undefined && alpnOf(protocolIn(proxy.service.Proxy.Config))),
       },
       require_client_certificate: true,
     }),
@@ -114,12 +129,13 @@ export const serverTls = (
 /**
  * Accepts clients outside of the mesh, which have no certificate. The gateway's versions and cipher suites replace those of the
  * mesh together, since a mixture of both could be invalid.
- * @param common replaces fields of the `CommonTlsContext`, such as the certificates
+ * @param certificates refer to secrets. Without any, the gateway presents its certificate of the mesh, and verifies that of a client if it has one.
  */
 export function publicTls(
   { mesh }: Pick<ProxySnapshot, "mesh">,
   own: GatewayTlsConfig,
-  common: Message = {},
+  protocol: string,
+  certificates: readonly Message[] = own.SDS ? [otherSecret(own.SDS)] : [],
 ): Message {
   const ofMesh = mesh?.TLS?.Incoming;
   const hasOwn =
@@ -128,8 +144,13 @@ export function publicTls(
     typed(`${TLS}.DownstreamTlsContext`, {
       common_tls_context: {
         ...tlsParameters(hasOwn ? { ...own, ECDHCurves: ofMesh?.ECDHCurves ?? null } : ofMesh),
-        tls_certificate_sds_secret_configs: [own.SDS ? otherSecret(own.SDS) : secretConfig("leaf")],
-        ...common,
+        ...(certificates.length > 0
+          ? { tls_certificate_sds_secret_configs: certificates }
+          : {
+              tls_certificate_sds_secret_configs: [secretConfig("leaf")],
+              validation_context_sds_secret_config: secretConfig("roots"),
+            }),
+        ...alpnOf(protocol),
       },
     }),
   );

@@ -8,7 +8,7 @@ import type { ServerRules } from "../src/server/index.ts";
 import { httpClient } from "./http-client.ts";
 import { SimAgent } from "./simulated-agent.ts";
 
-export type Role = "leader" | "follower" | "replica";
+type Role = "leader" | "follower" | "replica";
 
 interface SteeredClusterOptions {
   /** The server that the client agents use. */

@@ -33,7 +33,7 @@ function startClient(
     logger: noLogger,
     datacenter: "dc1",
     servers,
-    pool: { call: async ({ name }) => (called.push(name), await respond(name, wait)) as never },
+    pool: { call: async ({ name }) => (called.push(name), await respond(name, wait)) },
     isLeaving: () => false,
   });
   const call = (method: MethodName, args = {}) => clock.until(delegate.call(method, args as never));

@@ -65,7 +65,7 @@ interface ForwardingOptions {
 }
 
 export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
-  const { clock, local, consensus, leader, callRemote, answersLocally, holdTimeoutMs } = forwarding;
+  const { clock, local, consensus, leader, callRemote, answersLocally } = forwarding;
   const { localReads, scheduler } = forwarding;
   const retryOptions: LeaderRetryOptions = {
     ...forwarding,

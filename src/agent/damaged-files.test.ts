@@ -21,11 +21,13 @@ async function start(platform: SimPlatform, argv = SERVER): Promise<TestAgent> {
   return agent;
 }
 
+type Listed = Readonly<Record<"Port" | "Status" | "Notes", string>>;
+
 /** Returns all that the files decide, one line each. */
 async function describeAgent(running: TestAgent): Promise<string[]> {
   const { agent, platform } = running;
   const list = async (path: string) =>
-    Object.entries((await platform.clock.until(running.get(path))) as Record<string, never>);
+    Object.entries((await platform.clock.until(running.get(path))) as Record<string, Listed>);
   const isReplaced = (notes: string): boolean => notes.includes("could not restore");
   return [
     `ID ${agent.nodeId}`,

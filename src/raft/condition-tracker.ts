@@ -78,7 +78,8 @@ export class ConditionTracker {
     const { core, applier } = this.#parts;
     const { state } = core;
     const now = clock.now();
-    if (state.leadership === undefined) {
+    // A new leader can lack writes that its predecessor has acknowledged, until it has applied its own first entry.
+    if (state.leadership === undefined || applier.applied.index < state.leadership.firstIndex) {
       const at = this.#catchUp.currentAt(applier.applied.index);
       return at === undefined ? this.#msSinceEarlierContact() : now - at;
     }

@@ -247,6 +247,8 @@ export class CoreState {
   durableTerm: Term;
   /** Number of snapshots being received. */
   installing = 0;
+  /** When term or vote have last changed. */
+  hardStateAt = Number.NEGATIVE_INFINITY;
   #hardStateTicket: Ticket = 0;
 
   constructor(
@@ -317,9 +319,15 @@ export class CoreState {
     this.#defer(effect, isUnsaved ? this.lastTicket + 1 : this.#hardStateTicket);
   }
 
+  /** Only between two steps. */
+  get isSavingHardState(): boolean {
+    return this.#hardStateTicket > this.durableTicket;
+  }
+
   setHardState(term: Term, vote: string): void {
     this.term = term;
     this.vote = vote;
+    this.hardStateAt = this.now;
     this.#unsavedChanges().hardState = { term, vote };
   }
 

@@ -17,11 +17,21 @@ import { onAppendEntries } from "./append-entries.ts";
 import { faultOfOrigin, faultOfRequest, faultOfResponse } from "./check-message.ts";
 import type { Configuration, ServerId } from "./configuration.ts";
 import { CoreState, type CoreOptions, type CoreStart } from "./core-state.ts";
-import type { Effect, Input, Proposal, RaftStatus, Role, RpcId, SentRequest } from "./effects.ts";
+import type {
+  Effect,
+  Input,
+  Proposal,
+  RaftStatus,
+  Role,
+  RpcId,
+  SentRequest,
+  Ticket,
+} from "./effects.ts";
 import {
   campaign,
   checkTransfer,
   countVotes,
+  onHardStateSaved,
   onPreVote,
   onRequestVote,
   onTimeoutNow,
@@ -175,9 +185,7 @@ export class RaftCore {
       case "impairment":
         return onImpairment(core, input.impairment);
       case "persisted":
-        core.persisted(input.ticket);
-        core.log.trimRecent(core.durableIndex, core.options.recentBytesMax);
-        return countVotes(core);
+        return this.#persisted(input.ticket);
       case "loaded":
         return onLoaded(core, input.to, input.entries);
       case "snapshotTaken":
@@ -191,6 +199,15 @@ export class RaftCore {
       default:
         return unreachable(input);
     }
+  }
+
+  #persisted(ticket: Ticket): void {
+    const core = this.#state;
+    const wasSaving = core.isSavingHardState;
+    core.persisted(ticket);
+    if (wasSaving && !core.isSavingHardState) onHardStateSaved(core);
+    core.log.trimRecent(core.durableIndex, core.options.recentBytesMax);
+    countVotes(core);
   }
 
   /** Leader: commits entries, answers reads and starts changes that are now possible. */

@@ -33,11 +33,26 @@ import { replicateTo, replicateToAll, syncProgress } from "./replication.ts";
  */
 const PRE_VOTE_RETRY_SPEEDUP = 4;
 
+/** A voter can need two writes for its vote: one for the term, and one for the vote. The third is a margin. */
+const VOTE_WRITES = 3;
+/** Limits the wait for slow voters, in election timeouts. */
+const VOTE_WAIT_MAX_TIMEOUTS = 5;
+
+/** Gives the other voters time for their writes, which may be as slow as this one. Otherwise no election would ever complete. */
+export function onHardStateSaved(core: CoreState): void {
+  const { now, hardStateAt, options } = core;
+  const maxMs = VOTE_WAIT_MAX_TIMEOUTS * options.electionTimeoutMs;
+  const waitMs = Math.min(VOTE_WRITES * (now - hardStateAt), maxMs);
+  core.electionAt = Math.max(core.electionAt, now + waitMs);
+}
+
 /** Starts an election with pre-votes after the election timeout. */
 export function campaign(core: CoreState): void {
   core.leader = undefined;
-  if (core.role !== "follower") core.role = "follower";
   if (core.lastContactAt === undefined) core.commitThrough(core.committedBefore);
+  // The current election still waits for the disk of this server.
+  if (core.isSavingHardState) return resetElectionTimeout(core);
+  core.role = "follower";
   if (!canCampaign(core)) {
     resetElectionTimeout(core);
     return;

@@ -26,6 +26,8 @@ import { fromWireResponse } from "./wire-messages.ts";
 
 /** hashicorp/raft's timeout for a command. */
 const COMMAND_TIMEOUT_MS = 10_000;
+/** Timeout of a vote, in short timeouts: the voter writes to its disk before it responds. */
+const VOTE_TIMEOUTS = 5;
 
 export interface TransportOptions {
   readonly clock: Clock;
@@ -40,7 +42,7 @@ export interface TransportOptions {
   readonly isKnown?: (id: ServerId) => boolean;
   /** Whether a server has this IP address; any server if the ID is undefined. By default, all requests are trusted. */
   readonly hasAddress?: (id: ServerId | undefined, host: string) => boolean;
-  /** Timeout of votes and heartbeats. */
+  /** Timeout of pre-votes and heartbeats. */
   readonly shortTimeoutMs: number;
 }
 
@@ -78,7 +80,9 @@ export class StreamTransport implements Transport, Disposable {
 
   async send(to: Peer, request: Request): Promise<Response> {
     const channel = channelOf(request);
-    const timeoutMs = channel === "entries" ? COMMAND_TIMEOUT_MS : this.#options.shortTimeoutMs;
+    const shortMs =
+      this.#options.shortTimeoutMs * (request.kind === "requestVote" ? VOTE_TIMEOUTS : 1);
+    const timeoutMs = channel === "entries" ? COMMAND_TIMEOUT_MS : shortMs;
     const encoded = this.#encoder.encode(request);
     return fromWireResponse(await this.#connection(to, channel).send(encoded, timeoutMs));
   }

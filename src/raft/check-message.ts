@@ -63,7 +63,9 @@ export function faultOfOrigin(core: CoreState, request: Request): string | undef
   const changesNothing = kind === "preVote" || (kind !== "timeoutNow" && term < core.term);
   if (!isForeign || changesNothing) return undefined;
   const { leadership, leader, isLeaderAtItsAddress, now, refuseVotesUntil } = core;
-  const hasContact = leader !== undefined && isLeaderAtItsAddress && now < refuseVotesUntil;
+  // After a repair has discarded the configuration, each new connection of the leader is foreign too.
+  const isKnown = leader !== undefined && isLeaderAtItsAddress && core.isMember(leader);
+  const hasContact = isKnown && now < refuseVotesUntil;
   const isRefused = leadership === undefined ? hasContact : !leadership.hasSentTimeoutNow;
   return isRefused
     ? `it is not from the address of ${senderOf(request) ?? "the leader"}`

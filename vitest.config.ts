@@ -9,6 +9,7 @@ const HOUR_MS = 3_600_000;
 const SIMULATIONS = [
   "sim/certificates.test.ts",
   "sim/core-run.test.ts",
+  "sim/damage.test.ts",
   "sim/datacenter.test.ts",
   "sim/explore.test.ts",
   "sim/federation.test.ts",

@@ -6,14 +6,16 @@
  *     npm run sim -- --seeds 1 --from 4711     repeats one seed
  *     npm run sim -- --seeds 20000 --cores     bare Raft cores
  *     npm run sim -- --seeds 10000 --reads     Raft clusters whose clients read on followers and nonvoters
+ *     npm run sim -- --seeds 5000 --damage     Raft clusters with damaged files, exceptions and hung disks
  *     npm run sim -- --seeds 500 --datacenters datacenters of complete agents
+ *     npm run sim -- --seeds 500 --damaged-datacenters  the same with damage, full heaps, a full quota and cut ports
  *     npm run sim -- --seeds 20000 --locks     datacenters whose clients write with fencing numbers
  *     npm run sim -- --seeds 5000 --versions   servers that change between the versions 1.8 and 1.16
  *     npm run sim -- --seeds 1000 --hostile    datacenters with a hostile peer, 100 short runs each
  *     npm run sim -- --seeds 300 --certificates datacenters whose certificates expire, are replaced and removed
  *     npm run sim -- … --workers 4             number of threads; default 1
  *     npm run sim -- … --stop-after 1          stops after this number of violations; default: never
- *     npm run sim -- --mutants                 prints the first seed that detects each deliberate bug
+ *     npm run sim -- --mutants                 prints the first seed that detects each deliberate bug; also with --damage
  *     npm run sim -- --weaknesses              the same for deliberate weaknesses, with hostile peers or certificates
  *     npm run sim -- --explore                 explores all states of three cores within bounds
  */
@@ -50,6 +52,8 @@ async function main() {
       reads: { type: "boolean", default: false },
       versions: { type: "boolean", default: false },
       datacenters: { type: "boolean", default: false },
+      damage: { type: "boolean", default: false },
+      "damaged-datacenters": { type: "boolean", default: false },
       locks: { type: "boolean", default: false },
       hostile: { type: "boolean", default: false },
       certificates: { type: "boolean", default: false },
@@ -67,14 +71,14 @@ async function main() {
   if (!isUsable || count < 1 || workers < 1) {
     console.error(
       "usage: npm run sim -- --seeds <count> [--from <seed>] [--workers <count>] [--stop-after <count>] " +
-        "[--cores | --reads | --datacenters | --locks | --versions | --hostile | --certificates]",
+        "[--cores | --reads | --damage | --datacenters | --damaged-datacenters | --locks | --versions | --hostile | --certificates]",
     );
     process.exit(2);
   }
   const directory = mkdtempSync(join(tmpdir(), "rollcall-sim-"));
   try {
     const program = await bundle(directory);
-    if (values.mutants) await runMutants(program);
+    if (values.mutants) await runMutants(program, kindOf(values));
     else if (values.explore) await runExploration(program);
     else if (values.weaknesses) await runWeaknesses(program, directory, kindOf(values));
     else {
@@ -89,7 +93,17 @@ async function main() {
 
 /** @returns the selected simulation; default: "clusters" */
 function kindOf(values) {
-  const kinds = ["cores", "reads", "datacenters", "locks", "versions", "hostile", "certificates"];
+  const kinds = [
+    "cores",
+    "reads",
+    "damage",
+    "datacenters",
+    "damaged-datacenters",
+    "locks",
+    "versions",
+    "hostile",
+    "certificates",
+  ];
   return kinds.find((kind) => values[kind]) ?? "clusters";
 }
 
@@ -168,11 +182,12 @@ async function runSeeds({ program, count, from, workers, stopAfter, kind }) {
   return sum;
 }
 
-/** Prints the first seed that detects each deliberate bug, for sim/mutants.ts. */
-async function runMutants(program) {
+/** Prints the first seed that detects each deliberate bug, for sim/mutants.ts. @param selected such as "damage"; default: all */
+async function runMutants(program, selected) {
   const { MUTANTS, violationOf } = await import(program);
   console.log("| bug | in | seeds | seconds | detected as |\n| --- | --- | --: | --: | --- |");
   for (const mutant of MUTANTS) {
+    if (selected !== "clusters" && selected !== mutant.where) continue;
     const startedAt = performance.now();
     let seed = 0;
     let violation;
@@ -224,6 +239,8 @@ async function work({ program, kind, from, stride, end }) {
     clusters: { simulate: runCluster, shrink: shrinkCluster },
     datacenters: { simulate: runDatacenter, shrink: shrinkDatacenter },
     reads: { simulate: simulations.runReads },
+    damage: { simulate: simulations.runDamagedCluster },
+    "damaged-datacenters": { simulate: simulations.runDamagedDatacenter },
     locks: { simulate: runLocks },
     versions: { simulate: simulations.runMixedVersions },
     hostile: { simulate: runHostile },
@@ -240,14 +257,16 @@ async function work({ program, kind, from, stride, end }) {
     const violation = outcome.violation ?? unhandled;
     const result = { seed, violation, simulatedMs, operations, elections, shrunk: "" };
     if (violation !== undefined && shrink !== undefined) {
-      result.shrunk = describe(await shrink({ seed }));
+      result.shrunk = `shrunk: ${describe(await shrink({ seed }))}`;
+    } else if (violation !== undefined && outcome.swarm !== undefined) {
+      result.shrunk = describe({ ...outcome, violation: "" });
     }
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
     parentPort.postMessage(result);
   }
 }
 
-/** Formats the shrunk run. */
+/** Formats a run. */
 function describe({ violation, swarm, timeline }) {
-  return `shrunk: ${violation}\n${JSON.stringify(swarm)}\n${timeline.join("\n")}`;
+  return `${violation}\n${JSON.stringify(swarm)}\n${timeline.join("\n")}`;
 }

@@ -1,7 +1,8 @@
 /** Clients of a Raft cluster: each sends one request after the other, mostly to a leader, with a timeout. */
 import type { SimClock, SimRandom } from "../src/platform/sim/index.ts";
 import { isVoter, RaftError, type Raft } from "../src/raft/index.ts";
-import type { Cluster, SimServer } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
+import type { SimServer } from "./cluster-server.ts";
 import {
   encodeCommand,
   type History,

@@ -1,23 +1,30 @@
 /** Injects random faults into a Raft cluster. */
 import type { SimRandom } from "../src/platform/sim/index.ts";
 import type { Change } from "../src/raft/index.ts";
-import type { Cluster, SimServer } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
+import type { SimServer } from "./cluster-server.ts";
 import type { FaultKind, Swarm } from "./cluster-swarm.ts";
+import { DamagedServers } from "./damaged-servers.ts";
 import { Nemesis } from "./nemesis.ts";
 import { pick } from "./pick.ts";
 
 /** Durations of faults, in heartbeat timeouts. */
 const SHORT = 1;
 const LONG = 6;
+/** Hung disks last longer, so that many reach the deadline of a disk call. */
+const HANG_FACTOR = 2.5;
 
 export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
   readonly #cluster: Cluster;
   readonly #swarm: Swarm;
+  readonly #damaged: DamagedServers<SimServer>;
 
   constructor(cluster: Cluster, swarm: Swarm, random: SimRandom) {
     super(cluster, random, swarm);
     this.#cluster = cluster;
     this.#swarm = swarm;
+    const voters = cluster.servers.slice(0, swarm.serverCount);
+    this.#damaged = new DamagedServers(voters, swarm.damageScope ?? "minority", random);
   }
 
   protected override inject(kind: FaultKind, target: SimServer): void {
@@ -52,7 +59,74 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
         return;
       case "change":
         return this.#change(target);
+      case "damaged file":
+        return this.#damageFile(target, this.random.chance(0.4) ? [target] : []);
+      case "damaged file in an outage":
+        return this.#damageFile(target, [target, ...this.#cluster.leaders]);
+      case "damaged file while a follower lags":
+        return this.#damageAfterLag();
+      case "exception":
+        return this.#failApply(target);
+      case "verdict":
+        return this.#markDamaged(target);
+      case "hung disk":
+        return this.hangDisk(target, HANG_FACTOR * this.drawDurationMs());
+      case "full heap":
+        target.setStall("the heap is full");
+        return this.endLater([target], () => target.setStall(undefined));
     }
+  }
+
+  /** @param crashed servers that crash before. A target that keeps running usually restarts later, and only then reads its files */
+  #damageFile(target: SimServer, crashed: readonly SimServer[]): void {
+    if (!this.#damaged.mayDamage(target)) return;
+    for (const server of crashed) if (server.isUp) this.#crash(server);
+    this.log(`  ${this.#damaged.damageFile(target)}`);
+    if (!target.isUp || this.random.chance(0.2)) return;
+    this.endLater([target], () => {
+      if (!target.isUp || this.isStopped) return;
+      this.log(`restart ${target.name}`);
+      target.crash();
+      void this.#cluster.restart(target);
+    });
+  }
+
+  /** Crashes a follower. When it returns, it needs the files of the others, and one of them is damaged just then. */
+  #damageAfterLag(): void {
+    const { servers, leader } = this.#cluster;
+    const followers = servers.filter((server) => server.isUp && server !== leader);
+    if (leader === undefined || followers.length === 0 || !this.mayFail()) return;
+    const lagging = pick(this.random, followers);
+    this.log(`  ${lagging.name} lags`);
+    lagging.crash();
+    this.#restartLater(lagging, () => {
+      if (this.isStopped) return;
+      const target = pick(
+        this.random,
+        servers.filter((server) => server !== lagging),
+      );
+      const { leaders } = this.#cluster;
+      this.log(`${lagging.name} is back; damaged file ${target.name}`);
+      this.#damageFile(target, leaders.includes(target) ? [] : [target, ...leaders]);
+    });
+  }
+
+  #failApply(target: SimServer): void {
+    if (!this.#damaged.mayDamage(target)) return;
+    const how = pick(this.random, ["once", "always"] as const);
+    const fault = target.applyFaults.add(how);
+    this.log(`  ${how}`);
+    this.#damaged.add(target, () => fault.isActive);
+    this.endLater([target], () => fault[Symbol.dispose]());
+  }
+
+  #markDamaged(target: SimServer): void {
+    const { raft } = target;
+    if (raft === undefined || !this.#damaged.mayDamage(target)) return;
+    this.log("  marked");
+    this.#damaged.add(target, () => target.raft === raft);
+    // Fails if the disk fails, or the machine crashes meanwhile.
+    raft.markDamaged("a majority has another state").catch(() => undefined);
   }
 
   /** Picks a leader half of the time, because faults there have the most effect. */
@@ -76,9 +150,10 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
     this.#restartLater(target);
   }
 
-  #restartLater(target: SimServer): void {
+  #restartLater(target: SimServer, before = (): void => {}): void {
     this.unavailable.add(target);
     this.endLater([target], () => {
+      before();
       this.unavailable.delete(target);
       void this.#cluster.restart(target);
     });

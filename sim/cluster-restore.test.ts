@@ -2,7 +2,8 @@
 // state.
 import { expect, test } from "vitest";
 import { SimRandom } from "../src/platform/sim/index.ts";
-import { Cluster, type SimServer } from "./cluster.ts";
+import { Cluster } from "./cluster.ts";
+import type { SimServer } from "./cluster-server.ts";
 import { History, Registers, encodeCommand } from "./registers.ts";
 import { Invariants } from "./invariants.ts";
 import { drawSwarm } from "./cluster-swarm.ts";

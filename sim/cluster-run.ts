@@ -3,12 +3,20 @@
  * which a leader must be elected, a write succeed and all servers catch up.
  */
 import { SimRandom, type SimRandom as Random } from "../src/platform/sim/index.ts";
+import { AgeChecker } from "./age-checker.ts";
 import { Clients } from "./cluster-clients.ts";
-import { Cluster, type Mutation, type SimServer } from "./cluster.ts";
+import { Cluster } from "./cluster.ts";
+import type { Mutation, SimServer } from "./cluster-server.ts";
 import { History } from "./registers.ts";
 import { Invariants, Violation } from "./invariants.ts";
 import { ClusterNemesis } from "./cluster-nemesis.ts";
-import { drawReadSwarm, drawSwarm, type FaultKind, type Swarm } from "./cluster-swarm.ts";
+import {
+  drawDamageSwarm,
+  drawReadSwarm,
+  drawSwarm,
+  type FaultKind,
+  type Swarm,
+} from "./cluster-swarm.ts";
 
 /** Time limits after the end of all faults, in heartbeat timeouts. */
 const RECOVERY = 100;
@@ -74,6 +82,12 @@ export async function runReads({ seed, mutation = {} }: RunOptions): Promise<Run
   return { ...result, operations: result.localReads.follower + result.localReads.nonvoter };
 }
 
+/** Runs a cluster whose servers are damaged and stalled. */
+export function runDamagedCluster(options: RunOptions): Promise<RunResult> {
+  const swarm = drawDamageSwarm(new SimRandom(options.seed).fork("swarm"));
+  return runCluster({ ...options, swarm: { ...swarm, ...options.swarm } });
+}
+
 /** Shrinks a failing run: removes one part after the other, as long as the run still fails. */
 export async function shrinkCluster(options: RunOptions): Promise<RunResult> {
   let best = await runCluster(options);
@@ -110,6 +124,7 @@ class Scenario {
   readonly #history: History;
   readonly #clients: Clients;
   readonly #nemesis: ClusterNemesis;
+  readonly #ages: AgeChecker;
 
   constructor(cluster: Cluster, swarm: Swarm, history: History, random: Random) {
     this.#cluster = cluster;
@@ -117,6 +132,8 @@ class Scenario {
     this.#history = history;
     const { latency, lossRatio } = swarm;
     cluster.links.everywhere({ latency, lossRatio });
+    this.#ages = new AgeChecker(cluster.clock, cluster.links);
+    cluster.onApplied = (index) => this.#ages.applied(index);
     this.#clients = new Clients(cluster, history, swarm, random.fork("clients"));
     this.#nemesis = new ClusterNemesis(cluster, swarm, random.fork("nemesis"));
   }
@@ -134,12 +151,24 @@ class Scenario {
     await clock.until(this.#cluster.start());
     await this.#advance(this.#swarm.faultsMs, () => false);
     this.#nemesis.stop();
-    const settling = this.#swarm.hasFollowerReads === true ? READS_SETTLING : SETTLING;
+    const { hasFollowerReads = false, damageScope } = this.#swarm;
+    const isShort = damageScope === undefined ? hasFollowerReads : damageScope === "minority";
+    const settling = isShort ? READS_SETTLING : SETTLING;
     await this.#advance(settling * this.#swarm.heartbeatTimeoutMs, () => false);
     this.#clients.stop();
+    if (damageScope !== "any") await this.#recover();
+    if (damageScope === "minority") {
+      // A start reads the files, and finds the damage that is still in them.
+      for (const server of this.#cluster.servers) if (server.isUp) server.crash();
+      for (const server of this.#cluster.servers) void this.#cluster.restart(server);
+      await this.#recover();
+    }
+    this.#history.check();
+  }
+
+  async #recover(): Promise<void> {
     await this.#writeLast();
     await this.#waitForAgreement(await this.#leader());
-    this.#history.check();
   }
 
   async stop(): Promise<void> {
@@ -151,7 +180,10 @@ class Scenario {
   async #leader(): Promise<SimServer> {
     await this.#advance(this.#recoveryMs, () => this.#cluster.leader !== undefined);
     const { leader } = this.#cluster;
-    if (leader === undefined) throw new Violation("no leader after the end of all faults");
+    if (leader === undefined) {
+      const servers = this.#cluster.servers.map((server) => server.describe());
+      throw new Violation(`no leader after the end of all faults:\n${servers.join("\n")}`);
+    }
     return leader;
   }
 
@@ -171,11 +203,30 @@ class Scenario {
     const findLagging = (): SimServer | undefined =>
       this.#cluster.servers.find(({ name, raft: other }) => {
         const isMember = raft?.configuration.servers.some(({ id }) => id === name) === true;
-        return isMember && (other?.applied.index ?? 0) < (raft?.commitIndex ?? 0);
+        if (other?.condition.kind !== "current") return isMember;
+        return isMember && other.applied.index < (raft?.commitIndex ?? 0);
       });
     await this.#advance(this.#recoveryMs, () => findLagging() === undefined);
     const lagging = findLagging();
-    if (lagging !== undefined) throw new Violation(`${lagging.name} does not catch up`);
+    if (lagging !== undefined) throw new Violation(`no catch-up: ${lagging.describe()}`);
+  }
+
+  /** Checks the age that each server would report with a stale read. */
+  #checkAges(): void {
+    const { clock, links, servers } = this.#cluster;
+    const { heartbeatTimeoutMs, drift } = this.#swarm;
+    for (const { name, host, raft, stateIndex } of servers) {
+      if (raft?.stateAgeMs === undefined || !raft.condition.hasState || links.isPaused(host))
+        continue;
+      this.#ages.check({
+        source: name,
+        index: stateIndex,
+        askedAtMs: clock.now(),
+        ageMs: raft.stateAgeMs / (1 - drift),
+        toleranceMs: heartbeatTimeoutMs / (1 - drift),
+      });
+    }
+    this.#ages.assertNoViolation();
   }
 
   get #recoveryMs(): number {
@@ -190,6 +241,7 @@ class Scenario {
     while (clock.now() < end && !isDone()) {
       await clock.run(Math.min(step, end - clock.now()));
       this.#cluster.assertHealthy();
+      this.#checkAges();
     }
   }
 }

@@ -3,6 +3,7 @@
  * faults. Each run omits most kinds of faults (swarm testing: Groce et al., ISSTA 2012), so that each kind is tested
  * nearly alone as well as in combinations.
  */
+import type { DamageScope } from "./damaged-servers.ts";
 import { pick } from "./pick.ts";
 import type { Latency, SimRandom } from "../src/platform/sim/index.ts";
 
@@ -19,7 +20,17 @@ export const FAULTS = [
   "change",
   "power cut",
 ] as const;
-export type FaultKind = (typeof FAULTS)[number];
+/** Faults that leave a server alive, but wrong or stalled. */
+export const DAMAGE_FAULTS = [
+  "damaged file",
+  "damaged file in an outage",
+  "damaged file while a follower lags",
+  "exception",
+  "verdict",
+  "hung disk",
+  "full heap",
+] as const;
+export type FaultKind = (typeof FAULTS | typeof DAMAGE_FAULTS)[number];
 
 export interface Swarm {
   readonly serverCount: number;
@@ -49,6 +60,8 @@ export interface Swarm {
   readonly faultsMs: number;
   /** Whether clients also read on followers and nonvoters. */
   readonly hasFollowerReads?: boolean;
+  /** Set in runs with `DAMAGE_FAULTS`. */
+  readonly damageScope?: DamageScope;
 }
 
 export function drawSwarm(random: SimRandom): Swarm {
@@ -95,6 +108,41 @@ export function drawReadSwarm(random: SimRandom): Swarm {
     keyCount: 1,
     thinkTimeMs: heartbeatTimeoutMs * (0.02 + 0.2 * random.float()),
     faultsMs: heartbeatTimeoutMs * random.between(3, 6),
+  };
+}
+
+/** Short runs with many faults. The timeouts are those of real servers, since the deadline of a disk call does not depend on them. */
+export function drawDamageSwarm(random: SimRandom): Swarm {
+  const swarm = drawSwarm(random);
+  const heartbeatTimeoutMs = 1000;
+  const scale = heartbeatTimeoutMs / swarm.heartbeatTimeoutMs;
+  const damageScope = random.chance(0.15) ? "any" : "minority";
+  // The limit to a minority needs fixed voters, and does not count the flipped bits.
+  const usual = swarm.faults.filter((kind) => kind !== "change" && kind !== "flipped bit");
+  return {
+    ...swarm,
+    damageScope,
+    hasFollowerReads: random.chance(0.5),
+    serverCount: pick(random, damageScope === "any" ? [1, 2, 3, 3] : [3, 3, 3, 3, 3, 4, 5]),
+    nonvoterCount: random.chance(0.25) ? 1 : 0,
+    unconfiguredCount: 0,
+    heartbeatTimeoutMs,
+    leaseTimeoutMs: swarm.leaseTimeoutMs * scale,
+    commitTimeoutMs: random.between(100, 200),
+    latency: drawLatency(random, heartbeatTimeoutMs),
+    faults: [
+      ...usual,
+      pick(random, ["crash", "partition"] as const),
+      pick(random, DAMAGE_FAULTS.slice(0, 3)),
+      ...DAMAGE_FAULTS.filter(() => random.chance(0.4)),
+    ],
+    faultIntervalMs: heartbeatTimeoutMs * (0.5 + 2 * random.float()),
+    clientCount: random.between(2, 3),
+    thinkTimeMs: heartbeatTimeoutMs * (0.1 + 0.2 * random.float()),
+    trailingLogs: random.between(0, 10),
+    snapshotThreshold: random.chance(0.75) ? random.between(3, 20) : 1_000_000,
+    segmentMaxBytes: random.between(500, 10_000),
+    faultsMs: heartbeatTimeoutMs * random.between(15, 30),
   };
 }
 

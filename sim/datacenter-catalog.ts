@@ -10,6 +10,7 @@
 import { SERF_HEALTH } from "../src/model/index.ts";
 import type { SimRandom } from "../src/platform/sim/index.ts";
 import type { SimAgent } from "./simulated-agent.ts";
+import { EXTERNAL_NODE } from "./datacenter-ages.ts";
 import type { Datacenter } from "./datacenter.ts";
 import { httpClient, type SendHttp } from "./http-client.ts";
 import type { Applied } from "./datacenter-stores.ts";
@@ -25,6 +26,8 @@ const LEADER_SETTLED_MS = 1000;
 const APPLIED_MAX = 200;
 
 export class CatalogChecker {
+  /** Whether the only copy of an agent's registration was damaged. */
+  mayLoseServices: (agent: SimAgent) => boolean = () => false;
   readonly #datacenter: Datacenter;
   readonly #random: SimRandom;
   readonly #send: SendHttp;
@@ -96,7 +99,8 @@ export class CatalogChecker {
       const health = checks.find(({ Node, CheckID }) => Node === name && CheckID === SERF_HEALTH);
       if (health?.Status !== "passing") return `the catalog has ${name} as ${health?.Status}`;
     }
-    if (nodes.length !== agents.length) return `the catalog has ${nodes.length} nodes`;
+    const nodeCount = nodes.filter(({ Node }) => Node !== EXTERNAL_NODE).length;
+    if (nodeCount !== agents.length) return `the catalog has ${nodeCount} nodes`;
     for (const agent of agents) {
       const unknown = await this.#findUnknown(agent, leader);
       if (unknown !== undefined) return `${agent.name} has ${unknown}`;
@@ -140,7 +144,7 @@ export class CatalogChecker {
       return "there is no response";
     const ports = Object.values(services).map(({ ID, Port }) => [ID, Port] as const);
     const lost = this.#registrar?.findLost(agent, new Map(ports));
-    if (lost !== undefined) return lost;
+    if (lost !== undefined && !this.mayLoseServices(agent)) return lost;
     const own = describe(Object.values(services), Object.values(checks));
     const catalog = describe(Object.values(registered.Services), catalogChecks);
     return own === catalog ? undefined : `${name} has ${own}, the catalog ${catalog}`;

@@ -2,6 +2,8 @@
 import type { SimRandom } from "../src/platform/sim/index.ts";
 import type { Datacenter } from "./datacenter.ts";
 import type { DatacenterSwarm, FaultKind } from "./datacenter-swarm.ts";
+import { DamagedServers } from "./damaged-servers.ts";
+import { QuotaFiller } from "./datacenter-quota.ts";
 import { Nemesis } from "./nemesis.ts";
 import { pick } from "./pick.ts";
 import type { SimAgent } from "./simulated-agent.ts";
@@ -10,15 +12,21 @@ const SHORT_MS = 2000;
 const RESTART_EVERY_MS = 5000;
 /** Maximum latency of a slow host or disk. */
 const SLOW_MS = 300;
+const RPC_PORT = 8300;
 
 export class DatacenterNemesis extends Nemesis<FaultKind, SimAgent> {
   readonly #datacenter: Datacenter;
   readonly #swarm: DatacenterSwarm;
+  readonly #damaged: DamagedServers<SimAgent>;
+  readonly quota: QuotaFiller;
 
   constructor(datacenter: Datacenter, swarm: DatacenterSwarm, random: SimRandom) {
     super(datacenter, random, swarm);
     this.#datacenter = datacenter;
     this.#swarm = swarm;
+    const voters = datacenter.servers.slice(0, swarm.serverCount);
+    this.#damaged = new DamagedServers(voters, "minority", random);
+    this.quota = new QuotaFiller(datacenter);
   }
 
   protected override inject(kind: FaultKind, target: SimAgent): void {
@@ -50,7 +58,71 @@ export class DatacenterNemesis extends Nemesis<FaultKind, SimAgent> {
         return this.failDisk(target);
       case "leave":
         return this.#leave(target);
+      case "damaged file":
+        return this.#damageFile(target, this.random.chance(0.4) ? [target] : []);
+      case "damaged file in an outage":
+        return this.#damageFile(target, [target, ...servers.filter(({ isLeader }) => isLeader)]);
+      case "exception":
+        return this.#failApply(target);
+      case "hung disk":
+        return this.hangDisk(target, this.drawDurationMs());
+      case "full heap":
+        return this.#disposeLater([target], target.fillHeap());
+      case "full quota":
+        return this.#disposeLater([], this.quota.fill());
+      case "port cut":
+        return this.#cutPort(target);
     }
+  }
+
+  /** Whether a file of this agent was damaged, whose path matches. */
+  hasDamaged(agent: SimAgent, path: RegExp): boolean {
+    return this.#damaged.history.some((one) => one.target === agent && path.test(one.path));
+  }
+
+  #disposeLater(targets: readonly SimAgent[], fault: Disposable): void {
+    this.endLater(targets, () => fault[Symbol.dispose]());
+  }
+
+  /** @param crashed agents that crash before. A target that keeps running usually restarts later, and only then reads its files */
+  #damageFile(target: SimAgent, crashed: readonly SimAgent[]): void {
+    if (!this.#damaged.mayDamage(target)) return;
+    for (const agent of crashed) if (agent.isUp) this.#crashOne(agent, "same address");
+    this.log(`  ${this.#damaged.damageFile(target)}`);
+    const { path = "" } = this.#damaged.history.at(-1) ?? {};
+    // An agent refuses to start with these, and tells the operator to delete them.
+    if (path === "/data/data-format" || (path === "/data/node-id" && !target.isServer)) {
+      this.endLater([target], () => {
+        if (target.disk.filesBelow("/data").has(path)) target.disk.damage(path, { kind: "loss" });
+      });
+    }
+    if (!target.isUp || this.random.chance(0.2)) return;
+    this.endLater([target], () => {
+      if (!target.isUp || this.isStopped) return;
+      this.log(`restart ${target.name}`);
+      this.#crashOne(target, "same address", 0);
+    });
+  }
+
+  #failApply(target: SimAgent): void {
+    if (!target.isServer || !this.#damaged.mayDamage(target)) return;
+    const how = pick(this.random, ["once", "always"] as const);
+    const fault = target.failApply(how);
+    this.log(`  ${how}`);
+    this.#damaged.add(target, () => fault.isActive);
+    this.#disposeLater([target], fault);
+  }
+
+  /** Cuts Raft and RPC between the target and one or all servers, in one direction or both. Gossip continues. */
+  #cutPort(target: SimAgent): void {
+    const others = this.#datacenter.servers.filter((server) => server !== target);
+    const cutOff = this.random.chance(0.7) ? others : [pick(this.random, others)];
+    const [own, hosts] = [[target.host], cutOff.map(({ host }) => host)];
+    const direction = pick(this.random, ["to", "from", "to and from", "to and from"]);
+    this.log(`  ${direction} ${cutOff.map(({ name }) => name).join(", ")}`);
+    const targets = [target, ...cutOff];
+    if (direction !== "from") this.#disposeLater(targets, this.links.cut(own, hosts, RPC_PORT));
+    if (direction !== "to") this.#disposeLater(targets, this.links.cut(hosts, own, RPC_PORT));
   }
 
   /** Picks the leader often, and servers more often than clients. */
@@ -79,20 +151,22 @@ export class DatacenterNemesis extends Nemesis<FaultKind, SimAgent> {
     const up = targets.filter(({ isUp }) => isUp);
     const [only] = up;
     if (only === undefined || (up.length === 1 && !this.mayFail(only))) return;
-    for (const target of up) {
-      this.#datacenter.crash(target);
-      this.unavailable.add(target);
-      if (how === "new address") this.#datacenter.move(target);
-      this.endLater(
-        [target],
-        () => {
-          this.unavailable.delete(target);
-          this.log(`${target.name} is back`);
-          void this.#datacenter.restart(target);
-        },
-        downMs,
-      );
-    }
+    for (const target of up) this.#crashOne(target, how, downMs);
+  }
+
+  #crashOne(target: SimAgent, how: "same address" | "new address", downMs?: number): void {
+    this.#datacenter.crash(target);
+    this.unavailable.add(target);
+    if (how === "new address") this.#datacenter.move(target);
+    this.endLater(
+      [target],
+      () => {
+        this.unavailable.delete(target);
+        this.log(`${target.name} is back`);
+        void this.#datacenter.restart(target);
+      },
+      downMs,
+    );
   }
 
   /** Restarts all servers, one after the other. */

@@ -6,14 +6,17 @@ import { SimRandom, type ProcessLifetime } from "../src/platform/sim/index.ts";
 import { SERVER_RULES, type ServerRules } from "../src/server/server-rules.ts";
 import type { Store } from "../src/server/state/index.ts";
 import type { SimAgent } from "./simulated-agent.ts";
+import { AgeClients } from "./datacenter-ages.ts";
 import { CatalogChecker } from "./datacenter-catalog.ts";
 import { Datacenter } from "./datacenter.ts";
 import { KvHistory } from "./datacenter-kv-history.ts";
 import { httpClient } from "./http-client.ts";
 import { LockChecker, LockClients } from "./datacenter-locks.ts";
 import { DatacenterNemesis } from "./datacenter-nemesis.ts";
+import { QUOTA_SETTINGS } from "./datacenter-quota.ts";
 import { ObservedStore, StoreObserver, type StoreInstance } from "./datacenter-stores.ts";
 import {
+  drawDamageSwarm,
   drawDatacenterSwarm,
   LOCK_SWARM,
   type DatacenterSwarm,
@@ -51,6 +54,8 @@ export interface DatacenterResult {
   readonly expiries: number;
   readonly delays: number;
   readonly fencedWrites: number;
+  /** Answers whose age was checked. */
+  readonly agedAnswers: number;
   /** Hash of all network traffic. */
   readonly traceHash: string;
 }
@@ -83,6 +88,12 @@ export async function runDatacenter({
 export async function runLocks({ seed }: DatacenterRunOptions): Promise<DatacenterResult> {
   const result = await runDatacenter({ seed, swarm: LOCK_SWARM });
   return { ...result, operations: result.fencedWrites };
+}
+
+/** Runs a datacenter whose agents are damaged, stalled and half connected. */
+export function runDamagedDatacenter(options: DatacenterRunOptions): Promise<DatacenterResult> {
+  const swarm = drawDamageSwarm(new SimRandom(options.seed).fork("swarm"));
+  return runDatacenter({ ...options, swarm: { ...swarm, ...options.swarm } });
 }
 
 /** Shrinks a failing run: removes one part after the other, as long as the run still fails. */
@@ -123,6 +134,7 @@ class DatacenterScenario {
   #watchers: Watchers | undefined;
   #kvClients: KvClients | undefined;
   #lockClients: LockClients | undefined;
+  #ages: AgeClients | undefined;
   #nemesis: DatacenterNemesis | undefined;
 
   constructor(
@@ -138,6 +150,7 @@ class DatacenterScenario {
         this.#history.tookEffect(applied);
         this.#locks.onFirstApplied(applied);
         this.#catalog.onFirstApplied(applied);
+        this.#ages?.onFirstApplied(applied);
       },
       onEach: (instance, applied) => this.#locks.onApplied(instance, applied),
       onRestored: ({ server }) => this.#watchers?.allowEarlyReturn(server),
@@ -157,6 +170,9 @@ class DatacenterScenario {
             this.#watchers?.allowEarlyReturn(agent.name);
           return isLocal;
         },
+        observe: (consensus) => {
+          consensus.onCondition(() => this.#watchers?.noteCondition(agent, consensus.condition));
+        },
         newStore: () => {
           const store = newStore();
           this.#stores.set(agent.name, store);
@@ -164,7 +180,8 @@ class DatacenterScenario {
         },
       };
     };
-    this.#datacenter = new Datacenter({ seed, swarm, rulesOf });
+    const settings = swarm.faults.includes("full quota") ? QUOTA_SETTINGS : "";
+    this.#datacenter = new Datacenter({ seed, swarm, rulesOf, settings });
     this.#locks = new LockChecker(this.#datacenter);
     this.#catalog = new CatalogChecker(this.#datacenter, random.fork("catalog"));
     this.#startedMs = this.#datacenter.clock.now();
@@ -188,24 +205,39 @@ class DatacenterScenario {
       fork("watchers"),
       ({ name }) => this.#stores.get(name)?.lastIndex ?? 0,
     );
-    this.#nemesis = new DatacenterNemesis(this.#datacenter, this.#swarm, fork("nemesis"));
+    if (this.#swarm.hasDamage === true) this.#ages = new AgeClients(this.#datacenter, fork("ages"));
+    const nemesis = new DatacenterNemesis(this.#datacenter, this.#swarm, fork("nemesis"));
+    this.#nemesis = nemesis;
+    this.#catalog.mayLoseServices = (agent) => nemesis.hasDamaged(agent, /\/services\//);
     await this.#advance(this.#swarm.faultsMs);
     this.#nemesis.stop();
     await this.#advance(SETTLING_MS);
     this.#kvClients.stop();
     this.#lockClients.stop();
     this.#catalog.stop();
+    this.#ages?.stop();
     await this.#waitForAgreement();
     await this.#writeLast();
     await this.#waitForAgreement();
     this.#history.check();
+    const damaged = this.#datacenter.agents.filter((agent) => nemesis.hasDamaged(agent, /./));
+    // A start reads the files, and finds the damage that is still in them.
+    for (const agent of damaged) this.#datacenter.crash(agent);
+    for (const agent of damaged) void this.#datacenter.restart(agent);
+    if (damaged.length > 0) await this.#waitForAgreement();
   }
 
   async end(violation: string | undefined): Promise<DatacenterResult> {
     const simulatedMs = this.#datacenter.clock.now() - this.#startedMs;
     const { traceHash } = this.#datacenter.links;
     this.#nemesis?.stop();
-    for (const part of [this.#kvClients, this.#lockClients, this.#catalog, this.#watchers])
+    for (const part of [
+      this.#kvClients,
+      this.#lockClients,
+      this.#catalog,
+      this.#watchers,
+      this.#ages,
+    ])
       part?.stop();
     await this.#datacenter.stop();
     return {
@@ -220,6 +252,7 @@ class DatacenterScenario {
       expiries: this.#locks.expiryCount,
       delays: this.#locks.delayCount,
       fencedWrites: this.#locks.fencedCount,
+      agedAnswers: this.#ages?.checker.count ?? 0,
       traceHash,
     };
   }
@@ -277,6 +310,9 @@ class DatacenterScenario {
     const down = agents.find(({ isUp }) => !isUp);
     if (down !== undefined) return `${down.name} is down: ${down.exitMessage}`;
     if (leader === undefined) return "there is no leader";
+    const unwell = servers.find(({ isCurrent }) => !isCurrent);
+    if (unwell !== undefined) return `${unwell.name} is not current: ${unwell.condition?.reason}`;
+    if (this.#nemesis?.quota.isRunning === true) return "the keys that fill the store remain";
     const different = await this.#catalog.disagreement(leader.host);
     if (different !== undefined) return different;
     await this.#datacenter.sleep(CATCH_UP_MS);
@@ -299,6 +335,8 @@ class DatacenterScenario {
       this.#locks.assertNoViolation();
       this.#watchers?.assertNoViolation();
       this.#catalog.assertNoViolation();
+      this.#ages?.checker.assertNoViolation();
+      this.#nemesis?.quota.assertNoViolation();
     }
   }
 }

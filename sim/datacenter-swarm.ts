@@ -17,7 +17,17 @@ export const FAULTS = [
   "rolling restart",
   "client partition",
 ] as const;
-export type FaultKind = (typeof FAULTS)[number];
+/** Faults that leave an agent alive, but wrong, stalled or half connected. */
+const DAMAGE_FAULTS = [
+  "damaged file",
+  "damaged file in an outage",
+  "exception",
+  "hung disk",
+  "full heap",
+  "full quota",
+  "port cut",
+] as const;
+export type FaultKind = (typeof FAULTS | typeof DAMAGE_FAULTS)[number];
 
 export interface DatacenterSwarm {
   readonly serverCount: number;
@@ -42,6 +52,10 @@ export interface DatacenterSwarm {
   readonly lockClientCount: number;
   readonly watcherCount: number;
   readonly lockDelayS: number;
+  /** Set in runs with `DAMAGE_FAULTS`, which also check the ages of answers. */
+  readonly hasDamage?: boolean;
+  /** Read replicas, besides `serverCount`. */
+  readonly replicaCount?: number;
 }
 
 export function drawDatacenterSwarm(random: SimRandom): DatacenterSwarm {
@@ -64,6 +78,36 @@ export function drawDatacenterSwarm(random: SimRandom): DatacenterSwarm {
     lockClientCount: random.between(0, 3),
     watcherCount: random.between(2, 5),
     lockDelayS: pick(random, [0, 1, 4, 15]),
+  };
+}
+
+/** Short runs with many faults, of which most are `DAMAGE_FAULTS`. */
+export function drawDamageSwarm(random: SimRandom): DatacenterSwarm {
+  const swarm = drawDatacenterSwarm(random);
+  const main = pick(random, DAMAGE_FAULTS);
+  // Only long cuts can make a cache older than it may be.
+  const factor = main === "port cut" ? 2.5 : 1;
+  return {
+    ...swarm,
+    hasDamage: true,
+    serverCount: 3,
+    replicaCount: random.chance(0.3) ? 1 : 0,
+    clientCount: 1,
+    raftMultiplier: 1,
+    snapshotThreshold: random.chance(0.8) ? random.between(5, 30) : 16_384,
+    trailingLogs: random.chance(0.8) ? random.between(1, 10) : 10_240,
+    faults: [
+      main,
+      ...DAMAGE_FAULTS.filter(() => random.chance(0.4)),
+      ...(["crash", "pause", "partition", "slow disk"] as const).filter(() => random.chance(0.3)),
+    ],
+    faultIntervalMs: factor * random.between(1000, 4000),
+    faultsMs: factor * random.between(12_000, 20_000),
+    faultMaxMs: factor * 12_000,
+    thinkTimeMs: random.between(200, 500),
+    kvClientCount: 2,
+    lockClientCount: random.between(0, 1),
+    watcherCount: 2,
   };
 }
 

@@ -4,12 +4,14 @@
  *   1. The index of a server's own store does not decrease until the server restarts.
  *   2. A blocking query returns early only with a new index. Installing a snapshot wakes all queries, as in Consul. A server
  *      that is behind forwards stale queries: those return early if the connection to the leader ends, or the leader restores.
+ *      A change of the server's condition wakes them too.
  *   3. No change is lost: soon after the last change, every watcher has the current result.
  *   4. A server that has answered a stale query answers all later ones until it restarts, also without a leader. Only a
- *      watcher with a newer state than the server's gets an error.
+ *      watcher with a newer state than the server's gets an error, or one whose server has lost its state.
  */
 import { headerOf } from "../src/http/testkit.ts";
 import type { SimRandom } from "../src/platform/sim/index.ts";
+import type { Condition } from "../src/raft/index.ts";
 import type { SimAgent } from "./simulated-agent.ts";
 import type { Datacenter } from "./datacenter.ts";
 import { httpClient, type SendHttp } from "./http-client.ts";
@@ -50,6 +52,8 @@ export class Watcher {
   seen: string | undefined;
   /** When the agent last installed a snapshot, or forwarded a stale query. Queries of that time may return early. */
   interruptedMs = -Infinity;
+  /** When the agent last lost its state. */
+  lostStateMs = -Infinity;
   #isStopped = false;
 
   constructor(
@@ -91,7 +95,9 @@ export class Watcher {
     while (!this.#isStopped) {
       const { startCount, host } = this.agent;
       const startedMs = clock.now();
-      const isAnswerable = this.#isStale && this.#index <= this.#lastIndexOf(this.agent);
+      const { kind = "current", hasState = true } = this.agent.condition ?? {};
+      const isAnswerable =
+        this.#isStale && hasState && this.#index <= this.#lastIndexOf(this.agent);
       const path = `${this.query}&index=${this.#index}&wait=${this.#waitS}s`;
       const response = await this.#send({ host, path, timeoutMs: REQUEST_TIMEOUT_MS });
       if (this.#isStopped) return;
@@ -99,7 +105,8 @@ export class Watcher {
       const isSameStart =
         startCount === this.agent.startCount && startCount === this.#indexStartCount;
       if (response === undefined || (response.status !== 200 && response.status !== 404)) {
-        if (isAnswerable && isSameStart && response?.status === 500) {
+        const hasKeptState = isSameStart && this.lostStateMs < startedMs;
+        if (isAnswerable && hasKeptState && response?.status === 500) {
           this.#onViolation(`${this.agent.name} refuses ${this.query}: ${response.body}`);
         }
         this.#index = 0;
@@ -115,7 +122,8 @@ export class Watcher {
       const isEarly =
         clock.now() - startedMs < (this.#waitS * 1000) / 2 && this.interruptedMs < startedMs;
       const isSame = this.#index > 0 && index === this.#index && isSameStart;
-      if (this.#isStale && isSame && isEarly) {
+      // After an election has begun, the server waits for a while before it wakes its queries.
+      if (this.#isStale && isSame && isEarly && kind === "current") {
         this.#onViolation(`${this.agent.name} answers ${this.query} early with the same index`);
       }
       this.#index = index;
@@ -158,6 +166,13 @@ export class Watchers {
   allowEarlyReturn(server: string): void {
     for (const watcher of this.#watchers) {
       if (watcher.agent.name === server) watcher.interruptedMs = this.#clock.now();
+    }
+  }
+
+  noteCondition(server: SimAgent, { hasState }: Condition): void {
+    this.allowEarlyReturn(server.name);
+    for (const watcher of this.#watchers) {
+      if (watcher.agent === server && !hasState) watcher.lostStateMs = this.#clock.now();
     }
   }
 

@@ -35,6 +35,7 @@ const START_LIMIT_MS = 60_000;
 export class Datacenter {
   readonly world: SimPlatform;
   readonly agents: readonly SimAgent[];
+  /** The voters, then the read replicas. */
   readonly servers: readonly SimAgent[];
   readonly random: SimRandom;
   elections = 0;
@@ -46,7 +47,7 @@ export class Datacenter {
   constructor({ seed, swarm, rulesOf, settings = "" }: DatacenterOptions) {
     this.world = simPlatform({ seed });
     this.random = new SimRandom(`${seed} datacenter`);
-    const { serverCount, clientCount, latencyMs, lossRatio } = swarm;
+    const { serverCount, replicaCount = 0, clientCount, latencyMs, lossRatio } = swarm;
     this.world.network.links.everywhere({
       latency: { kind: "uniform", minMs: 0.1, maxMs: latencyMs },
       lossRatio,
@@ -67,7 +68,11 @@ export class Datacenter {
       );
     const named = (count: number, letter: string): string[] =>
       Array.from({ length: count }, (_, at) => `${letter}${at + 1}`);
-    this.servers = named(serverCount, "s").map((name) => agentOf(name, true));
+    const serverNames = [...named(serverCount, "s"), ...named(replicaCount, "r")];
+    this.servers = serverNames.map((name) => agentOf(name, true));
+    for (const replica of this.servers.slice(serverCount)) {
+      replica.moreSettings = "read_replica = true bootstrap_expect = 0";
+    }
     this.agents = [...this.servers, ...named(clientCount, "c").map((name) => agentOf(name, false))];
   }
 

@@ -3,7 +3,8 @@
 import { expect, test } from "vitest";
 import { MUTANTS, violationOf } from "./mutants.ts";
 
-test.each(MUTANTS)("seed $seed in $where detects: $name", async ({ where, mutation, seed }) => {
-  expect(await violationOf({ where, mutation }, seed)).toBeDefined();
-  expect(await violationOf({ where, mutation: {} }, seed)).toBeUndefined();
+test.each(MUTANTS)("seed $seed in $where detects: $name", async (mutant) => {
+  const { where, seed, swarm = {} } = mutant;
+  expect(await violationOf(mutant, seed)).toBeDefined();
+  expect(await violationOf({ where, swarm, mutation: {} }, seed)).toBeUndefined();
 });

@@ -3,20 +3,28 @@
  * driver, with a faulty one; none is part of the product.
  */
 import type { Disk, DiskFile } from "../src/platform/index.ts";
-import type { StateMachine } from "../src/raft/index.ts";
+import type { SnapshotStore, StateMachine } from "../src/raft/index.ts";
 import type { Rules } from "../src/raft/rules.ts";
 import type { Write } from "../src/raft/testkit.ts";
 import type { Wal, WalEntry } from "../src/raft/wal/index.ts";
 import { runCores, type CoreMutation } from "./core-run.ts";
 import type { RegisterResult } from "./registers.ts";
-import { runCluster, runReads } from "./cluster-run.ts";
-import type { Mutation } from "./cluster.ts";
+import { runCluster, runDamagedCluster, runReads } from "./cluster-run.ts";
+import type { Mutation } from "./cluster-server.ts";
+import type { Swarm } from "./cluster-swarm.ts";
 
 /** `seed`: the first one, from 1 on, that detects the bug; `npm run sim -- --mutants` prints the current ones. */
-export type Mutant = Readonly<{ name: string; seed: number }> &
+export type Mutant = Readonly<{
+  name: string;
+  seed: number;
+  /** Other violations do not count. */
+  expected?: RegExp;
+  /** Options under which few seeds are enough. */
+  swarm?: Partial<Swarm>;
+}> &
   (
     | Readonly<{ where: "cores"; mutation: CoreMutation }>
-    | Readonly<{ where: "clusters" | "reads"; mutation: Mutation }>
+    | Readonly<{ where: "clusters" | "reads" | "damage"; mutation: Mutation }>
   );
 type Machine = StateMachine<RegisterResult>;
 
@@ -35,10 +43,10 @@ export const MUTANTS: readonly Mutant[] = [
     commitToSend: (commitIndex) => commitIndex,
   }),
   withRule("commits an earlier term's entry by counting", 145, { mayCommit: () => true }),
-  withRule("changes members before the last change is committed", 37, {
+  withRule("changes members before the last change is committed", 44, {
     mayChangeConfiguration: () => true,
   }),
-  withRule("changes members before an entry of its term is committed", 1665, {
+  withRule("changes members before an entry of its term is committed", 2552, {
     mayChangeConfiguration: (latestChange, commitIndex) => latestChange <= commitIndex,
   }),
   withRule("reads before an entry of its term is committed", 5, { knowsCommitIndex: () => true }),
@@ -50,7 +58,7 @@ export const MUTANTS: readonly Mutant[] = [
   inCores("acknowledges before the sync", 2, { reports: "early" }),
   inCores("loses term and vote", 38, { persisted: losesTermAndVote }),
   inCores("loses the vote", 102, { persisted: losesVote }),
-  inClusters("the log acknowledges before the sync", 1, { wal: acknowledgesEarly }),
+  inClusters("the log acknowledges before the sync", 69, { wal: acknowledgesEarly }),
   inClusters("the disk ignores syncs", 3, { disk: unsyncedDisk }),
   inClusters("the log loses term and vote", 10, {
     wal: (wal) => override(wal, { saveHardState: () => Promise.resolve() }),
@@ -64,15 +72,33 @@ export const MUTANTS: readonly Mutant[] = [
   }),
   inReads("a follower reads without waiting for its read index", 1, { hasApplied: () => true }),
   inReads("a read joins a request that is already sent", 14, { joinsSentRequest: () => true }),
+  {
+    ...withDamage("a snapshot is sent without a check", 13, /the state of . differs|SyntaxError/, {
+      snapshots: sendsUnchecked,
+    }),
+    swarm: {
+      faults: ["damaged file while a follower lags"],
+      snapshotThreshold: 3,
+      trailingLogs: 0,
+    },
+  },
+  withDamage("a truncated log counts as never written", 7, /leads in term \d+ without entry/, {
+    disk: hidesManifest,
+  }),
+  withDamage("an entry that throws is skipped", 1, /the state of . differs/, {
+    stateMachine: skipsExceptions,
+  }),
 ];
 
 /** @returns the violation found with that seed, if any */
 export async function violationOf(
-  { where, mutation }: Pick<Mutant, "where" | "mutation">,
+  { where, mutation, expected = /./, swarm = {} }: Omit<Mutant, "name" | "seed">,
   seed: number,
 ): Promise<string | undefined> {
   if (where === "cores") return runCores({ seed, mutation }).violation;
-  return (await (where === "reads" ? runReads : runCluster)({ seed, mutation })).violation;
+  const run = { clusters: runCluster, reads: runReads, damage: runDamagedCluster }[where];
+  const { violation } = await run({ seed, mutation, swarm });
+  return expected.test(violation ?? "") ? violation : undefined;
 }
 
 function withRule(name: string, seed: number, rules: Partial<Rules>): Mutant {
@@ -89,6 +115,10 @@ function inClusters(name: string, seed: number, mutation: Mutation): Mutant {
 
 function inReads(name: string, seed: number, rules: Partial<Rules>): Mutant {
   return { name, seed, where: "reads", mutation: { rules } };
+}
+
+function withDamage(name: string, seed: number, expected: RegExp, mutation: Mutation): Mutant {
+  return { name, seed, where: "damage", expected, mutation };
 }
 
 function losesTermAndVote(write: Write): Write {
@@ -154,6 +184,36 @@ function oldSnapshots(machine: Machine): Machine {
       const returned = before.length > 0 ? before : now;
       before = now;
       return returned;
+    },
+  });
+}
+
+/** Checks only the snapshots that exist at the start. The leader reads later ones only to send them. */
+function sendsUnchecked(snapshots: SnapshotStore, disk: Disk): SnapshotStore {
+  const earlier = new Set(snapshots.all.map(({ id }) => id));
+  return override(snapshots, {
+    async *read(snapshot) {
+      const path = `/raft/snapshots/${snapshot.id}/state.bin`;
+      const bytes = earlier.has(snapshot.id) ? undefined : await disk.read(path);
+      yield* bytes === undefined ? snapshots.read(snapshot) : [bytes];
+    },
+  });
+}
+
+function hidesManifest(disk: Disk): Disk {
+  return override(disk, {
+    read: (path) => (path.endsWith("/manifest") ? Promise.resolve(undefined) : disk.read(path)),
+  });
+}
+
+function skipsExceptions(machine: Machine): Machine {
+  return override(machine, {
+    apply: (entry) => {
+      try {
+        return machine.apply(entry);
+      } catch {
+        return false;
+      }
     },
   });
 }

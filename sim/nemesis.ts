@@ -133,6 +133,13 @@ export abstract class Nemesis<Kind extends string, Target extends FaultTarget> {
     this.endLater([target], () => (target.disk.pace = () => Promise.resolve()));
   }
 
+  /** Blocks all calls of a disk, or only those that write. */
+  protected hangDisk(target: Target, durationMs: number): void {
+    const isAll = this.random.chance(0.5);
+    const hang = target.disk.hang((operation) => isAll || ["write", "sync"].includes(operation));
+    this.endLater([target], () => hang[Symbol.dispose](), durationMs);
+  }
+
   protected failDisk(target: Target): void {
     target.disk.failSyncs = () => true;
     this.endLater([target], () => (target.disk.failSyncs = () => false));

@@ -48,8 +48,9 @@ export class Registers {
   #values = new Map<string, string>();
   #fingerprint = 0;
 
+  /** A hash of the values, and of all applied entries. */
   get fingerprint(): number {
-    return this.#fingerprint;
+    return fnv1a(0, 0, this.save());
   }
 
   read(key: string): string {

@@ -10,6 +10,7 @@ import {
   simPlatform,
   type SimPlatform,
 } from "../src/platform/sim/index.ts";
+import type { Condition } from "../src/raft/index.ts";
 import type { ServerRules } from "../src/server/index.ts";
 import { SERVER_RULES } from "../src/server/server-rules.ts";
 import type { Store } from "../src/server/state/index.ts";
@@ -61,6 +62,7 @@ export class SimAgent {
   readonly #applyFaults = new ApplyFaults<Command>();
   #lifetime = new ProcessLifetime();
   #agent: Agent | undefined;
+  #consensus: { readonly condition: Condition } | undefined;
   #isStarting = false;
 
   constructor(options: SimAgentOptions, host: string) {
@@ -78,6 +80,13 @@ export class SimAgent {
   }
   get isUp(): boolean {
     return this.#agent !== undefined;
+  }
+  /** Undefined for a client agent. */
+  get condition(): Condition | undefined {
+    return this.#consensus?.condition;
+  }
+  get isCurrent(): boolean {
+    return this.isUp && (!this.isServer || this.condition?.kind === "current");
   }
   get disk(): SimPlatform["disk"] {
     return this.machine.disk;
@@ -132,7 +141,7 @@ export class SimAgent {
         readConfig,
         onLeave: () => {},
         onFailure: (message) => this.#exited(lifetime, message),
-        serverRules: isServer ? this.#withApplyFaults(rulesOf(this, lifetime)) : undefined,
+        serverRules: isServer ? this.#instrument(rulesOf(this, lifetime)) : undefined,
       });
       if (lifetime.isOver) await agent[Symbol.asyncDispose]();
       else this.#agent = agent;
@@ -141,7 +150,7 @@ export class SimAgent {
     }
   }
 
-  #withApplyFaults(rules: Partial<ServerRules>): Partial<ServerRules> {
+  #instrument(rules: Partial<ServerRules>): Partial<ServerRules> {
     const newStore: ServerRules["newStore"] = (...options) => {
       const store = (rules.newStore ?? SERVER_RULES.newStore)(...options);
       const apply = store.apply.bind(store);
@@ -152,7 +161,11 @@ export class SimAgent {
       this.store = store;
       return store;
     };
-    return { ...rules, newStore };
+    const observe: ServerRules["observe"] = (consensus) => {
+      this.#consensus = consensus;
+      rules.observe?.(consensus);
+    };
+    return { ...rules, newStore, observe };
   }
 
   /** Throws an exception in `apply` of the next command that `selects` accepts, until disposed. */

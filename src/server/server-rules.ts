@@ -3,6 +3,7 @@
  * decision and check that the simulator detects it (`sim/datacenter-mutants.ts`).
  */
 import { routingOf, type MethodName, type QueryOptions } from "../rpc/index.ts";
+import type { Consensus } from "./consensus.ts";
 import type { AcceptsFence } from "./endpoints/index.ts";
 import { faultOfCommand, Store } from "./state/index.ts";
 
@@ -35,6 +36,8 @@ export interface ServerRules {
   readonly awaitsInvalidations: boolean;
   /** Whether a change of the server's condition wakes its blocking queries, so that their callers can leave it. */
   readonly wakesQueries: boolean;
+  /** Lets a simulation watch the condition of the server. */
+  readonly observe?: (consensus: Pick<Consensus, "condition" | "onCondition">) => void;
 }
 
 export const SERVER_RULES: ServerRules = {

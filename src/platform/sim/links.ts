@@ -52,6 +52,8 @@ interface QueuedPacket {
 export class SimLinks {
   readonly #clock: Clock;
   readonly #random: SimRandom;
+  /** Called when a process receives a segment of a stream, with the time at which it was sent. */
+  onSegment: ((packet: Packet, sentAtMs: number) => void) | undefined;
   readonly #trace = createHash("sha256");
   /** Text that is not in the hash yet: few large updates are cheaper. */
   #untraced = "";
@@ -216,7 +218,14 @@ export class SimLinks {
       };
       this.#arriveIn(lastAtMs - nowMs, packet, arrive, isImmediate);
     };
-    return (bytes, deliver) => send({ kind: "stream", from, to, bytes, port }, deliver);
+    return (bytes, deliver) => {
+      const packet = { kind: "stream", from, to, bytes, port } as const;
+      const sentAtMs = this.#clock.now();
+      send(packet, () => {
+        this.onSegment?.(packet, sentAtMs);
+        deliver();
+      });
+    };
   }
 
   #deliverDatagram(packet: Packet, deliver: () => void): void {

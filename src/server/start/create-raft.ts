@@ -80,6 +80,7 @@ export function createRaft(
     changes.leaderChanged(known, lastIndex);
   };
   recordLeader();
+  setup.rules.observe?.(consensus);
   scope.use(metrics.countStateChanges(consensus));
   scope.use(consensus.subscribe(recordLeader));
   scope.use(consensus.onCondition(recordLeader));

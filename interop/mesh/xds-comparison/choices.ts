@@ -32,14 +32,16 @@ export const snakeCaseOf = (name: string): string =>
     : name.replace(/(?<=[a-z])(?=[A-Z]|5xx)|(?<=[A-Z])(?=[A-Z][a-z])/g, "_").toLowerCase();
 
 /** Returns a record with the aliases of its fields. */
-export function inSnakeCase(value: unknown, parent = ""): unknown {
-  if (Array.isArray(value)) return value.map((one) => inSnakeCase(one));
+export const inSnakeCase = (record: object): object => withAliases(record) as object;
+
+function withAliases(value: unknown, parent = ""): unknown {
+  if (Array.isArray(value)) return value.map((one) => withAliases(one));
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(
     Object.entries(value).map(([key, inner]) => [
       // The limits in the `Defaults` of an ingress gateway have none either.
       parent === "Defaults" && key.startsWith("Max") ? key : snakeCaseOf(key),
-      FREE_FORM.has(key) ? inner : inSnakeCase(inner, key),
+      FREE_FORM.has(key) ? inner : withAliases(inner, key),
     ]),
   );
 }

@@ -16,7 +16,9 @@ function differingValues(path: string, consul: Json, rollcall: Json): readonly s
   if (consul === rollcall) return [];
   const [before, after] = [consul, rollcall].map((one) => JSON.stringify(one) ?? "missing");
   if (!path.includes("/decisions/")) return [`${path}: ${before} → ${after}`];
-  const allowsMore = [...String(after)].some((sign, at) => sign === "+" && before?.[at] !== "+");
+  const allowsMore = String(after)
+    .split("")
+    .some((sign, at) => sign === "+" && before?.[at] !== "+");
   return [`${path}: ${before} → ${after} ${allowsMore ? "allows more" : "denies more"}`];
 }
 

@@ -1,6 +1,8 @@
 /** All known differences between the resources of Consul 1.16.4 and of Rollcall. docs/envoy-differences.md shows this list. */
 import type { MeshFinding } from "../../../src/cli/migrate/mesh-traffic.ts";
-import * as remove from "./remove-differences.ts";
+import * as inbound from "./remove-inbound.ts";
+import * as outbound from "./remove-outbound.ts";
+import type { Pair } from "./resource-pair.ts";
 
 export interface Difference {
   readonly subject: string;
@@ -12,7 +14,7 @@ export interface Difference {
   /** Match the lines of compare.ts. */
   readonly lines?: readonly RegExp[];
   /** Makes both sides equal in this respect, if single lines cannot describe it. */
-  readonly remove?: (pair: remove.Pair) => void;
+  readonly remove?: (pair: Pair) => void;
 }
 
 export const DIFFERENCES: readonly Difference[] = [
@@ -22,7 +24,7 @@ export const DIFFERENCES: readonly Difference[] = [
       "sends the proxy nothing: for a TCP listener to a service with a router or resolver, an extension for a custom listener, limits of an ingress gateway with failover, JWT at a terminating gateway, and weights of an API gateway with a splitter",
     rollcall: "applies them",
     reason: "They are valid",
-    remove: remove.failures,
+    remove: inbound.failures,
   },
   {
     subject: "Delivery of intentions, certificates and routes",
@@ -38,6 +40,16 @@ export const DIFFERENCES: readonly Difference[] = [
       /\/rds: (missing → .*|.* → missing)$/,
       /^terminating.*\/destination[^/]*\/(type: "STATIC" → "EDS"|eds_cluster_config: missing)/,
     ],
+  },
+  {
+    subject: "Names that a terminating gateway accepts",
+    consul:
+      "passes other names to its clusters without TLS and intentions. Peers, `ExternalSNI` and filters of subsets do not reach it",
+    rollcall:
+      "closes such connections. Peers, `ExternalSNI` and [subsets](envoy.md#terminating-gateways) reach it",
+    reason: "Intentions must apply to each connection",
+    finding: "terminating gateways",
+    remove: inbound.terminatingNames,
   },
   {
     subject: "A route to a missing cluster",
@@ -60,7 +72,7 @@ export const DIFFERENCES: readonly Difference[] = [
       "comes from a header, and is missing for gRPC, custom listeners, and with `SanitizeXForwardedClientCert`",
     rollcall: "comes from the certificate, through the filter `caller-identity`",
     reason: "A caller can forge the header",
-    remove: remove.callerIdentity,
+    remove: inbound.callerIdentity,
   },
   {
     subject:
@@ -69,7 +81,7 @@ export const DIFFERENCES: readonly Difference[] = [
     rollcall: "apply, and Envoy removes the header afterward",
     reason: "An intention that denies must apply",
     finding: "peers",
-    remove: remove.hiddenCertificates,
+    remove: inbound.hiddenCertificates,
     lines: [/\/http_filters\/rbac\/decisions\/. of the peer\/.* allows more$/],
   },
   {
@@ -89,7 +101,7 @@ export const DIFFERENCES: readonly Difference[] = [
     rollcall: "the first decides",
     reason: "It has the higher precedence, also for Consul's `intention check`",
     finding: "wildcards",
-    remove: remove.precedenceOfWildcards,
+    remove: inbound.precedenceOfWildcards,
   },
   {
     subject: "A source whose name differs only in case from that in an intention",
@@ -97,14 +109,14 @@ export const DIFFERENCES: readonly Difference[] = [
     rollcall: "is the same service",
     reason: "The catalog ignores the case too",
     finding: "case of names",
-    remove: remove.caseOfSources,
+    remove: inbound.caseOfSources,
   },
   {
     subject: "A source that needs a JWT",
     consul: "needs none for TCP, or if the default policy allows connections",
     rollcall: "[always needs one](envoy-settings.md#require-a-jwt)",
     reason: "The intention requires it",
-    remove: remove.requiredTokens,
+    remove: inbound.requiredTokens,
   },
   {
     subject: "JWT providers",
@@ -127,7 +139,7 @@ export const DIFFERENCES: readonly Difference[] = [
       "drops those of a registration. `Services` of a patch omits peers, and clusters whose name starts with a hash",
     rollcall: "applies them",
     reason: "Otherwise a required extension would be missing",
-    remove: remove.extensions,
+    remove: inbound.extensions,
     lines: [/\/most_specific_header_mutations_wins: missing → true/],
   },
   {
@@ -138,7 +150,7 @@ export const DIFFERENCES: readonly Difference[] = [
       "get no extensions, and use their own protocol. Checks may also come from the address of the proxy",
     reason: "The agent's checks come from there",
     finding: "exposed paths",
-    remove: remove.exposedPaths,
+    remove: inbound.exposedPaths,
   },
   {
     subject: "Health of mesh gateways, and of the instances of prepared queries",
@@ -146,7 +158,7 @@ export const DIFFERENCES: readonly Difference[] = [
     rollcall:
       "unhealthy ones get none. A service without healthy instances has no endpoints. Errors can exclude all gateways of a peer, which starts a failover",
     reason: "A failed gateway must not lose requests",
-    remove: remove.healthOfGateways,
+    remove: outbound.healthOfGateways,
     lines: [/failover-target.*\/max_ejection_percent: missing → 100/],
   },
   {
@@ -154,17 +166,18 @@ export const DIFFERENCES: readonly Difference[] = [
     consul: "resolves only IPv4, and for gateways only the first name",
     rollcall: "prefers IPv4, and uses all healthy gateways with `STRICT_DNS`",
     reason: "One failed gateway must not stop all traffic",
-    remove: remove.hostNames,
+    remove: outbound.hostNames,
     lines: [/\/dns_lookup_family: ("V4_ONLY"|missing) → "V4_PREFERRED"/],
   },
   {
     subject: "The name in the certificate of a server",
     consul:
-      "is not checked for a prepared query without instances. The `SNI` of a terminating gateway matches any type of name",
+      "is not checked for a prepared query without instances, and is wrong for one through a terminating gateway. The `SNI` of a terminating gateway matches any type of name",
     rollcall: "is always checked. The `SNI` matches DNS names",
     reason: "It must be the requested service",
     lines: [
       /query-.*\/match_typed_subject_alt_names: missing/,
+      /query-.*\/match_typed_subject_alt_names\/\d(\/matcher\/exact: "\S*\/svc\/" →|: .*\/svc\/e?"}} → missing)/,
       /\/match_typed_subject_alt_names: missing → .*\/dc\/\//,
       /\/san_type: "any" → "DNS"/,
     ],
@@ -177,7 +190,7 @@ export const DIFFERENCES: readonly Difference[] = [
       "reaches the virtual IP of each permitted service. Only its own instances add addresses",
     reason: "Nobody may take the traffic to other addresses",
     finding: "transparent proxies",
-    remove: remove.dialedAddresses,
+    remove: outbound.dialedAddresses,
   },
   {
     subject: "The port of a `Destination`",
@@ -187,17 +200,7 @@ export const DIFFERENCES: readonly Difference[] = [
       "reaches the mesh and other hosts too. For HTTP, the IP address or `Host` selects the destination",
     reason: "A destination must not break other traffic",
     finding: "transparent proxies",
-    remove: remove.destinationPorts,
-  },
-  {
-    subject: "Names that a terminating gateway accepts",
-    consul:
-      "passes other names to its clusters without TLS and intentions. Peers, `ExternalSNI` and filters of subsets do not reach it",
-    rollcall:
-      "closes such connections. Peers, `ExternalSNI` and [subsets](envoy.md#terminating-gateways) reach it",
-    reason: "Intentions must apply to each connection",
-    finding: "terminating gateways",
-    remove: remove.terminatingNames,
+    remove: outbound.destinationPorts,
   },
   {
     subject: "Settings that Consul ignores",
@@ -205,7 +208,7 @@ export const DIFFERENCES: readonly Difference[] = [
       "`RequestTimeout` of a resolver behind a router or splitter, empty header values, tracing to peers, HTTP/2 and keepalive to destinations, some TLS versions of gateways, a port in `Hosts` with SDS, the default of `MaxEjectionPercent` in ingress gateways, and fields of `UpstreamConfig` in blocks that a registration has too",
     rollcall: "applies them",
     reason: "The configuration asks for them",
-    remove: remove.ignoredSettings,
+    remove: outbound.ignoredSettings,
     lines: [
       /\/route\/timeout: missing → "[23]0s"/,
       /^mesh-gateway.*\.external\..*\/initial_fetch_timeout: missing/,
@@ -224,14 +227,14 @@ export const DIFFERENCES: readonly Difference[] = [
     rollcall: "use a route with a `runtime_fraction` for each service, and follow resolvers",
     reason: "Each service has its own filters",
     finding: "API gateways",
-    remove: remove.apiRules,
+    remove: outbound.apiRules,
   },
   {
     subject: "A cluster that several upstreams share, or that has a custom name",
     consul: "has the settings of a random upstream. Listeners keep the standard name",
     rollcall: "has the settings of the last upstream. Listeners use the custom name",
     reason: "The result must be stable, and work",
-    remove: remove.sharedClusters,
+    remove: outbound.sharedClusters,
     lines: [/\/cluster: ".*" → "(custom|central)-/],
   },
   {
@@ -240,7 +243,7 @@ export const DIFFERENCES: readonly Difference[] = [
     rollcall: "have empty ones. An exported service needs no instances of its own",
     reason: "Listeners stay the same when instances come and go",
     finding: "exported services",
-    remove: remove.emptyParts,
+    remove: outbound.emptyParts,
   },
   {
     subject: "`envoy_telemetry_collector_bind_socket_dir`",

@@ -143,6 +143,7 @@ export class MeshGroup implements AsyncDisposable {
       await send(agent, "PUT agent/service/register", service);
       undo.push([`PUT agent/service/deregister/${service.ID}`]);
     }
+    await this.#waitForCatalog(mesh.services.length);
     const names = new Map(this.#names);
     for (const name of [...SERVICES, EXTERNAL, ...DESTINATIONS]) {
       const { Chain } = await send(agent, `GET discovery-chain/${name}`);
@@ -172,16 +173,31 @@ export class MeshGroup implements AsyncDisposable {
         for (const [, client] of clients) client[Symbol.dispose]();
         session.destroy();
         for (const [line, body] of undo.toReversed()) await send(agent, line, body);
+        await this.#waitForCatalog(0);
       },
     };
+  }
+
+  /** Waits until the catalog has this many services of the agent, besides `consul`. */
+  async #waitForCatalog(count: number): Promise<void> {
+    const read = () => send(this.#local, "GET catalog/node-services/dc1");
+    await eventually(`${count} services`, read, ({ Services }) => Services.length === count + 1);
   }
 
   async #bootstrap(id: string): Promise<Json> {
     const { address, implementation } = this.#local;
     const { stdout, stderr } = await run([
-      ...["env", "SINK_URL=udp://127.0.0.2:8125", "HOST_IP=127.0.0.3", PROGRAMS[implementation]],
-      ...["connect", "envoy", "-bootstrap", `-proxy-id=${id}`, "-admin-bind=127.0.0.1:19000"],
-      ...[`-http-addr=${address}:8500`, `-grpc-addr=${address}:8502`],
+      "env",
+      "SINK_URL=udp://127.0.0.2:8125",
+      "HOST_IP=127.0.0.3",
+      PROGRAMS[implementation],
+      "connect",
+      "envoy",
+      "-bootstrap",
+      `-proxy-id=${id}`,
+      "-admin-bind=127.0.0.1:19000",
+      `-http-addr=${address}:8500`,
+      `-grpc-addr=${address}:8502`,
     ]);
     return stdout === "" ? { error: stderr } : JSON.parse(stdout);
   }

@@ -13,6 +13,7 @@ import { snakeCaseOf } from "./choices.ts";
 import { hasAliases, randomMesh } from "./random-mesh.ts";
 
 const MESHES = Array.from({ length: 300 }, (_, seed) => randomMesh(seed));
+const PROXY = ConnectProxyConfig as FieldSchema;
 
 /** Fields that are left out, as `RECORD.FIELD`. */
 const OMITTED = [
@@ -71,9 +72,9 @@ test("generates each field and each alias in config entries that servers accept,
     const stored = new EntryList();
     for (const { entry, body } of entries) {
       if (stored.put(body as object).status !== 200) continue;
-      addUsed(CONFIG_ENTRIES[entry.Kind as ConfigEntryKind], body, used);
+      addUsed(CONFIG_ENTRIES[entry.Kind as ConfigEntryKind] as FieldSchema, body, used);
     }
-    for (const service of services) addUsed(ConnectProxyConfig, service["Proxy"], used);
+    for (const service of services) addUsed(PROXY, service["Proxy"], used);
   }
   // The controller writes the first, and Consul 1.16 lacks the second.
   const {
@@ -82,8 +83,10 @@ test("generates each field and each alias in config entries that servers accept,
     ...kinds
   } = CONFIG_ENTRIES;
   const wanted = [
-    ...Object.entries(kinds).flatMap(([kind, schema]) => spellingsOf(schema, hasAliases(kind))),
-    ...spellingsOf(ConnectProxyConfig, true),
+    ...Object.entries(kinds).flatMap(([kind, schema]) =>
+      spellingsOf(schema as FieldSchema, hasAliases(kind)),
+    ),
+    ...spellingsOf(PROXY, true),
   ];
   expect(wanted.length).toBeGreaterThan(500);
   expect([...new Set(wanted)].filter((spelling) => !used.has(spelling))).toEqual([]);

@@ -157,7 +157,7 @@ function withSidecar(random: Choices, Name: string, at: number, query: string): 
       Address,
       Port: 20_000,
       Proxy: {
-        ...(random.chance(0.3) ? (inSnakeCase(Proxy) as object) : Proxy),
+        ...(random.chance(0.3) ? inSnakeCase(Proxy) : Proxy),
         // Their fields have no aliases in a registration.
         [random.oneOf("AccessLogs", "access_logs")]: random.maybe(0.1, accessLogs(random)),
         [random.oneOf("TransparentProxy", "transparent_proxy")]: TransparentProxy,

@@ -158,6 +158,10 @@ test("a sidecar has Consul's names of statistics and clusters", async () => {
   ]);
 });
 
+test("a mesh gateway reaches a service that has only a sidecar in the catalog", async () => {
+  expect((await configure(gateway("mesh-gateway"))).healthy("cache.")).toEqual(["10.0.0.2"]);
+});
+
 test("a mesh gateway has Consul's names of statistics", async () => {
   const { listeners } = await configure(gateway("mesh-gateway"));
   expect(listeners.match(/mesh_gateway_[\w.]+/g)).toEqual([

@@ -118,14 +118,14 @@ function mergeUpstream(
   };
 }
 
-/** Merges maps in depth. Lists are not merged. As in Consul, a default also replaces 0, false and "". */
-function merge(own: Settings | null, defaults: Settings | null): Settings | null {
+/** Merges maps in depth. Lists are not merged. As in Consul, a default also replaces 0, false and "", but not inside a block. */
+function merge(own: Settings | null, defaults: Settings | null, isBlock = false): Settings | null {
   if (defaults === null || Object.keys(defaults).length === 0) return own;
   const merged: Record<string, unknown> = { ...defaults, ...own };
   for (const [key, value] of Object.entries(own ?? {})) {
     const other = defaults[key];
-    if (isMap(value) && isMap(other)) merged[key] = merge(value, other);
-    else if (!value && other !== undefined) merged[key] = other;
+    if (isMap(value) && isMap(other)) merged[key] = merge(value, other, true);
+    else if (!isBlock && !value && other !== undefined) merged[key] = other;
   }
   return merged;
 }

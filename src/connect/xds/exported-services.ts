@@ -46,7 +46,7 @@ export function exportResources(gateway: ProxySnapshot): ExportResources {
 /** Without HTTP, the connection has the TLS of the client. */
 function clustersOf(gateway: ProxySnapshot, service: ExportedService): readonly TypedMessage[] {
   const clusters = upstreamClusters(gateway, service.upstream);
-  return isHttp(service) ? clusters : clusters.map(({ transport_socket: _, ...plain }) => plain);
+  return isHttp(service) ? clusters : clusters.map(({ transport_socket: _tls, ...plain }) => plain);
 }
 
 /** Each peer has its own chain, which trusts only its authorities. */

@@ -1,0 +1,172 @@
+/** For the rows of differences.ts about inbound traffic, extensions and failures: each function makes both sides equal in the respect of its row. */
+import {
+  clustersIn,
+  clustersOfBoth,
+  deleteExtra,
+  deleteFilters,
+  deleteWhere,
+  endpointsOf,
+  entriesOf,
+  findEntry,
+  forBoth,
+  proxyOf,
+  serviceOf,
+  type Pair,
+} from "./resource-pair.ts";
+import { forEachObject, type Json } from "./xds-client.ts";
+
+const FAILURES =
+  /RDS is not compatible|cluster name is required|failed to get HTTP connection manager|grpc: panic|provider specified in intention|unexpected splitter destination/;
+
+export function failures(pair: Pair): void {
+  if (!FAILURES.test(pair.consul.error ?? "") || pair.rollcall.error) return;
+  [pair.consul, pair.rollcall] = [0, 1].map(() => ({ listeners: {}, clusters: {} }));
+}
+
+export function callerIdentity({ consul, rollcall }: Pair): void {
+  forEachObject([consul.listeners, rollcall.listeners], ({ http_filters }) =>
+    deleteFilters(
+      http_filters,
+      (type, { name }) => type === "header_to_metadata" || name === "caller-identity",
+    ),
+  );
+}
+
+export function hiddenCertificates(pair: Pair): void {
+  forBoth(pair, (consul, rollcall) => {
+    if (!rollcall.http_filters?.header_mutation || consul.forward_client_cert_details) return;
+    delete rollcall.forward_client_cert_details;
+    deleteFilters(rollcall.http_filters, (type) => type === "header_mutation");
+    for (const { http_filters } of [consul, rollcall]) {
+      deleteWhere(http_filters.rbac?.decisions, (client) => client.endsWith("through a gateway"));
+    }
+  });
+}
+
+/** Consul lets an intention from a source to `*` override one from `*` to the service. */
+export function precedenceOfWildcards(pair: Pair): void {
+  const sourcesOf = (service: string): readonly string[] =>
+    (findEntry(pair, "service-intentions", service)?.Sources ?? []).map(
+      ({ Name, Peer }: Json) => `${Name}${Peer ? " of the peer" : ""}`,
+    );
+  forBoth(pair, (consul, rollcall, path) => {
+    if (!consul.decisions || !rollcall.decisions) return;
+    const own = sourcesOf(serviceOf(path) || pair.id.charAt(0));
+    const isOverridden = (client: string): boolean => {
+      const source = client.replace(/ (in dc2|through a gateway)$|, which.*/, "").toLowerCase();
+      return (
+        sourcesOf("*").includes(source) &&
+        !own.includes(source) &&
+        own.includes(source.replace(/^\w+/, "*"))
+      );
+    };
+    for (const { decisions } of [consul, rollcall]) deleteWhere(decisions, isOverridden);
+  });
+}
+
+export function caseOfSources(pair: Pair): void {
+  forBoth(pair, ({ decisions }, rollcall) => {
+    if (decisions?.A && rollcall.decisions) decisions.A = structuredClone(decisions.a);
+  });
+}
+
+/** Rollcall may only deny more, and not a request with all tokens. */
+export function requiredTokens(pair: Pair): void {
+  forBoth(pair, (consul, rollcall, path) => {
+    if (!consul.decisions || !rollcall.decisions) return;
+    const service = /([a-z])\.default\.dc1/.exec(path)?.[1] ?? pair.id.charAt(0);
+    const entry = findEntry(pair, "service-intentions", service);
+    if (!JSON.stringify(entry ?? {}).includes('"Providers"')) return;
+    for (const [client, byToken] of entriesOf(consul.decisions)) {
+      for (const [token, signs] of entriesOf(byToken)) {
+        if (token === "all tokens" && path.includes("http_filters")) continue;
+        const own: string = rollcall.decisions[client][token];
+        byToken[token] = signs.replace(/\+/g, (_: string, at: number) => own[at]);
+      }
+    }
+  });
+}
+
+/** The fields that the patches of random-settings.ts change. */
+const PATCHED =
+  `respect_dns_ttl upstream_connection_options circuit_breakers policy per_connection_buffer_limit_bytes
+  most_specific_header_mutations_wins`.split(/\s+/);
+
+export function extensions(pair: Pair): void {
+  const { consul, rollcall, mesh, id } = pair;
+  const deletePatches = (part: Json): void =>
+    forEachObject(part, (one) => deleteWhere(one, (field) => PATCHED.includes(field)));
+  if (proxyOf(pair).EnvoyExtensions) {
+    for (const proxy of [consul, rollcall]) {
+      deletePatches(proxy);
+      deleteWhere(proxy.clusters, (name) => name.startsWith("local_ext_authz"));
+      forEachObject(proxy.listeners, ({ filters, http_filters }) =>
+        deleteFilters(filters ?? http_filters, (type) => /^(lua|ext_authz)/.test(type)),
+      );
+    }
+  }
+  const ofEntries = mesh.entries
+    .filter(({ entry }) => ["global", id.charAt(0)].includes(entry.Name))
+    .map(({ entry }) => entry["EnvoyExtensions"]);
+  if (!JSON.stringify(ofEntries).includes('"Services"')) return;
+  for (const { listeners, clusters } of [consul, rollcall]) {
+    for (const [name, one] of entriesOf({ ...listeners, ...clusters })) {
+      if (/[\da-f]{8}~|\.external\.|\?peer=|^custom-|^central-/.test(name)) deletePatches(one);
+    }
+  }
+}
+
+export function exposedPaths(pair: Pair): void {
+  const { consul, rollcall } = pair;
+  for (const [name, listener] of entriesOf(consul.listeners)) {
+    const own = rollcall.listeners[name];
+    if (!name.startsWith("exposed_path") || own === undefined) continue;
+    deleteExtra(own.filter_chains, listener.filter_chains, (key) => /=(127\.0\.9\.|::1)/.test(key));
+    if (JSON.stringify(pair.mesh).includes("envoy_local_cluster_json")) {
+      deleteExtra(rollcall.clusters, consul.clusters, (cluster) => clustersIn(own).has(cluster));
+    }
+    deleteExtra(listener, own, (field) => PATCHED.includes(field));
+    forEachObject(listener, (one) =>
+      deleteFilters(one.http_filters, (type) => type.startsWith("lua")),
+    );
+  }
+  // The paths to the port of the service, or to one port of its socket, can have different protocols.
+  const isOwnPort = (name = ""): boolean => name.startsWith("exposed_cluster_8080");
+  if (
+    ![...clustersIn(rollcall.listeners)].some((name) => isOwnPort(name) && !consul.clusters[name])
+  )
+    return;
+  for (const { listeners, clusters } of [consul, rollcall]) {
+    deleteWhere(clusters, isOwnPort);
+    forEachObject(listeners, (one) => {
+      if (isOwnPort(one.cluster)) one.cluster = "local_app";
+    });
+  }
+}
+
+export function terminatingNames(pair: Pair): void {
+  for (const [name, cluster, own] of clustersOfBoth(pair)) {
+    const isGateway = (address: string): boolean => /^127\.0\.8\.\d:8443/.test(address);
+    const resolver = findEntry(pair, "service-resolver", /(\w)\.default\./.exec(name)?.[1] ?? "");
+    if (resolver?.Subsets) deleteExtra(endpointsOf(own), endpointsOf(cluster), isGateway);
+  }
+  if (pair.id !== "terminating-gateway") return;
+  forBoth(pair, (consul, rollcall) => {
+    if (consul.trusted_ca && rollcall.custom_validator_config) {
+      delete consul.trusted_ca;
+      delete rollcall.custom_validator_config;
+    }
+    if (consul.decisions && findEntry(pair, "exported-services", "default")) {
+      for (const one of [consul, rollcall])
+        deleteWhere(one.decisions, (name) => /^. of the peer$/.test(name));
+    }
+    const [theirs, ours] = [consul.filter_chains, rollcall.filter_chains];
+    if (theirs === undefined) return;
+    for (const chains of [theirs, ours]) delete chains["port=any"];
+    deleteWhere(ours, (key) => key.includes(".external."));
+    const external = "port=any server_names=outside.example";
+    if (ours[external])
+      ours[`port=any server_names=${[...clustersIn(ours[external])][0]}`] = ours[external];
+    delete ours[external];
+  });
+}

@@ -1,0 +1,121 @@
+/**
+ * Gives Consul 1.16.4 and Rollcall the same random meshes, and compares the resources of their proxies and their bootstrap files.
+ * `FULL_SIZE=1` compares 1,000 meshes, and `PART=1/4` a quarter of them. With `RECORD=1` the test writes what Consul has sent to its
+ * recording, which is needed after each change of the generators.
+ */
+import { createHash } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
+import { expect, test } from "vitest";
+import { eventually, IS_FULL_SIZE } from "../../harness/index.ts";
+import { unlistedDifferences } from "./compare.ts";
+import { DIFFERENCES, type Difference } from "./differences.ts";
+import { MeshGroup, type AppliedMesh, type Observation } from "./mesh-group.ts";
+import { MESHES_PER_GROUP, randomMesh, type RandomMesh } from "./random-mesh.ts";
+
+const RECORDING = new URL("../../testdata/xds-1.16.json.br", import.meta.url);
+const [PART = 1, PARTS = 1] = (process.env["PART"] ?? "1/1").split("/").map(Number);
+/** The seeds of two groups: the first allows connections by default. Together they need each row of differences.ts. */
+const RECORDED = [
+  [0, 1, 3, 4, 5, 7, 10, 16, 17, 20, 31],
+  [50, 51, 54, 57, 61, 63, 69, 70],
+];
+/** Each bootstrap file needs a process. */
+const BOOTSTRAPS_PER_GROUP = 5;
+/** Consul collects changes for 200 ms. Until it has been silent for longer, its resources can be incomplete. */
+const CONSUL_QUIET_MS = 500;
+
+type Recording = Record<number, { readonly input: string; readonly observation: Observation }>;
+
+const seedsOf = (group: number): readonly number[] =>
+  Array.from({ length: MESHES_PER_GROUP }, (_, at) => group * MESHES_PER_GROUP + at);
+const hasBootstrap = (seed: number): boolean => seed % MESHES_PER_GROUP < BOOTSTRAPS_PER_GROUP;
+
+const digestOf = (mesh: RandomMesh): string =>
+  createHash("sha256")
+    .update(JSON.stringify(mesh).replace(/"-----BEGIN [^"]*"/g, ""))
+    .digest("hex")
+    .slice(0, 8);
+
+/** Waits until only listed differences remain, and returns what Consul has sent by then. */
+async function waitUntilEqual(
+  mesh: RandomMesh,
+  readConsul: () => Observation | undefined,
+  rollcall: AppliedMesh,
+  used: Set<Difference>,
+): Promise<Observation> {
+  let theirs: Observation | undefined;
+  const compare = async (): Promise<readonly string[]> => {
+    theirs = readConsul();
+    const ours = theirs && rollcall.observe();
+    return theirs && ours ? unlistedDifferences(mesh, theirs, ours, used) : ["no resources yet"];
+  };
+  await eventually(`equal resources in mesh ${mesh.seed}`, compare, ({ length }) => length === 0);
+  return theirs as Observation;
+}
+
+const GROUPS = IS_FULL_SIZE ? Array.from({ length: 20 }, (_, at) => seedsOf(at)) : RECORDED;
+
+test(
+  "proxies get the resources of Consul 1.16",
+  { tags: ["consul-1_16"], timeout: 7_200_000 },
+  async () => {
+    const recording: Recording = {};
+    for (const [group, seeds] of GROUPS.entries()) {
+      if (group % PARTS !== PART - 1) continue;
+      await using consul = await MeshGroup.start("consul-1.16", group);
+      await using rollcall = await MeshGroup.start("rollcall", group);
+      for (const seed of seeds) {
+        const mesh = randomMesh(seed);
+        await using theirs = await consul.apply(mesh, hasBootstrap(seed));
+        await using ours = await rollcall.apply(mesh, hasBootstrap(seed));
+        const readConsul = () =>
+          theirs.quietMs() > CONSUL_QUIET_MS ? theirs.observe() : undefined;
+        const observation = await waitUntilEqual(mesh, readConsul, ours, new Set(DIFFERENCES));
+        if (!IS_FULL_SIZE) recording[seed] = { input: digestOf(mesh), observation };
+      }
+    }
+    if (process.env["RECORD"] === "1")
+      writeFileSync(RECORDING, brotliCompressSync(JSON.stringify(recording)));
+  },
+);
+
+test("proxies get the recorded resources of Consul 1.16", async () => {
+  const recording = JSON.parse(
+    brotliDecompressSync(readFileSync(RECORDING)).toString(),
+  ) as Recording;
+  const used = new Set<Difference>();
+  for (const [group, seeds] of RECORDED.entries()) {
+    await using rollcall = await MeshGroup.start("rollcall", group);
+    for (const seed of seeds) {
+      const mesh = randomMesh(seed);
+      const { input, observation } = recording[seed] ?? {};
+      expect(digestOf(mesh), "the generators have changed: run the test with RECORD=1").toBe(input);
+      await using ours = await rollcall.apply(mesh, hasBootstrap(seed));
+      await waitUntilEqual(mesh, () => observation, ours, used);
+    }
+  }
+  expect(DIFFERENCES.filter((row) => !used.has(row)).map(({ subject }) => subject)).toEqual([]);
+});
+
+test("docs/envoy-differences.md shows the list, which has at most 25 rows", async () => {
+  expect(DIFFERENCES.length).toBeLessThanOrEqual(25);
+  const rows = DIFFERENCES.map(({ subject, consul, rollcall, reason, finding = "" }) =>
+    `| ${[subject, consul, rollcall, reason, finding].join(" | ")} |`.replace("|  |", "| |"),
+  );
+  const page = `# Differences in Envoy's configuration
+
+<!-- Generated from interop/mesh/xds-comparison/differences.ts: run xds-comparison.test.ts beside it with -u. -->
+
+Envoy gets the same listeners, routes, clusters, endpoints and bootstrap file as from Consul 1.16.4, with the same names for statistics.
+A test gives both programs random registrations and config entries, and accepts only the differences below.
+
+With a row that has a finding, Envoy can pass traffic that it refuses with Consul. [\`migrate check\`](moving-from-consul.md) then names your settings
+under \`mesh-traffic\`.
+
+| | Consul | Rollcall | Reason | Finding |
+| --- | --- | --- | --- | --- |
+${rows.join("\n")}
+`;
+  await expect(page).toMatchFileSnapshot("../../../docs/envoy-differences.md");
+});

@@ -2,7 +2,6 @@
  * A table of the state store: records by primary key, with secondary indexes over the same records, and the numbers of records
  * with equal properties. Each write updates all of them. Keys and properties are pure functions of the record.
  */
-import { isDeepStrictEqual } from "node:util";
 import { joinKey } from "./keys.ts";
 import { OrderedMap, OrderedSet, type Compare, type KeyOrder } from "./ordered-map.ts";
 import { sizeOfKey, sizeOfRecord } from "./record-size.ts";
@@ -165,12 +164,12 @@ export class Table<R, I extends string = never> {
   }
 
   /** Builds the table again from its records, and returns the name of the first part that differs. For simulations. */
-  findMismatch(): string | undefined {
+  findMismatch(isEqual: (a: unknown, b: unknown) => boolean): string | undefined {
     const rebuilt = new Table(this.#schema);
     for (const record of this.#primary.values()) rebuilt.put(record);
     const expected = rebuilt.#parts();
     return Object.entries(this.#parts()).find(
-      ([name, part]) => !isDeepStrictEqual(part, expected[name]),
+      ([name, part]) => !isEqual(part, expected[name]),
     )?.[0];
   }
 

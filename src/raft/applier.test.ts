@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
+import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { Applier } from "./applier.ts";
 import { toWalEntry } from "./entry.ts";
+import { memorySnapshotStore } from "./snapshot-store.ts";
 import { memoryWal } from "./wal/index.ts";
 
 test.each([
@@ -26,4 +28,27 @@ test.each([
   expect(applied).toHaveLength(portion);
   await clock.until(applier.waitForIndex(40));
   expect(applied).toEqual(indexes);
+});
+
+test("rejects a read that waits for an entry that cannot be applied", async () => {
+  const { clock, scheduler } = simPlatform({ seed: 1 });
+  const wal = memoryWal();
+  await wal.append([toWalEntry({ index: 1, term: 1, type: "command", data: Uint8Array.of(0) })]);
+  const apply = (): never => {
+    throw new RangeError("Array buffer allocation failed");
+  };
+  const options = {
+    scheduler,
+    wal,
+    snapshots: memorySnapshotStore(),
+    stateMachine: { apply, reset: () => {} },
+    logger: noLogger,
+    skipped: new Set(),
+    beforeRebuild: async () => {},
+    onChange: () => {},
+  };
+  const applier = new Applier(options as never, { index: 0, term: 0 });
+  const reading = applier.waitForIndex(1);
+  applier.commit(1);
+  await expect(clock.until(reading)).rejects.toMatchObject({ reason: "notLeader" });
 });

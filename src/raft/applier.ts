@@ -142,6 +142,10 @@ export class Applier<Result> {
     if (this.#stopReason !== undefined) return;
     this.#stopReason = error;
     this.rejectPending("stopped");
+    this.#rejectWaiters(error);
+  }
+
+  #rejectWaiters(error: Error): void {
     for (const { reject } of this.#waiters) reject(error);
     this.#waiters = [];
   }
@@ -234,6 +238,7 @@ export class Applier<Result> {
     const next = isRepeated ? "applying no further entries" : "rebuilding the state";
     const stack = error instanceof Error ? error.stack : messageOf(error);
     logger.error(`failed to apply a log entry; ${next}`, { index, error: stack });
+    this.#rejectWaiters(new RaftError("notLeader"));
     onChange();
   }
 

@@ -58,7 +58,7 @@ export function faultOfResponse(core: Terms, response: Response): string | undef
  *   addresses are translated between the servers, and prove nothing.
  * - A leader refuses it. It learns of a newer leader from the responses of its followers.
  */
-export function faultOfOrigin(core: CoreState, request: Request): string | undefined {
+export function faultOfOrigin(core: Readonly<CoreState>, request: Request): string | undefined {
   const { isForeign = false, kind, term } = request;
   const changesNothing = kind === "preVote" || (kind !== "timeoutNow" && term < core.term);
   if (!isForeign || changesNothing) return undefined;

@@ -20,7 +20,7 @@ import {
   type StoredSnapshot,
 } from "./api.ts";
 import { Applier, READ_BYTES_MAX } from "./applier.ts";
-import { faultOfResponse, isTermExhausted } from "./check-message.ts";
+import { faultOfOrigin, faultOfResponse, isTermExhausted } from "./check-message.ts";
 import { serverOf, type Change, type Configuration, type ServerId } from "./configuration.ts";
 import { RaftCore } from "./core.ts";
 import { DiskWriter } from "./disk-writer.ts";
@@ -220,7 +220,7 @@ class RaftServer<Result> implements Raft<Result> {
       if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
       // The request was meant for the previous owner of this address, so it must not be answered.
       if (senderOf(request) === options.id) return Promise.reject(new RaftError("notLeader"));
-      this.#tracker.onRequest(request);
+      if (faultOfOrigin(core.state, request) === undefined) this.#tracker.onRequest(request);
       return new Promise((resolve, reject) => {
         const rpc = this.#nextRpc++;
         this.#pendingRpcs.set(rpc, { resolve, reject, body });

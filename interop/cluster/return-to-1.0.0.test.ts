@@ -20,7 +20,7 @@ const FLAGS = [
 ];
 
 test(
-  "a server returns to 1.0.0 after a clean stop, and is upgraded again",
+  "a server returns to 1.0.0 after a clean stop and after a crash, and is upgraded again",
   { tags: ["previous-release", "long"] },
   async () => {
     const release = await buildRelease(COMMIT);
@@ -59,5 +59,8 @@ test(
     await restart("SIGTERM", release, "second");
     await write("third");
     await restart("SIGKILL", ROLLCALL, "third");
+    await write("fourth");
+    await restart("SIGKILL", release, "fourth");
+    await restart("SIGKILL", ROLLCALL, "fourth");
   },
 );

@@ -239,6 +239,30 @@ describe("a damaged snapshot", () => {
   });
 });
 
+test("a single voter starts after the daily pass has covered the loss of its last entries", async () => {
+  const { cluster, leader } = await started("a", { verifyIntervalMs: 60_000 });
+  await cluster.write(10);
+  const block = { kind: "zeroed block", offset: 1024, sizeBytes: 1024 } as const;
+  leader.platform.disk.damage(leader.file(".wal"), block);
+  await cluster.run(60_000);
+  await cluster.until(leader.stop());
+  await cluster.until(leader.start());
+  await cluster.expectRepaired();
+});
+
+test("a request from a foreign address does not change the condition of the leader", async () => {
+  const { cluster, leader, f } = await started();
+  const { term } = leader.raft.status;
+  const heartbeat = { previousIndex: 0, previousTerm: 0, entries: [], commitIndex: 0 };
+  const forged = { ...heartbeat, term, leader: f.id, readIndex: 1000, isForeign: true };
+  for (let count = 0; count < 3; count += 1) {
+    const responding = leader.handler?.({ kind: "appendEntries", ...forged }, undefined);
+    await expect(responding).rejects.toThrow("not from the address");
+    await cluster.run(2000);
+  }
+  expect(leader.raft.condition.kind).toBe("current");
+});
+
 describe.for([
   { kind: "truncation", sizeBytes: 4096 },
   { kind: "zeroed block", offset: 4096, sizeBytes: 4096 },

@@ -10,7 +10,7 @@
 import { RollcallError } from "../../errors/index.ts";
 import type { Disk, DiskFile, Logger } from "../../platform/index.ts";
 import { TermIndex } from "./log-index.ts";
-import type { Extent } from "./manifest.ts";
+import { MARKER_NAME, type Extent } from "./manifest.ts";
 import type { FoundSegments } from "./segment-chain.ts";
 import {
   HEADER_BYTES,
@@ -68,7 +68,7 @@ async function recover(
   let isAppendable = true;
   for (const [at, { name, path, file, header }] of current.entries()) {
     const segment = new Segment({ path, file, header });
-    const lastIndex = current[at + 1]?.header.previousIndex;
+    const { previousIndex: lastIndex, previousTerm: lastTerm = 0 } = current[at + 1]?.header ?? {};
     checkGap((lastIndex ?? 0) - segment.firstIndex, path);
     const bytes = await file.read(0, file.sizeBytes);
     const scan = scanSegment(bytes, {
@@ -81,7 +81,10 @@ async function recover(
     scan.offsets.forEach((offset, i) => {
       if (offset === 0) damaged.push(segment.firstIndex + i);
       segment.push(offset);
-      terms.push(scan.terms[i] ?? 0);
+      // A last entry without a term would mean that the end of the log is unknown.
+      const headerTerm = segment.firstIndex + i === lastIndex ? lastTerm : 0;
+      const term = scan.terms[i] ?? 0;
+      terms.push(term === 0 ? headerTerm : term);
     });
     segment.end = scan.end;
     segments.push(segment);
@@ -118,7 +121,7 @@ async function findSegments(
   const first = extent.segments.findIndex((name) => names.includes(name));
   for (const name of [...new Set([...names, ...extent.segments.slice(first)])].sort()) {
     const path = `${directory}/${name}`;
-    if (name.endsWith(".tmp")) await disk.remove(path);
+    if (name.endsWith(".tmp") && name !== MARKER_NAME) await disk.remove(path);
     const named = parseSegmentName(name);
     if (named === undefined) continue;
     const file = await disk.open(path, { syncsEachWrite: true });

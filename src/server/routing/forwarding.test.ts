@@ -14,7 +14,10 @@ const NO_LOCAL_READS = {
 };
 
 /** A follower that has applied fewer entries than its leader. Both answer with their names. */
-function follower(callRemote?: (...call: unknown[]) => Promise<never>) {
+function follower(
+  callRemote?: (...call: unknown[]) => Promise<never>,
+  localReads: Parameters<typeof forwardingDelegate>[0]["localReads"] = NO_LOCAL_READS,
+) {
   const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const state = {
     isLeader: false,
@@ -37,7 +40,7 @@ function follower(callRemote?: (...call: unknown[]) => Promise<never>) {
     }) as unknown as Consensus,
     answersLocally: SERVER_RULES.answersLocally,
     local: { call: async () => answerOf("own", state.appliedIndex) },
-    localReads: NO_LOCAL_READS,
+    localReads,
     leader: () => state.leader,
     callRemote: callRemote ?? (async () => answerOf("leader's", 10)),
     isReady: () => state.isLeader,
@@ -215,4 +218,14 @@ test("an index that a client has chosen does not make a follower forward later q
   );
   state.stateAgeMs = 0;
   expect(await query()).toEqual(["own"]);
+});
+
+test("forwards a read if a repair empties the store after the read index", async () => {
+  const { clock, state, delegate } = follower(undefined, {
+    prepare: () => Promise.resolve(true),
+    call: () => Promise.reject(new Error("read from an empty store")),
+  });
+  const read = delegate.call("Catalog.ListNodes", { ...DEFAULT_QUERY, NodeMetaFilters: {} });
+  state.condition = { kind: "damaged", hasState: false };
+  expect((await clock.until(read)).value.Nodes).toEqual(["leader's"]);
 });

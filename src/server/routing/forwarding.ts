@@ -99,7 +99,13 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     const preparing = localReads.prepare(method, Consistency);
     if (preparing === undefined) return callLeader.call(method, args, options);
     return preparing.then((isCurrent) => {
-      const call = () => (isCurrent ? localReads : callLeader).call(method, args, options);
+      // A repair can begin during the waits.
+      const call = () =>
+        (isCurrent && consensus.condition.hasState ? localReads : callLeader).call(
+          method,
+          args,
+          options,
+        );
       // All reads of one read index continue together.
       const turn = scheduler.yield(priorityOf(method), clientOfToken(Token), options.signal);
       return turn === undefined ? call() : turn.then(call);

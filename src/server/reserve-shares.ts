@@ -21,6 +21,11 @@ export class ReserveShares {
   /** By key, or by ID of the session. */
   readonly #charges = new Map<string, Charge>();
   readonly #bytesByWriter = new Map<string, number>();
+  #totalBytes = 0;
+
+  get totalBytes(): number {
+    return this.#totalBytes;
+  }
 
   bytesOf(writer: string): number {
     return this.#bytesByWriter.get(writer) ?? 0;
@@ -32,6 +37,7 @@ export class ReserveShares {
     this.#refund(name);
     this.#charges.set(name, { writer, baseBytes, bytes });
     this.#bytesByWriter.set(writer, this.bytesOf(writer) + bytes);
+    this.#totalBytes += bytes;
   }
 
   /** Refunds those of the records that do not exist. */
@@ -51,12 +57,14 @@ export class ReserveShares {
     if (this.#charges.size === 0) return;
     this.#charges.clear();
     this.#bytesByWriter.clear();
+    this.#totalBytes = 0;
   }
 
   #refund(name: string): void {
     const charge = this.#charges.get(name);
     if (charge === undefined) return;
     this.#charges.delete(name);
+    this.#totalBytes -= charge.bytes;
     const bytes = this.bytesOf(charge.writer) - charge.bytes;
     if (bytes > 0) this.#bytesByWriter.set(charge.writer, bytes);
     else this.#bytesByWriter.delete(charge.writer);

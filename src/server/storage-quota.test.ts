@@ -373,6 +373,14 @@ test("without tokens, each top-level folder has a share of the reserve", async (
   await expectCoordination(parts, "");
 });
 
+test("many writers that lock their short keys exceed the quota only a little", async () => {
+  const { store, settings, apply } = fullStorage();
+  settings.quotaBytes = QUOTA_BYTES;
+  const count = await repeatUntilFull((i) => apply(kvs("set", `${i}/key`, valueOf(1))));
+  for (let i = 0; i < count; i += 1) await apply(lockOf(`${i}/key`, 256)).catch(() => {});
+  expect(store.sizeBytes / QUOTA_BYTES).toBeLessThan(1.06);
+});
+
 test("sessions and locks that have ended, or were never acquired, use up no share", async () => {
   const { apply } = await fullOfKeys();
   for (let i = 0; i < 200; i += 1) {

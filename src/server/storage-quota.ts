@@ -32,6 +32,8 @@ const RESTORE_FACTOR = 1.1;
 const DATA_SHARE = 0.9;
 /** Each writer can acquire and release about 50 known keys beyond its share. */
 const HANDOVER_BYTES = 16_384;
+/** All writers together stop here, since their number has no limit. A leader that finds a larger state accepts an overdraft. */
+const HANDOVER_FACTOR = 1.05;
 /** A leader accepts restrictions of this part of the quota beyond the quota, and at least a few dozen. */
 const OVERDRAFT_SHARE = 0.01;
 const OVERDRAFT_MIN_BYTES = 65_536;
@@ -124,8 +126,15 @@ export class StorageQuota {
         !record || this.#shares.bytesOf(writerOf(token, record)) + bytes <= shareBytes,
     );
     if (use === "data" || !isWithinShare) return false;
-    if (use === "handover" || bytes <= this.#freeBytes) return true;
+    if (bytes <= this.#freeBytes) return true;
     const maxBytes = Math.max(OVERDRAFT_SHARE * this.quotaBytes, OVERDRAFT_MIN_BYTES);
+    if (use === "handover") {
+      const sizeBytes = this.#sizeBytes + this.#pendingGrowthBytes + bytes;
+      return (
+        sizeBytes <= HANDOVER_FACTOR * this.quotaBytes ||
+        this.#shares.totalBytes + bytes <= maxBytes
+      );
+    }
     return use === "restriction" && this.#overdraftBytes + bytes <= maxBytes;
   }
 

@@ -29,6 +29,10 @@ export function startEnvoy(
     "--concurrency",
     "1",
     ...(drainTimeS === "default" ? [] : ["--drain-time-s", String(drainTimeS)]),
+    // With a drain time, Consul leaves hot restarts enabled, and only one such Envoy can run on a machine.
+    ...(implementation === "consul-1.16" && drainTimeS !== "default"
+      ? ["--disable-hot-restart"]
+      : []),
     ...envoyFlags,
   ]);
 }

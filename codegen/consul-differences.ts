@@ -34,7 +34,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       "Rollcall has more endpoints and parameters, the header `X-Rollcall-Fence`, and more gossip tags. [HTTP API](http-api.md) describes them",
     reason: "Its own features",
     http: [
-      /^only Rollcall has \w+ \/(debug\/pprof|v1\/(openapi|watch\/|connect\/troubleshoot|acl\/(explain|record|oidc)))/,
+      /^only Rollcall has \w+ \/(debug\/pprof|v1\/(openapi|agent\/ready|watch\/|connect\/troubleshoot|acl\/(explain|record|oidc)))/,
       /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup|storage)|internal\/ui\/(summary|changes|agent))/,
       /\/v1\/(kv|health)\/.* with (explain|count|versions|fence|ttl)=/,
       /x-rollcall-fence: missing/,

@@ -93,3 +93,25 @@ test("an invalid custom cluster of the service itself has no endpoint", async ()
   expect([...lastOf(agent).cluster.keys()]).toEqual(["local_app"]);
   expect(textOf(lastOf(agent).cluster, "local_app")).not.toContain("10.1.1.1");
 });
+
+const hashingBy = (policy: object) => ({
+  LoadBalancer: { Policy: "maglev", HashPolicies: [policy] },
+});
+
+test.each<[string, object, object?]>([
+  ["a hash policy without a field", hashingBy({ Terminal: true })],
+  ["a line break in the name of a header", hashingBy({ Field: "header", FieldValue: "a\nb" })],
+  ["the longest timeout", { RequestTimeout: "2562047h47m16s" }, { RequestTimeout: "2500000h" }],
+])(
+  "the listener of a terminating gateway does not get %s, which Envoy refuses",
+  async (_, refused, accepted = {}) => {
+    using agent = await agentWithSubsets("terminating-gateway", []);
+    agent.connect();
+    const listenerWith = async (settings: object) => {
+      await agent.write({ Kind: "service-resolver", Name: "api", ...settings });
+      await agent.upstreams();
+      return lastOf(agent).listener;
+    };
+    expect(await listenerWith(refused)).toEqual(await listenerWith(accepted));
+  },
+);

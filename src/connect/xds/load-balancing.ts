@@ -24,11 +24,15 @@ type HashPolicy = NonNullable<LoadBalancer["HashPolicies"]>[number];
 
 /** Returns the settings of a route: what the requests to one instance have in common. */
 export function hashing(balancer: LoadBalancer | null | undefined): Message {
-  const policies = balancer?.HashPolicies ?? [];
+  const policies = (balancer?.HashPolicies ?? []).filter(isUsable);
   if (policies.length === 0) return {};
   const hash_policy = policies.map((policy) => ({ ...hashOf(policy), terminal: policy.Terminal }));
   return { hash_policy };
 }
+
+/** Envoy would refuse the listener or the routes that a gateway has for all of its services. */
+const isUsable = ({ SourceIP, FieldValue: name }: HashPolicy): boolean =>
+  SourceIP || (name !== "" && !["\0", "\r", "\n"].some((char) => name.includes(char)));
 
 function hashOf({ Field, FieldValue: name, SourceIP, CookieConfig }: HashPolicy): Message {
   if (SourceIP) return { connection_properties: { source_ip: true } };

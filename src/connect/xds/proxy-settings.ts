@@ -72,9 +72,12 @@ const withSnakeCase = oncePer((block: object): Config =>
   ),
 );
 
+/** 285 years. Envoy refuses the longest duration of Go. */
+const DURATION_MAX_MS = 9e12;
+
 /** Returns a number of milliseconds as the duration of a protobuf message. */
 export const milliseconds = (ms: number): string =>
-  `${(ms / 1000).toFixed(9).replace(/\.?0+$/, "")}s`;
+  `${(Math.min(ms, DURATION_MAX_MS) / 1000).toFixed(9).replace(/\.?0+$/, "")}s`;
 
 /** Returns a duration in nanoseconds, or as Go's text, as that of a protobuf message. */
 export function durationIn(config: Config, key: string): string | undefined {

@@ -60,3 +60,13 @@ test("starts a new generation if a source loses the access that it has just got"
   const wider = nextGeneration(first, { ...access, isAllowedByDefault: true });
   expect(nextGeneration(wider, access).id).not.toBe(first.id);
 });
+
+test("starts a new generation if the default policy denies the requests that no permission matches", () => {
+  const intentions = [
+    { SourceName: "a", Action: "", Permissions: [{ Action: "deny", HTTP: { PathPrefix: "/a" } }] },
+    { SourceName: "*", Action: "deny" },
+  ] as const;
+  const access = { intentions, isAllowedByDefault: true, trustDomain: "t" };
+  const first = nextGeneration(undefined, access);
+  expect(nextGeneration(first, { ...access, isAllowedByDefault: false }).id).not.toBe(first.id);
+});

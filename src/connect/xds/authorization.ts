@@ -186,14 +186,20 @@ function requestMatcher(http: HttpPermission): Message {
 /** Returns a text that differs if a source has another access. */
 export const describeAccess = (access: Access): string =>
   JSON.stringify(
-    [...intentionsByOrigin(access)].map(([origin, all]) => [origin, [...accessBySource(all)]]),
+    [...intentionsByOrigin(access)].map(([origin, all]) => [
+      origin,
+      [...accessBySource(all, access)],
+    ]),
   );
 
 /** Reports whether a source may have lost a part of its access. */
 export function losesAccess(before: Access, after: Access): boolean {
   const current = intentionsByOrigin(after);
   return [...intentionsByOrigin(before)].some(([origin, old]) =>
-    losesAccessOfOrigin(accessBySource(old), accessBySource(current.get(origin) ?? [])),
+    losesAccessOfOrigin(
+      accessBySource(old, before),
+      accessBySource(current.get(origin) ?? [], after),
+    ),
   );
 }
 
@@ -210,10 +216,12 @@ function losesAccessOfOrigin(old: AccessBySource, current: AccessBySource): bool
   });
 }
 
-const accessBySource = (intentions: readonly SourceIntention[]): AccessBySource =>
-  new Map(intentions.map((one) => [foldCase(one.SourceName), accessOf(one)]));
+const accessBySource = (intentions: readonly SourceIntention[], access: Access): AccessBySource =>
+  new Map(intentions.map((one) => [foldCase(one.SourceName), accessOf(one, access)]));
 
-function accessOf({ Action, Permissions, JWT = null }: SourceIntention): string {
-  if (!Permissions?.length && Action !== "allow") return "none";
-  return Permissions?.length || requiresJwt({ JWT }) ? JSON.stringify([Permissions, JWT]) : "all";
+function accessOf({ Action, Permissions, JWT = null }: SourceIntention, access: Access): string {
+  // The default policy decides about the requests that no permission matches.
+  if (Permissions?.length) return JSON.stringify([Permissions, JWT, access.isAllowedByDefault]);
+  if (Action !== "allow") return "none";
+  return requiresJwt({ JWT }) ? JSON.stringify(JWT) : "all";
 }

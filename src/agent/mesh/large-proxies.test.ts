@@ -66,6 +66,28 @@ test("keeps the services of a proxy whose subsets repeat the same instances too 
   expect(listenerOf(-1)).not.toEqual(listenerOf(0));
 });
 
+test("removes the replaced inbound listeners of a proxy whose services do not fit", async () => {
+  using agent = await agentWithSubsets("connect-proxy", [""], SMALL_BUDGET_BYTES);
+  const Upstreams = [upstreamTo("db", 9001)];
+  const listenersWith = async (proxy: Parameters<typeof sidecarOf>[1]) => {
+    const service = sidecarOf("web", { Upstreams, ...proxy });
+    agent.state.putService(service, { token: "", origin: "api" });
+    agent.state.markConfigured(service.ID);
+    await agent.upstreams();
+    return [...(agent.received.at(-1)?.listener.keys() ?? [])];
+  };
+  agent.connect();
+  const path = { Path: "/admin", ListenerPort: 1, LocalPathPort: 2, Protocol: "http" };
+  const Expose = { Checks: false, Paths: [{ ...path, ParsedFromCheck: false }] };
+  expect(await listenersWith({ Expose })).toHaveLength(3);
+  await agent.register(largeInstance(1_000_000));
+  await agent.upstreams();
+  expect([...agent.exceeded]).toEqual(["memory_mesh"]);
+  const custom = { "@type": "type.googleapis.com/envoy.config.listener.v3.Listener", name: "mine" };
+  const Config = { envoy_public_listener_json: JSON.stringify(custom) };
+  expect(await listenersWith({ Config })).toEqual(["mine", "db:127.0.0.1:9001"]);
+});
+
 test("keeps the services of a proxy whose routes repeat a large setting", async () => {
   using agent = await agentWithSubsets("connect-proxy", [""], SMALL_BUDGET_BYTES);
   const HashPolicies = [{ Field: "header", FieldValue: "x".repeat(7000) }];

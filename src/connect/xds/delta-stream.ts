@@ -22,6 +22,8 @@ export interface Resource {
   readonly bytes: Uint8Array;
   /** Name of the resource that Envoy deletes when it receives this one. */
   readonly child?: { readonly type: ResourceType; readonly name: string };
+  /** Set for the listeners of a sidecar that lead to its upstreams. */
+  readonly isOutbound?: boolean;
 }
 
 /** In the order in which they are sent. */

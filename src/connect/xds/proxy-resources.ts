@@ -10,6 +10,7 @@ import { encodeInSteps, hashInSteps, type Steps } from "./encode-in-steps.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
 import { authorizersOf } from "./envoy-extensions.ts";
 import { exposedPaths } from "./exposed-paths.ts";
+import { directionOfListener } from "./extension.ts";
 import { publicListener, upstreamListener, upstreamName } from "./listeners.ts";
 import type { ResourceMessages, TypedMessage } from "./messages.ts";
 import { outboundResources } from "./outbound-listener.ts";
@@ -134,7 +135,7 @@ export function* encodeOwnResources(
         extension: identities.flatMap(authorizationConfigs),
       }),
     },
-    undefined,
+    previous,
     onInvalid,
   );
   if (previous === undefined) return own;
@@ -143,9 +144,13 @@ export function* encodeOwnResources(
   if (service.Kind !== "connect-proxy") return kept;
   // A new public listener closes the connections of denied sources. It can need new clusters.
   const add = (type: ResourceType): Resources => new Map([...previous[type], ...own[type]]);
+  // An inbound listener that was removed or replaced must not stay open.
+  const outbound = [...previous.listener].filter(
+    ([name, { isOutbound }]) => isOutbound && !own.listener.has(name),
+  );
   return {
     ...kept,
-    listener: add("listener"),
+    listener: new Map([...own.listener, ...outbound]),
     cluster: add("cluster"),
     endpoints: add("endpoints"),
   };
@@ -185,7 +190,7 @@ function* encodeAll(
   onInvalid = rethrow,
 ): Steps<Resources> {
   const resources = new Map<string, Resource>();
-  for (const message of messages) {
+  for (const [index, message] of messages.entries()) {
     const name = resourceName(message);
     const hash = createHash("sha256");
     yield* hashInSteps(hash, message);
@@ -193,8 +198,10 @@ function* encodeAll(
     const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);
     // Envoy deletes the endpoints of a cluster when the cluster changes.
     const child = type === "cluster" ? { child: { type: "endpoints", name } as const } : {};
+    const isOutbound = type === "listener" && directionOfListener(message, index) === "outbound";
+    const notes = { ...child, ...(isOutbound && { isOutbound }) };
     try {
-      resources.set(name, known ?? { version, bytes: yield* encodeInSteps(message), ...child });
+      resources.set(name, known ?? { version, bytes: yield* encodeInSteps(message), ...notes });
     } catch (error) {
       onInvalid(error);
       // Previous rules could allow more. Without rules, Envoy denies everything.

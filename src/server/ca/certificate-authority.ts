@@ -101,6 +101,11 @@ export class CertificateAuthority {
         await this.#update(() => true).catch(() => Promise.reject(error as Error));
         return this.#signLeaf(request, id);
       });
+      if (isExternal) {
+        const dnsNames = this.#hostsInSubject(issued.CertPEM);
+        this.#refuseServerNames(id, dnsNames);
+        authorize(id, { uris: request.uris, dnsNames, ipAddresses: [] });
+      }
       const index = await this.#state.nextLeafIndex(this.#options.datacenter);
       return { ...issued, CreateIndex: index, ModifyIndex: index };
     });
@@ -167,12 +172,6 @@ export class CertificateAuthority {
         "the CA provider signed with an unknown intermediate: each datacenter needs its own IntermediatePKIPath",
       );
     }
-    // Vault copies the subject of a request, and TLS clients can accept its common name.
-    const commonNames = (leaf.subject || "").split("\n").filter((line) => line.startsWith("CN="));
-    this.#refuseServerNames(
-      id,
-      commonNames.map((line) => line.slice("CN=".length)),
-    );
     return {
       ...ZERO_ISSUED_CERTIFICATE,
       SerialNumber: leaf.serialNumber.toLowerCase().replace(/(..)(?!$)/g, "$1:"),
@@ -205,6 +204,15 @@ export class CertificateAuthority {
     }
     this.#refuseServerNames(id, dnsNames);
     return { ...id, trustDomain };
+  }
+
+  /** Vault copies the subject of a request, and TLS clients can accept its common name. Older agents of Consul send one that no host has. */
+  #hostsInSubject(pem: string): readonly string[] {
+    const ofConsul = `.svc.default.${this.#state.trustDomain.slice(0, 8)}.consul`;
+    return (new X509Certificate(pem).subject || "")
+      .split("\n")
+      .filter((line) => line.startsWith("CN=") && !line.endsWith(ofConsul))
+      .map((line) => line.slice("CN=".length));
   }
 
   /** Only a server gets the name by which peers know it. */

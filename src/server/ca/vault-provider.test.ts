@@ -146,6 +146,28 @@ test("makes a new intermediate the default after half of the lifetime, and delet
   await maintenance;
 });
 
+test.each([
+  ["db.ingress.consul", ["db.ingress.consul"]],
+  [`web.svc.default.${TRUST_DOMAIN.slice(0, 8)}.consul`, []],
+])(
+  "authorizes the common name %s, which Vault copies, as the hosts %j",
+  async (commonName, expected) => {
+    const { authority, clock, issuers, on } = await setUp({ Token: "t" });
+    on("PUT", "dc1/sign/leaf-cert", (sent) => {
+      const request = readCertificateRequest(bodyOf(sent)["csr"] ?? "");
+      const issue = { serialNumber: 1, nowMs: clock.wallMs(), lifetimeMs: HOUR_MS };
+      return {
+        data: { certificate: issueIntermediate(issuers.get("i1") as Signer, request, issue) },
+      };
+    });
+    const csr = createCertificateRequest({ commonName, uris: [serviceUri("web")] }, newKey());
+    const hosts: string[] = [];
+    const issued = authority.sign(csr, (_, { dnsNames }) => void hosts.push(...dnsNames));
+    await Promise.all([issued, clock.run(1000)]);
+    expect(hosts).toEqual(expected);
+  },
+);
+
 const LOST_KEY = "error fetching CA certificate: stored CA information not able to be parsed";
 
 test.each([

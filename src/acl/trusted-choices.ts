@@ -123,8 +123,8 @@ const SETTINGS: Readonly<Record<string, Row<unknown>>> = {
   // Envoy appends a chosen text to this file.
   "AccessLogs.Path": {
     needs: "mesh",
-    service: ({ Proxy }) => logFileOf(Proxy),
-    entry: (entry) => ("AccessLogs" in entry ? logFileOf(entry) : []),
+    service: ({ Proxy }) => [Proxy?.AccessLogs.Path || false],
+    entry: (entry) => [("AccessLogs" in entry && entry.AccessLogs?.Path) || false],
   },
   // Peers dial these addresses. In other clusters, schedulers register mesh gateways with only `service:write`.
   "mesh-gateway": {
@@ -142,11 +142,6 @@ const SETTINGS: Readonly<Record<string, Row<unknown>>> = {
 
 const extensionsOf = (owner: Pick<ConnectProxyConfig, "EnvoyExtensions"> | null): unknown[] =>
   (owner?.EnvoyExtensions ?? []).map(({ Name, Arguments }) => [Name, Arguments ?? {}]);
-
-const logFileOf = (owner: Pick<ConnectProxyConfig, "AccessLogs"> | null): unknown[] => {
-  const { Path = "", TextFormat, JSONFormat } = owner?.AccessLogs ?? {};
-  return Path === "" ? [] : [[Path, TextFormat, JSONFormat]];
-};
 
 /** Proxies ignore the case of keys. Templates of bootstrap files insert the other `envoy_*` values, in which a quote starts JSON. */
 const envoyJsonIn = (config: ConnectProxyConfig["Config"] | undefined): unknown[] =>

@@ -165,6 +165,16 @@ test("an agent writes the settings of config entries to the catalog with the tok
   expect(await inCatalog(proxyOf("merged", lua("central")), tokens.web)).toBe("ok");
 });
 
+test("an agent writes a proxy with its own format for the log file of proxy-defaults to the catalog", async () => {
+  await cluster.json("PUT", "config", { Kind: "proxy-defaults", ...logFile("/a") });
+  const AccessLogs = { Enabled: true, TextFormat: "%START_TIME%" };
+  expect(await WAYS["agent"]?.("format", { AccessLogs }, tokens.web)).toBe("ok");
+  const path = 'catalog/service/web-sidecar-proxy?filter=ServiceID=="format"';
+  expect(await cluster.json("GET", encodeURI(path))).toMatchObject([
+    { ServiceProxy: { AccessLogs: { ...AccessLogs, Path: "/a" } } },
+  ]);
+});
+
 test.each([
   { Kind: "mesh", Name: "mesh", Peering: { PeerThroughMeshGateways: true } },
   {

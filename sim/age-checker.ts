@@ -48,7 +48,7 @@ export class AgeChecker {
     const missing = this.#writes.find((write) => write.index > index);
     let currentAtMs = askedAtMs - ageMs;
     if (missing === undefined || missing.atMs >= currentAtMs - toleranceMs) return;
-    for (let hop = 0; hop < HOPS; hop += 1) currentAtMs = this.#sentAt(currentAtMs, toleranceMs);
+    for (let hop = 0; hop < HOPS; hop += 1) currentAtMs -= this.#delayMs(currentAtMs, toleranceMs);
     if (missing.atMs >= currentAtMs - toleranceMs) return;
     this.#violation ??=
       `understated age: ${source} claims ${Math.round(ageMs)} ms at ${Math.round(askedAtMs - 1_000_000)} ms, ` +
@@ -60,10 +60,10 @@ export class AgeChecker {
     if (this.#violation !== undefined) throw new Violation(this.#violation);
   }
 
-  /** Returns when the oldest of the segments was sent that arrived around this time. */
-  #sentAt(timeMs: number, aroundMs: number): number {
+  /** Returns the longest travel time of the segments that arrived around this time. */
+  #delayMs(timeMs: number, aroundMs: number): number {
     return this.#segments
       .filter(({ arrivedAtMs }) => Math.abs(arrivedAtMs - timeMs) <= aroundMs)
-      .reduce((oldestMs, { sentAtMs }) => Math.min(oldestMs, sentAtMs), timeMs);
+      .reduce((longestMs, one) => Math.max(longestMs, one.arrivedAtMs - one.sentAtMs), 0);
   }
 }

@@ -75,6 +75,7 @@ export class SimServer {
   readonly #options: ServerOptions;
   #lifetime = new ProcessLifetime();
   #running: Running | undefined;
+  #listener: AsyncDisposable | undefined;
   #stall: string | undefined;
   logger: Logger = noLogger;
   readonly applyFaults = new ApplyFaults<Entry>();
@@ -205,7 +206,9 @@ export class SimServer {
         dial,
       }),
     );
-    scope.use(
+    // The disposal of a crashed server can wait for its disk forever.
+    void this.#listener?.[Symbol.asyncDispose]();
+    this.#listener = scope.use(
       await platform.network.listen({ host, port: PORT }, (stream) => {
         // The first byte of a connection selects the protocol.
         stream.once("readable", () => {

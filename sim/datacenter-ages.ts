@@ -5,11 +5,13 @@ import { AgeChecker } from "./age-checker.ts";
 import type { Datacenter } from "./datacenter.ts";
 import type { Applied } from "./datacenter-stores.ts";
 import { httpClient } from "./http-client.ts";
+import { pick } from "./pick.ts";
 import type { SimAgent } from "./simulated-agent.ts";
 
 /** A node without an agent, so that only this client changes its service. */
 export const EXTERNAL_NODE = "external";
 const SERVICE = "aged";
+const MODES = ["stale", "cached", "cached&stale"];
 const INTERVAL_MS = 700;
 const REQUEST_TIMEOUT_MS = 3000;
 
@@ -56,8 +58,10 @@ export class AgeClients {
   async #read(agent: SimAgent, ownHost: string): Promise<void> {
     const { world, clock } = this.#datacenter;
     const send = httpClient(world, ownHost);
+    // Other reads can make a client agent change its server, which also renews its cache.
+    const ofClient = this.#random.chance(0.5) ? MODES : ["cached&stale"];
     while (await this.#continues()) {
-      const mode = !agent.isServer && this.#random.chance(0.5) ? "cached" : "stale";
+      const mode = agent.isServer ? "stale" : pick(this.#random, ofClient);
       const askedAtMs = clock.now();
       const path = `/v1/catalog/service/${SERVICE}?${mode}`;
       const response = await send({ host: agent.host, path, timeoutMs: REQUEST_TIMEOUT_MS });

@@ -130,6 +130,27 @@ export const DATACENTER_MUTANTS: readonly DatacenterMutant[] = [
     },
     mutation: reconcilesWithoutLeadership,
   },
+  {
+    name: "a server that is cut off does not tell its blocking queries",
+    seed: 1,
+    expected: /^understated age: \?cached/,
+    swarm: {
+      hasDamage: true,
+      serverCount: 1,
+      replicaCount: 2,
+      clientCount: 3,
+      raftMultiplier: 1,
+      lossRatio: 0,
+      faults: ["port cut"],
+      faultIntervalMs: 10_000,
+      faultsMs: 40_000,
+      faultMaxMs: 120_000,
+      kvClientCount: 0,
+      lockClientCount: 0,
+      watcherCount: 0,
+    },
+    mutation: () => ({ wakesQueries: false }),
+  },
 ];
 
 export async function datacenterViolationOf(

@@ -116,6 +116,7 @@ export class DatacenterNemesis extends Nemesis<FaultKind, SimAgent> {
   /** Cuts Raft and RPC between the target and one or all servers, in one direction or both. Gossip continues. */
   #cutPort(target: SimAgent): void {
     const others = this.#datacenter.servers.filter((server) => server !== target);
+    if (others.length === 0) return;
     const cutOff = this.random.chance(0.7) ? others : [pick(this.random, others)];
     const [own, hosts] = [[target.host], cutOff.map(({ host }) => host)];
     const direction = pick(this.random, ["to", "from", "to and from", "to and from"]);

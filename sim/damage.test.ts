@@ -1,12 +1,13 @@
 // Servers that are damaged or stalled; `npm run sim -- --damage` and `--damaged-datacenters` for more.
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { SimRandom } from "../src/platform/sim/index.ts";
 import { runDamagedCluster } from "./cluster-run.ts";
+import type { SimServer } from "./cluster-server.ts";
 import { drawDamageSwarm } from "./cluster-swarm.ts";
 import { Cluster } from "./cluster.ts";
 import { runDamagedDatacenter } from "./datacenter-run.ts";
 import { Invariants } from "./invariants.ts";
-import { History } from "./registers.ts";
+import { encodeCommand, History } from "./registers.ts";
 import { testSeeds } from "./seed-tests.ts";
 
 testSeeds(
@@ -35,13 +36,38 @@ testSeeds(
   },
 );
 
-test("a new leader reports the age of its state until it has applied its first entry", async () => {
-  const swarm = { ...drawDamageSwarm(new SimRandom(1)), serverCount: 3, nonvoterCount: 0 };
+const SWARM = { ...drawDamageSwarm(new SimRandom(1)), serverCount: 3, nonvoterCount: 0 };
+
+async function startCluster(): Promise<Cluster> {
+  const swarm = { ...SWARM, snapshotThreshold: 1000 };
   const [invariants, history] = [new Invariants(), new History()];
   const cluster = new Cluster({ seed: "1", swarm, invariants, history, mutation: {} });
+  onTestFinished(() => cluster.stop());
+  await cluster.clock.until(cluster.start());
+  await cluster.clock.run(3000);
+  return cluster;
+}
+
+test("a server whose rebuild fails at an earlier entry has no state", async () => {
+  const { clock, leader, servers } = await startCluster();
+  const follower = servers.find((server) => server !== leader) as SimServer;
+  const write = async (value: string): Promise<void> => {
+    void leader?.raft?.apply(encodeCommand({ id: value, key: "k", call: { kind: "set", value } }));
+    await clock.run(500);
+  };
+  await write("first");
+  const { stateIndex } = follower;
+  follower.applyFaults.add("once");
+  follower.applyFaults.add("once", ({ index }) => index === stateIndex);
+  await write("second");
+  expect(follower.raft?.condition).toMatchObject({ kind: "damaged", hasState: false });
+  await clock.run(10_000);
+  expect([follower.isCurrent, follower.registers.read("k")]).toEqual([true, "second"]);
+});
+
+test("a new leader reports the age of its state until it has applied its first entry", async () => {
+  const cluster = await startCluster();
   const { clock, servers } = cluster;
-  await clock.until(cluster.start());
-  await clock.run(3000);
   cluster.leader?.crash();
   const agesMs: (number | undefined)[] = [];
   for (const { raft } of servers) {
@@ -50,9 +76,8 @@ test("a new leader reports the age of its state until it has applied its first e
     });
   }
   await clock.run(5000);
-  expect(agesMs[0]).toBeGreaterThan(swarm.heartbeatTimeoutMs / 2);
+  expect(agesMs[0]).toBeGreaterThan(SWARM.heartbeatTimeoutMs / 2);
   expect(cluster.leader?.raft?.stateAgeMs).toBe(0);
-  await cluster.stop();
 });
 
 test("a server that has discarded its state accepts a snapshot on a new connection", async () => {

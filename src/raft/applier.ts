@@ -72,6 +72,8 @@ export class Applier<Result> {
   #snapshot: PendingSnapshot | undefined;
   #failure: ApplyFailure | undefined;
   #needsRebuild = false;
+  /** The highest applied index before an exception. A rebuild can fail at an earlier entry. */
+  #rebuildTo: Index = 0;
   #isRunning = false;
   #idle: Promise<void> = Promise.resolve();
   #stopReason: Error | undefined;
@@ -98,7 +100,7 @@ export class Applier<Result> {
 
   /** False from an exception until the state before its entry is rebuilt. */
   get hasState(): boolean {
-    return !this.#needsRebuild && this.#applied.index + 1 >= (this.#failure?.index ?? 0);
+    return !this.#needsRebuild && this.#applied.index >= this.#rebuildTo;
   }
 
   get #lastToApply(): Index {
@@ -235,6 +237,7 @@ export class Applier<Result> {
     const isRepeated = this.#failure !== undefined;
     this.#failure = { index, isRepeated };
     this.#needsRebuild = true;
+    this.#rebuildTo = Math.max(this.#rebuildTo, index - 1);
     const next = isRepeated ? "applying no further entries" : "rebuilding the state";
     const stack = error instanceof Error ? error.stack : messageOf(error);
     logger.error(`failed to apply a log entry; ${next}`, { index, error: stack });

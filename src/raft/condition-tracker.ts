@@ -107,10 +107,16 @@ export class ConditionTracker {
 
   onRole(role: Role): void {
     const { core, applier } = this.#parts;
-    const { ledUntil, commitIndex } = core.state;
+    const { ledUntil, commitIndex, log } = core.state;
     if (ledUntil > this.#ledUntil) {
       this.#ledUntil = ledUntil;
-      this.#catchUp.confirm(commitIndex, ledUntil, applier.applied.index);
+      // A leader acknowledges a write only after it has applied it. The next committed entry may never apply.
+      const { index, term } = applier.applied;
+      this.#catchUp.confirm(
+        term === log.termAt(commitIndex) ? index : commitIndex,
+        ledUntil,
+        index,
+      );
     }
     if (role !== "preCandidate" && role !== "candidate") return;
     this.#hasCampaigned = true;

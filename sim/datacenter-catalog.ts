@@ -26,8 +26,8 @@ const LEADER_SETTLED_MS = 1000;
 const APPLIED_MAX = 200;
 
 export class CatalogChecker {
-  /** Whether the only copy of an agent's registration was damaged. */
-  mayLoseServices: (agent: SimAgent) => boolean = () => false;
+  /** Whether a file of an agent was damaged, whose path matches. */
+  hasDamaged: (agent: SimAgent, path: RegExp) => boolean = () => false;
   readonly #datacenter: Datacenter;
   readonly #random: SimRandom;
   readonly #send: SendHttp;
@@ -66,6 +66,9 @@ export class CatalogChecker {
       return CheckID === SERF_HEALTH && Status === "critical";
     });
     if (!isCritical) return;
+    // A client agent that has lost its ID returns with a new one, which can only replace a failed node.
+    const client = this.#datacenter.agents.find(({ name, isServer }) => name === Node && !isServer);
+    if (client !== undefined && this.hasDamaged(client, /node-id/)) return;
     const leader = this.#settledLeader();
     const nowMs = this.#datacenter.clock.now();
     // While nothing is committed, the command waits in the log.
@@ -144,7 +147,7 @@ export class CatalogChecker {
       return "there is no response";
     const ports = Object.values(services).map(({ ID, Port }) => [ID, Port] as const);
     const lost = this.#registrar?.findLost(agent, new Map(ports));
-    if (lost !== undefined && !this.mayLoseServices(agent)) return lost;
+    if (lost !== undefined && !this.hasDamaged(agent, /\/services\//)) return lost;
     const own = describe(Object.values(services), Object.values(checks));
     const catalog = describe(Object.values(registered.Services), catalogChecks);
     return own === catalog ? undefined : `${name} has ${own}, the catalog ${catalog}`;

@@ -208,7 +208,7 @@ class DatacenterScenario {
     if (this.#swarm.hasDamage === true) this.#ages = new AgeClients(this.#datacenter, fork("ages"));
     const nemesis = new DatacenterNemesis(this.#datacenter, this.#swarm, fork("nemesis"));
     this.#nemesis = nemesis;
-    this.#catalog.mayLoseServices = (agent) => nemesis.hasDamaged(agent, /\/services\//);
+    this.#catalog.hasDamaged = (agent, path) => nemesis.hasDamaged(agent, path);
     await this.#advance(this.#swarm.faultsMs);
     this.#nemesis.stop();
     await this.#advance(SETTLING_MS);

@@ -82,6 +82,6 @@ test.for(ALL_DAMAGES)(
     // Only the end of the log has no second copy.
     expect(isRunning, server.output).toBe(file !== "segment");
     if (isRunning) await expectAllKeys();
-    else expect(server.output).toContain("rollcall recover");
+    else expect(server.output).toContain("a backup on an empty data directory");
   },
 );

@@ -36,9 +36,19 @@ export function handOver(core: CoreState): void {
   if (leadership === undefined || core.impairment === undefined) return;
   if (core.refusal !== undefined || now < leadership.handOverAt) return;
   const to = successorOf(core, leadership, RECOVERY_TIMEOUTS * options.electionTimeoutMs);
-  if (to === undefined) return;
+  if (to === undefined || !canElectAnother(core, leadership)) return;
   leadership.handOverAt = now + RETRY_TIMEOUTS * options.electionTimeoutMs;
   onTransfer(core, NO_CALL, to);
+}
+
+/** A leader whose writes wait cannot store a vote. It still confirms reads, which is better than no leader. */
+function canElectAnother(core: CoreState, { progress }: Leadership): boolean {
+  const { now, options, unsynced } = core;
+  const canVote = (id: ServerId): boolean =>
+    id === options.id
+      ? unsynced.length === 0
+      : now - (progress.get(id)?.answeredAt ?? -Infinity) < options.leaseTimeoutMs;
+  return core.quorumValue((id) => Number(canVote(id))) === 1;
 }
 
 /** Steps down at once, since this state must answer nothing. A successor saves the others their election timeout. */

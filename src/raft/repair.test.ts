@@ -388,6 +388,15 @@ describe("a hung disk", () => {
     await cluster.expectRepaired();
   });
 
+  test("leaves the lead where it is if the others are no majority", async () => {
+    const { cluster, leader, g } = await started();
+    await cluster.until(g.stop());
+    leader.platform.disk.hang();
+    leader.raft.apply(Buffer.from("waits")).catch(() => undefined);
+    await cluster.run(20_000);
+    expect([cluster.leader?.id, leader.raft.condition.kind]).toEqual([leader.id, "stalled"]);
+  });
+
   test("of a follower shows in the age of its state", async () => {
     const { cluster, f } = await started();
     const hang = f.platform.disk.hang();

@@ -72,7 +72,7 @@ export async function readStoredLog(
     const { reason } = loss;
     const latest = configurationEntries.at(-1);
     const configuration = (latest && configurationOf(latest)) ?? meta.configuration;
-    requireOtherVoters(storage, voters ?? votersOf(configuration).map(({ id }) => id), reason);
+    requireOtherVoters(storage, voters ?? votersOf(configuration).map(({ id }) => id), loss);
     logger.error("the log is damaged; replicating it again from the other servers", { reason });
     const known = mark ?? NO_DAMAGE;
     mark = { ...known, reason, lost: latestOf(known.lost, loss.lost) };
@@ -128,12 +128,17 @@ export function missingEntries(snapshotIndex: Index, wal: Wal): string | undefin
   return `entries ${snapshotIndex + 1} to ${wal.firstIndex - 1} are neither in a snapshot nor in the log`;
 }
 
-function requireOtherVoters({ id }: LogStorage, voters: readonly ServerId[], reason: string): void {
+function requireOtherVoters(
+  { id }: LogStorage,
+  voters: readonly ServerId[],
+  { reason, from }: Loss,
+): void {
   if (voters.join() !== id) return;
+  const first =
+    from === undefined ? "Restore" : 'Run "rollcall recover" to keep what is readable, or restore';
   throw new RollcallError(
     "disk/failed",
-    `${reason}, and no other server has a copy. Run "rollcall recover" to keep what is readable, ` +
-      "or restore a backup on an empty data directory",
+    `${reason}, and no other server has a copy. ${first} a backup on an empty data directory`,
   );
 }
 

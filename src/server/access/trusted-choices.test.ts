@@ -5,6 +5,7 @@ import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { zeroValue, AclToken } from "../../model/index.ts";
 import { requestFor, serviceUri, TRUST_DOMAIN } from "../ca/testkit.ts";
 import { peeringWorld, ROOT, type TestCluster } from "../peering/testkit.ts";
+import { query } from "../endpoints/testkit.ts";
 import { aclUnderTest } from "./testkit.ts";
 
 const { clock, start } = peeringWorld();
@@ -202,6 +203,8 @@ test("the certificate of a service has host names and addresses only for a gatew
   const ServiceIdentities = [{ ServiceName: "web", Datacenters: null }];
   const ACLToken = { ...zeroValue(AclToken), ServiceIdentities };
   const { SecretID } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
+  // The key of the CA is created on another thread, and virtual time would pass meanwhile.
+  await acl.delegate.call("ConnectCA.Roots", query({}));
   const sign = (names: object, Token = SecretID): Promise<string> => {
     const CSR = requestFor({ uris: [serviceUri("web")], ...names });
     const signed = acl.delegate.call("ConnectCA.Sign", { Datacenter: "", CSR, Token });
@@ -212,9 +215,14 @@ test("the certificate of a service has host names and addresses only for a gatew
   for (const names of [ingress, { ipAddresses: ["127.0.0.1"] }])
     expect(await sign(names)).toContain(`lacks permission 'mesh:write' on "DNS and IP names"`);
   expect(await sign(ingress, acl.managementSecret)).toBe("ok");
-  const Entry = decodeConfigEntry('{"Kind": "ingress-gateway", "Name": "web"}');
-  await acl.call("ConfigEntry.Apply", { Op: "upsert", Entry });
-  expect(await sign(ingress)).toBe("ok");
+  for (const [Name, expected] of [
+    ["WEB", "lacks permission"],
+    ["web", "ok"],
+  ]) {
+    const Entry = decodeConfigEntry(JSON.stringify({ Kind: "ingress-gateway", Name }));
+    await acl.call("ConfigEntry.Apply", { Op: "upsert", Entry });
+    expect(await sign(ingress)).toContain(expected);
+  }
   for (const host of ["server", "*"]) {
     const dnsNames = [`${host}.dc1.peering.${TRUST_DOMAIN}`];
     expect(await sign({ dnsNames })).toContain("must not have the name of a server");

@@ -22,9 +22,12 @@ async function nameAuthorizer(
   const caller = acl === undefined ? ANYONE : await acl.tokens.resolve(token);
   return (id, { dnsNames, ipAddresses }) => {
     const { find } = store.view().configEntries;
+    // Entries are found in any case, but permissions distinguish the cases.
     const isGateway =
       id.kind === "service" &&
-      (find("ingress-gateway", id.service) ?? find("api-gateway", id.service)) !== undefined;
+      [find("ingress-gateway", id.service), find("api-gateway", id.service)].some(
+        (entry) => entry?.Name === id.service,
+      );
     requireChoices(caller, {
       certificate: { id, hosts: [...dnsNames, ...ipAddresses], isGateway },
     });

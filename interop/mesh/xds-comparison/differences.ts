@@ -240,7 +240,8 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     subject: "Services, gateways and listeners without instances or routes",
     consul: "mostly have no resources",
-    rollcall: "have empty ones. An exported service needs no instances of its own",
+    rollcall:
+      "have empty ones. Mesh gateways always reach and export a service that has only sidecars",
     reason: "Listeners stay the same when instances come and go",
     finding: "exported services",
     remove: outbound.emptyParts,

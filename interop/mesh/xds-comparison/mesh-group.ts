@@ -53,7 +53,7 @@ async function send(agent: AgentProcess, line: string, json?: unknown): Promise<
 
 class Refusal extends Error {}
 
-export const allowsByDefault = (group: number): boolean => group % 2 === 0;
+const allowsByDefault = (group: number): boolean => group % 2 === 0;
 
 export class MeshGroup implements AsyncDisposable {
   readonly #agents: readonly AgentProcess[];

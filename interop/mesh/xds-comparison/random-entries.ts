@@ -19,7 +19,7 @@ export interface Entry {
 
 /** They have the protocol of the mesh. Entries lead only to later ones, so that there are no cycles. */
 export const HTTP_SERVICES = ["a", "b", "c"];
-export const TCP_SERVICES = ["d", "e"];
+const TCP_SERVICES = ["d", "e"];
 export const SERVICES = [...HTTP_SERVICES, ...TCP_SERVICES];
 /** Has instances without sidecars. */
 export const EXTERNAL = "x";

@@ -10,6 +10,7 @@ import {
   sidecarSettings,
   upstreamConfig,
 } from "./random-settings.ts";
+import type { Json } from "./xds-client.ts";
 
 export interface Registration {
   readonly ID: string;
@@ -202,12 +203,19 @@ export function randomMesh(seed: number): RandomMesh {
   };
   const sidecars = [random.oneOf("a", "b"), random.oneOf("c", "d")];
   const withSidecars = sidecars.flatMap((name, at) => withSidecar(random, name, at, query.Name));
+  const defaults = entries.find(({ entry }) => entry.Kind === "proxy-defaults")?.entry;
+  // Consul adds an upstream to a transparent proxy with a mode for mesh gateways. Its catalog then refuses a gateway.
+  const reachesCatalog = ({ Proxy }: Json): boolean =>
+    defaults?.["Mode"] !== "transparent" || !(defaults["MeshGateway"] ?? Proxy.MeshGateway);
   return {
     seed,
     entries,
     nodes: randomCatalog(random, "local"),
     // The sidecars of Consul can miss a terminating gateway that is registered after them.
-    services: [...gateways.map((kind, at) => gateway(random, kind, at)), ...withSidecars],
+    services: [
+      ...gateways.map((kind, at) => gateway(random, kind, at)).filter(reachesCatalog),
+      ...withSidecars,
+    ],
     query,
   };
 }

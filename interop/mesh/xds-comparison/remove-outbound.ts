@@ -318,7 +318,11 @@ export function emptyParts(pair: Pair): void {
       isMissing(name) &&
       Object.keys(endpointsOf(one)).every((address) => address.startsWith("127.0.8.")),
   );
-  deleteExtra(rollcall.clusters, consul.clusters, (name) =>
-    /^server\.dc1\.consul$|\.external\./.test(name),
+  const hasOnlyProxies = (name: string): boolean =>
+    isMissing(name) && hasProxies(pair, serviceOf(name));
+  deleteExtra(
+    rollcall.clusters,
+    consul.clusters,
+    (name) => /^server\.dc1\.consul$|\.external\./.test(name) || hasOnlyProxies(name),
   );
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { ZERO_QUERY, type NetworkCoordinate, type PreparedQuery } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { endpointsUnderTest, query, registration, type EndpointsUnderTest } from "./testkit.ts";
@@ -82,6 +83,17 @@ describe("selects instances by", () => {
     await define(server, service);
     expect((await run(server)).sort()).toEqual(nodes);
   });
+});
+
+test("a query for the mesh returns the terminating gateways of the service", async () => {
+  const server = cluster();
+  const service = { Kind: "terminating-gateway", ID: "gateway", Service: "gateway" };
+  server.apply({ type: "Register", body: registration("node-6", { service }) });
+  const entry = { Kind: "terminating-gateway", Name: "gateway", Services: [{ Name: "web" }] };
+  const Entry = decodeConfigEntry(JSON.stringify(entry));
+  await server.delegate.call("ConfigEntry.Apply", { Datacenter: "", Op: "upsert", Entry });
+  await define(server, {});
+  expect(await run(server, { Connect: true })).toEqual(["6"]);
 });
 
 // Comparing each with each instance took minutes.

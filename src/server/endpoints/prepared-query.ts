@@ -34,6 +34,7 @@ import {
   type ReadView,
 } from "../state/index.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
+import { connectInstances } from "./gateway-services.ts";
 import { metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { InstanceJoin } from "./instance-join.ts";
 import { missingMeta, sortByDistance } from "./list-options.ts";
@@ -260,7 +261,7 @@ function instances(view: ReadView, wanted: ServiceQuery, connect: boolean): Chec
   // A query that a Consul server has stored must not return local instances in place of those of a sameness group.
   requireLocalScope({ SamenessGroup: wanted.SamenessGroup });
   const isMesh = wanted.Connect || connect;
-  const records = isMesh ? view.meshInstances(wanted.Service) : view.instances(wanted.Service);
+  const records = isMesh ? connectInstances(view, wanted.Service) : view.instances(wanted.Service);
   const join = new InstanceJoin(view);
   return records.flatMap((record) => {
     const found = join.get(record);

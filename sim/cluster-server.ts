@@ -43,7 +43,7 @@ export interface Mutation {
   readonly stateMachine?: (machine: StateMachine<RegisterResult>) => StateMachine<RegisterResult>;
 }
 
-export interface ServerOptions {
+interface ServerOptions {
   readonly name: string;
   readonly host: string;
   readonly platform: SimPlatform;

@@ -21,7 +21,7 @@ export const FAULTS = [
   "power cut",
 ] as const;
 /** Faults that leave a server alive, but wrong or stalled. */
-export const DAMAGE_FAULTS = [
+const DAMAGE_FAULTS = [
   "damaged file",
   "damaged file in an outage",
   "damaged file while a follower lags",

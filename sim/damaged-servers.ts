@@ -6,7 +6,7 @@ import { DAMAGE_KINDS, drawDamage, type SimRandom } from "../src/platform/sim/in
 import type { FaultTarget } from "./nemesis.ts";
 import { pick } from "./pick.ts";
 
-export interface DamageTarget extends FaultTarget {
+interface DamageTarget extends FaultTarget {
   readonly startCount: number;
   readonly isCurrent: boolean;
 }

@@ -188,6 +188,23 @@ const gateway = (random: Choices, Kind: string, at: number): Registration => ({
 /** Consul has no aliases for the entries of API gateways. */
 export const hasAliases = (kind: string): boolean => !/^api-|-route$|-certificate$/.test(kind);
 
+/** Consul panics if it merges the headers of nested splits, and only the overriding ones have `Add` or `Set`. */
+function crashesConsul({ Name, Splits = [] }: Json, all: readonly Json[]): boolean {
+  const innerOf = ({ Service, ServiceSubset }: Json): readonly Json[] =>
+    all.flatMap((one) =>
+      one.Name === Service && Service !== Name && !ServiceSubset ? (one.Splits ?? []) : [],
+    );
+  const lacksMap = (base: Json, override: Json): boolean =>
+    ["Add", "Set"].some((key) => base && override?.[key] && !base[key]);
+  return Splits.some((outer: Json) =>
+    innerOf(outer).some(
+      (inner) =>
+        lacksMap(outer.RequestHeaders, inner.RequestHeaders) ||
+        lacksMap(inner.ResponseHeaders, outer.ResponseHeaders),
+    ),
+  );
+}
+
 export function randomMesh(seed: number): RandomMesh {
   const random = new Choices(`mesh ${seed}`);
   const gateways = random.some(0.45, GATEWAYS);
@@ -209,7 +226,13 @@ export function randomMesh(seed: number): RandomMesh {
     defaults?.["Mode"] !== "transparent" || !(defaults["MeshGateway"] ?? Proxy.MeshGateway);
   return {
     seed,
-    entries,
+    entries: entries.filter(
+      ({ entry }) =>
+        !crashesConsul(
+          entry,
+          entries.map((one) => one.entry),
+        ),
+    ),
     nodes: randomCatalog(random, "local"),
     // The sidecars of Consul can miss a terminating gateway that is registered after them.
     services: [

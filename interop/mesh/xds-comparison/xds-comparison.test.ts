@@ -109,6 +109,7 @@ test("docs/envoy-differences.md shows the list, which has at most 25 rows", asyn
 
 Envoy gets the same listeners, routes, clusters, endpoints and bootstrap file as from Consul 1.16.4, with the same names for statistics.
 A test gives both programs random registrations and config entries, and accepts only the differences below.
+About 3 in 100 meshes of its full run still show others, such as with custom listeners, in load balancing for peers and redirects, and in timeouts of direct connections.
 
 With a row that has a finding, Envoy can pass traffic that it refuses with Consul. [\`migrate check\`](moving-from-consul.md) then names your settings
 under \`mesh-traffic\`.

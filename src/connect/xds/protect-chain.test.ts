@@ -211,6 +211,21 @@ test("protects the filters that a custom listener has for upgrades", () => {
   );
 });
 
+test("applies the RBAC rules in the routes of a custom listener, in addition to intentions", () => {
+  const rules = typed("envoy.extensions.filters.http.rbac.v3.RBACPerRoute", {
+    rbac: { rules: {} },
+  });
+  const host = { typed_per_filter_config: { "envoy.filters.http.rbac": rules } };
+  const chainFor = (routes: Message): string => {
+    const http = { stat_prefix: "custom", http_filters: [ROUTER], ...routes };
+    return custom("http", { filter_chains: [chainWith(typed(MANAGER, http))] })({});
+  };
+  const both = /"authorization-http".*"name":"envoy.filters.http.rbac".*"router"/;
+  expect(chainFor({ route_config: { virtual_hosts: [host] } })).toMatch(both);
+  expect(chainFor({ rds: { route_config_name: "elsewhere" } })).toMatch(both);
+  expect(chainFor({ route_config: {} })).not.toMatch(both);
+});
+
 test("a custom listener keeps its own settings, and shows no certificate unless it asks for it", () => {
   const { forward_client_cert_details: _, ...http } = OPEN_HTTP;
   const filter_chains = [{ ...chainWith(typed(MANAGER, http)), name: "mine" }];

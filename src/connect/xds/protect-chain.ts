@@ -56,6 +56,7 @@ function protectHttp(proxy: ProxySnapshot, clients: Clients, settings: Message):
   const header = certificateHeader(proxy, clients);
   const first = [
     ...(isAuthorized ? [...jwtFilters(proxy), authorizationFilter("http", proxy.identity)] : []),
+    ...(isAuthorized && clients.isCustom && mayHaveRouteRules(settings) ? [ROUTE_RULES] : []),
     ...(isSidecar(proxy) ? [callerIdentityFilter(proxy)] : []),
     ...header.filters,
   ];
@@ -68,6 +69,21 @@ function protectHttp(proxy: ProxySnapshot, clients: Clients, settings: Message):
       ...(isAuthorized && hasPermissions(proxy) && { merge_slashes: true }),
     },
   );
+}
+
+/**
+ * The routes of a custom listener can have RBAC rules for the filter that Consul adds under this name. This filter has no rules of its
+ * own, and applies those in addition to the intentions.
+ */
+const ROUTE_RULES = {
+  name: "envoy.filters.http.rbac",
+  typed_config: typed("envoy.extensions.filters.http.rbac.v3.RBAC"),
+};
+
+/** Routes from another source are unknown. */
+function mayHaveRouteRules(settings: Message): boolean {
+  const routes = settings[keyIn(settings, "route_config")];
+  return routes === undefined || JSON.stringify(routes).includes(`"${ROUTE_RULES.name}":`);
 }
 
 const isSidecar = ({ identity }: ProxySnapshot): boolean => identity === undefined;

@@ -43,6 +43,8 @@ async function configure(proxy: NodeService, ...entries: readonly object[]) {
   const own = { Meta: { version: "1" }, Port: 1 };
   const instances = [
     { ...DEFAULT_SERVICE, ID: "db", Service: "db", ...own },
+    { ...DEFAULT_SERVICE, ID: "legacy", Service: "legacy" },
+    { ...DEFAULT_SERVICE, ID: "app", Service: "app", Connect: { Native: true, PeerMeta: null } },
     ...["db", "cache"].map((name) => sidecarOf(name, {}, own)),
   ];
   for (const service of instances) {
@@ -157,6 +159,27 @@ test("a sidecar has Consul's names of statistics and clusters", async () => {
     "local_ext_authz_grpc_127.0.0.1:2",
   ]);
 });
+
+test("the wildcard of a terminating gateway omits a service with only native instances", async () => {
+  const { clusters } = await configure(gateway("terminating-gateway"), linking("*"));
+  expect(clusters.map((name) => name.split(".")[0])).toEqual(["legacy"]);
+});
+
+test.each([
+  ["db", false],
+  ["cache", true],
+])(
+  "with the upstream %s in another datacenter, a transparent proxy applies the override for db locally: %s",
+  async (name, isApplied) => {
+    const Upstreams = [upstreamTo(name, 9000, { Datacenter: "dc2" })];
+    const { cluster } = await configure(sidecarOf("web", { Mode: "transparent", Upstreams }), {
+      Kind: "service-defaults",
+      Name: "web",
+      UpstreamConfig: { Overrides: [{ Name: "db", Limits: { MaxConnections: 7 } }] },
+    });
+    expect(JSON.stringify(cluster("db.default.dc1")).includes("max_connections")).toBe(isApplied);
+  },
+);
 
 test("a mesh gateway reaches a service that has only a sidecar in the catalog", async () => {
   expect((await configure(gateway("mesh-gateway"))).healthy("cache.")).toEqual(["10.0.0.2"]);

@@ -4,15 +4,18 @@ import type { ResourceSet } from "../../connect/xds/index.ts";
 import { Mesh, sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
 import {
   DEFAULT_SERVICE,
+  DiscoveryTarget,
   SYSTEM_METADATA,
   TrustBundle,
   ZERO_PROXY,
+  zeroValue,
   type Command,
   type NodeService,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import { registration } from "../../server/endpoints/testkit.ts";
 import { systemMetadataCommand } from "../../server/state/system-metadata-write.ts";
+import { peeredTarget } from "./peered-target.ts";
 import { agentWith, SETTLE_MS } from "./testkit.ts";
 
 const [ROOT = ""] = (await Mesh.create(1_800_000_000_000)).snapshot(DEFAULT_SERVICE).roots;
@@ -168,4 +171,9 @@ test("a terminating gateway accepts the name under which a TCP service is export
   const textOf = await configure(gatewayOf("terminating-gateway"), { entries });
   expect(textOf("listener")).toContain("api.default.default.eu.external.");
   expect(textOf("secret")).toContain(ROOT.trim());
+});
+
+test("OnlyPassing of a local subset does not apply to the gateways of a peer", () => {
+  const target = { ...zeroValue(DiscoveryTarget), Subset: { Filter: "", OnlyPassing: true } };
+  expect(peeredTarget(target, null, [], () => []).target.Subset.OnlyPassing).toBe(false);
 });

@@ -44,7 +44,13 @@ export function peeredTarget(
     .filter(Boolean)
     .join(".");
   return {
-    target: { ...target, Name, SNI: meta?.SNI?.[0] ?? "" },
+    // The subsets of a local resolver do not describe the gateways of a peer.
+    target: {
+      ...target,
+      Name,
+      SNI: meta?.SNI?.[0] ?? "",
+      Subset: { Filter: "", OnlyPassing: false },
+    },
     instances,
     peered: {
       roots: bundle?.RootPEMs ?? [],

@@ -161,6 +161,17 @@ function withSettings(
 ): readonly Upstream[] | undefined {
   const request = { ...DEFAULT_QUERY, Token, ...serviceConfigRequest(proxy) };
   const settings = readRequiredQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
+  if (settings === undefined) return undefined;
+  // As in Consul, an upstream of the registration in another datacenter takes the override for its name.
+  const local = ["", context.config().datacenter];
+  const taken = new Set(
+    (proxy.Proxy.Upstreams ?? [])
+      .filter((one) => isService(one) && !local.includes(one.Datacenter))
+      .map(({ DestinationName }) => DestinationName),
+  );
+  const UpstreamConfigs = (settings.UpstreamConfigs ?? []).filter(
+    ({ Upstream: { Peer, ServiceName } }) => Peer !== "" || !taken.has(ServiceName.Name),
+  );
   const service = { ...proxy, Proxy: { ...proxy.Proxy, Upstreams } };
-  return settings && (mergeServiceConfig(service, settings).Proxy.Upstreams ?? []);
+  return mergeServiceConfig(service, { ...settings, UpstreamConfigs }).Proxy.Upstreams ?? [];
 }

@@ -137,7 +137,7 @@ function filterInstances(
   }
 }
 
-/** Returns the settings of the wildcard for all destinations, and for all services that are neither proxies nor gateways. */
+/** Returns the settings of the wildcard for all destinations, and for all services that are neither proxies, gateways nor native. */
 function readOthers(
   context: SnapshotContext,
   wildcard: Entry,
@@ -146,10 +146,13 @@ function readOthers(
   read: Read,
 ): readonly Entry[] | undefined {
   const excluded = new Set(["consul", ...named.map(({ Name }) => Name)]);
-  const isTypical = (Name: string): boolean =>
-    readServices(context, { Name, Token }, read)?.every(({ Service }) => Service.Kind === "") ??
+  const isTypical = (Name: string): boolean => {
+    const all = readServices(context, { Name, Token }, read);
     // The gateway then keeps its services, which need their certificates and intentions.
-    context.isTooLarge();
+    if (all === undefined) return context.isTooLarge();
+    const isNative = all.length > 0 && all.every(({ Service }) => Service.Connect.Native);
+    return !isNative && all.every(({ Service }) => Service.Kind === "");
+  };
   const query = { ...DEFAULT_QUERY, Token, ServiceName };
   const covered = readRequiredQuery(context, "Catalog.GatewayServices", query, read)?.Services;
   const destinations = (covered ?? [])

@@ -26,8 +26,41 @@ test.each<readonly [readonly object[], string]>([
   [[LINKED, exported("web")], "terminating-gateway e (terminating gateways)"],
   [[{ Kind: "http-route" }], "http-route e (API gateways)"],
   [[exported("db")], "exported-services e (exported services)"],
+  [
+    [{ Kind: "service-defaults", EnvoyExtensions: [{ Name: "builtin/ext-authz" }] }],
+    "service-defaults e (extensions)",
+  ],
+  [
+    [{ Kind: "api-gateway", Listeners: [{ TLS: { MinVersion: "TLSv1_1" } }] }],
+    "api-gateway e (TLS of gateways)",
+  ],
+  [
+    [{ Kind: "ingress-gateway", TLS: { TLSMinVersion: "TLSv1_0" }, Listeners: [{}] }],
+    "ingress-gateway e (TLS of gateways)",
+  ],
+  [
+    [
+      {
+        Kind: "ingress-gateway",
+        Listeners: [{ Services: [{ Hosts: ["a:1"], TLS: { SDS: {} } }] }],
+      },
+    ],
+    "ingress-gateway e (TLS of gateways)",
+  ],
 ])("finds in %j: %s", (given, expected) => {
   const entries = given.map((entry) => decodeConfigEntry(JSON.stringify({ Name: "e", ...entry })));
   const proxies = [{ service: sidecarOf("web", {}) }];
-  expect(findMoreTraffic({ entries, proxies }).join()).toBe(expected);
+  const serviceNames = new Set(["web"]);
+  expect(findMoreTraffic({ entries, proxies, serviceNames }).join()).toBe(expected);
+});
+
+test("finds a service that has only sidecars, if there is a mesh gateway", () => {
+  const proxies = [
+    sidecarOf("web", {}),
+    sidecarOf("db", {}),
+    sidecarOf("", {}, { Kind: "mesh-gateway" }),
+  ].map((service) => ({ service }));
+  const mesh = { entries: [], proxies, serviceNames: new Set(["web"]) };
+  expect(findMoreTraffic(mesh)).toEqual(["db (exported services)"]);
+  expect(findMoreTraffic({ ...mesh, proxies: proxies.slice(0, 2) })).toEqual([]);
 });

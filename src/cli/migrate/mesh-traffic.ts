@@ -11,6 +11,8 @@ import {
 interface Mesh {
   readonly entries: readonly ConfigEntry[];
   readonly proxies: readonly { readonly service: NodeService }[];
+  /** The services that have instances of their own. */
+  readonly serviceNames: ReadonlySet<string>;
 }
 
 const entriesOf = <K extends ConfigEntryKind>({ entries }: Mesh, kind: K) =>
@@ -33,7 +35,7 @@ const withSource = (mesh: Mesh, matches: (source: Source) => unknown): string[] 
 /** Returns the defaults and the proxies with a setting. */
 const withSetting = (
   mesh: Mesh,
-  matches: (settings: Pick<NodeService["Proxy"], "Mode" | "Expose">) => unknown,
+  matches: (settings: Pick<NodeService["Proxy"], "Mode" | "Expose" | "EnvoyExtensions">) => unknown,
 ): string[] => [
   ...find(mesh, "proxy-defaults", matches),
   ...find(mesh, "service-defaults", matches),
@@ -41,6 +43,12 @@ const withSetting = (
     .filter(({ service }) => matches(service.Proxy))
     .map(({ service }) => service.Service),
 ];
+
+/** Envoy accepts these versions of TLS only on request. */
+const isOldTls = (version = ""): boolean => /^TLSv1_[01]$/.test(version);
+
+const hasAuthorizer = (settings: Pick<NodeService["Proxy"], "EnvoyExtensions">): boolean =>
+  settings.EnvoyExtensions?.some(({ Name }) => Name === "builtin/ext-authz") === true;
 
 const FINDERS = {
   paths: (mesh) => [
@@ -72,6 +80,19 @@ const FINDERS = {
       [entry, ...(entry.Sources ?? []).flatMap((one) => one.Permissions ?? [])].some(requiresJwt),
     ),
   ],
+  extensions: (mesh) => withSetting(mesh, hasAuthorizer),
+  "TLS of gateways": (mesh) => [
+    ...find(mesh, "api-gateway", ({ Listeners }) =>
+      Listeners?.some(({ TLS }) => isOldTls(TLS.MinVersion)),
+    ),
+    ...find(mesh, "ingress-gateway", (entry) =>
+      entry.Listeners?.some(
+        ({ TLS, Services }) =>
+          isOldTls(TLS?.TLSMinVersion || entry.TLS.TLSMinVersion) ||
+          Services?.some((one) => one.TLS?.SDS && one.Hosts?.some((host) => host.includes(":"))),
+      ),
+    ),
+  ],
   "exposed paths": (mesh) =>
     withSetting(mesh, ({ Expose }) => Expose.Checks || Expose.Paths?.length),
   "transparent proxies": (mesh) => withSetting(mesh, ({ Mode }) => Mode === "transparent"),
@@ -92,9 +113,14 @@ const FINDERS = {
     const proxied = new Set(
       mesh.proxies.map(({ service }) => service.Proxy.DestinationServiceName),
     );
-    return find(mesh, "exported-services", ({ Services }) =>
-      Services?.some(({ Name }) => !proxied.has(Name)),
-    );
+    const hasGateway = mesh.proxies.some(({ service }) => service.Kind === "mesh-gateway");
+    const withOnlySidecars = [...proxied].filter((name) => name && !mesh.serviceNames.has(name));
+    return [
+      ...find(mesh, "exported-services", ({ Services }) =>
+        Services?.some(({ Name }) => !proxied.has(Name)),
+      ),
+      ...(hasGateway ? withOnlySidecars : []),
+    ];
   },
 } satisfies Record<string, (mesh: Mesh) => readonly string[]>;
 

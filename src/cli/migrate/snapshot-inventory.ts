@@ -52,6 +52,8 @@ export class SnapshotInventory {
   readonly entries: ConfigEntry[] = [];
   /** Proxies and gateways, without those of peers. */
   readonly proxies: { readonly node: string; readonly service: NodeService }[] = [];
+  /** The names of the other services, without those of peers. */
+  readonly serviceNames = new Set<string>();
   /** Whether the agent of a node is alive. A node without an agent has no entry. */
   readonly agents = new Map<string, boolean>();
   /** The versions of Consul that the servers report. */
@@ -134,6 +136,7 @@ function addRegistration(inventory: SnapshotInventory, request: RegisterRequest)
   const { Node: node, Service: service, Check, PeerName } = request;
   if (PeerName) return;
   if (service !== null && service.Kind !== "") inventory.proxies.push({ node, service });
+  if (service?.Kind === "") inventory.serviceNames.add(service.Service);
   if (service?.ID === "consul") inventory.serverNames.add(node);
   const version = service?.ID === "consul" ? service.Meta?.["version"] : undefined;
   if (version !== undefined) inventory.serverVersions.add(versionIn(version));

@@ -81,8 +81,7 @@ export const DIFFERENCES: readonly Difference[] = [
     rollcall: "apply, and Envoy removes the header afterward",
     reason: "An intention that denies must apply",
     finding: "peers",
-    remove: inbound.hiddenCertificates,
-    lines: [/\/http_filters\/rbac\/decisions\/. of the peer\/.* allows more$/],
+    remove: inbound.intentionsOfPeers,
   },
   {
     subject:
@@ -121,11 +120,12 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     subject: "JWT providers",
     consul:
-      "ignores `ClockSkewSeconds` and `CacheConfig`, misreads durations, and gives each sidecar a cluster for each provider, which is `STATIC` by default",
+      "ignores `ClockSkewSeconds` and `CacheConfig`, misreads durations, and gives each sidecar a cluster for each provider, which is `STATIC` by default. Custom listeners and terminating gateways verify no tokens",
     rollcall:
       "applies all fields, also at terminating gateways and custom listeners. The default is `STRICT_DNS`",
     reason: "As documented for Consul",
     finding: "JWT",
+    remove: inbound.verifiedTokens,
     lines: [
       /\/providers\/\w+\/(clock_skew_seconds: missing|jwt_cache_config: missing)/,
       /\/remote_jwks\/(cache_duration: "300000000000s" → "300s"|http_uri\/timeout: "(0s" → "5s|2s" → "2.5s))/,
@@ -136,9 +136,11 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     subject: "Extensions",
     consul:
-      "drops those of a registration. `Services` of a patch omits peers, and clusters whose name starts with a hash",
-    rollcall: "applies them",
+      "drops those of a registration. `Services` of a patch omits peers, and clusters whose name starts with a hash. If `protocol` is in upper case or does not fit each inbound chain, `ext-authz` checks connections in place of requests, or is omitted",
+    rollcall:
+      "applies them. `ext-authz` checks the requests of each HTTP chain, and the connections of the others",
     reason: "Otherwise a required extension would be missing",
+    finding: "extensions",
     remove: inbound.extensions,
     lines: [/\/most_specific_header_mutations_wins: missing → true/],
   },
@@ -163,8 +165,10 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     subject: "Host names as addresses",
-    consul: "resolves only IPv4, and for gateways only the first name",
-    rollcall: "prefers IPv4, and uses all healthy gateways with `STRICT_DNS`",
+    consul:
+      "resolves only IPv4, and for gateways only the first name. Terminating gateways ignore `DefaultSubset` for them",
+    rollcall:
+      "prefers IPv4, and uses all healthy gateways with `STRICT_DNS`. `DefaultSubset` applies",
     reason: "One failed gateway must not stop all traffic",
     remove: outbound.hostNames,
     lines: [/\/dns_lookup_family: ("V4_ONLY"|missing) → "V4_PREFERRED"/],
@@ -205,9 +209,10 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     subject: "Settings that Consul ignores",
     consul:
-      "`RequestTimeout` of a resolver behind a router or splitter, empty header values, tracing to peers, HTTP/2 and keepalive to destinations, some TLS versions of gateways, a port in `Hosts` with SDS, the default of `MaxEjectionPercent` in ingress gateways, and fields of `UpstreamConfig` in blocks that a registration has too",
+      "`RequestTimeout` of a resolver behind a router or splitter, hash policies if only `Protocol` of an upstream selects HTTP, empty header values, tracing to peers, the gateway mode `local` in the `service-defaults` of a target in a peer, HTTP/2 and keepalive to destinations, some TLS versions of gateways, a port in `Hosts` with SDS, the default of `MaxEjectionPercent` in ingress gateways, and fields of `UpstreamConfig` in blocks that a registration has too",
     rollcall: "applies them",
     reason: "The configuration asks for them",
+    finding: "TLS of gateways",
     remove: outbound.ignoredSettings,
     lines: [
       /\/route\/timeout: missing → "[23]0s"/,

@@ -145,8 +145,12 @@ function addDecisions({ filters, transport_socket }: Json): void {
 
 /** Returns one text for each combination of the values that a chain matches. */
 function matchesOf({ destination_port, ...lists }: Json = {}): readonly string[] {
-  const textOf = (one: Json): string =>
-    one.prefix_len === 8 ? "loopback" : (one.address_prefix ?? one);
+  const textOf = (one: Json): string => {
+    const { address_prefix: address, prefix_len: bits } = one;
+    if (address === undefined) return one;
+    if (bits === 8 && address.startsWith("127.")) return "loopback";
+    return bits === (address.includes(":") ? 128 : 32) ? address : `${address}/${bits}`;
+  };
   return Object.keys(lists)
     .toSorted()
     .reduce(

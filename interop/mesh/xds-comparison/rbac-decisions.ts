@@ -54,6 +54,7 @@ function compile(regex: string): RegExp {
 }
 
 function matchesText(matcher: Json, text: string): boolean {
+  if (matcher.ignore_case) throw new Error("unknown field of a matcher: ignore_case");
   if ("exact" in matcher) return text === matcher.exact;
   if ("prefix" in matcher) return text.startsWith(matcher.prefix);
   if ("suffix" in matcher) return text.endsWith(matcher.suffix);
@@ -105,7 +106,7 @@ function allows({ action, policies = {} }: Json, probe: Probe): boolean {
   const hasMatch = Object.values<Json>(policies).some(
     ({ principals, permissions }) => matchesOne(principals) && matchesOne(permissions),
   );
-  return hasMatch !== (action === "DENY");
+  return action === "LOG" || hasMatch !== (action === "DENY");
 }
 
 /** The parts of a filter chain that precede its RBAC filter. */

@@ -1,4 +1,5 @@
 /** For the rows of differences.ts about inbound traffic, extensions and failures: each function makes both sides equal in the respect of its row. */
+import { isDeepStrictEqual } from "node:util";
 import {
   clustersIn,
   clustersOfBoth,
@@ -16,7 +17,7 @@ import {
 import { forEachObject, type Json } from "./xds-client.ts";
 
 const FAILURES =
-  /RDS is not compatible|cluster name is required|failed to get HTTP connection manager|grpc: panic|provider specified in intention|unexpected splitter destination/;
+  /RDS is not compatible|cluster name is required|failed to get HTTP connection manager|failed to find insert location "\w+" for "envoy.filters.network.tcp_proxy"|grpc: panic|provider specified in intention|unexpected splitter destination/;
 
 export function failures(pair: Pair): void {
   if (!FAILURES.test(pair.consul.error ?? "") || pair.rollcall.error) return;
@@ -32,7 +33,19 @@ export function callerIdentity({ consul, rollcall }: Pair): void {
   );
 }
 
-export function hiddenCertificates(pair: Pair): void {
+export function intentionsOfPeers(pair: Pair): void {
+  // Without a gateway, a client may gain only the requests that pass through one.
+  forBoth(pair, (consul, rollcall) => {
+    for (const [client, byToken] of entriesOf(consul.decisions)) {
+      const forwarded = rollcall.decisions?.[`${client} through a gateway`];
+      for (const [token, signs] of entriesOf(forwarded && byToken)) {
+        const own: string = rollcall.decisions[client][token];
+        byToken[token] = signs.replace(/-/g, (_: string, at: number) =>
+          forwarded[token][at] === "+" ? own[at] : "-",
+        );
+      }
+    }
+  });
   forBoth(pair, (consul, rollcall) => {
     if (!rollcall.http_filters?.header_mutation || consul.forward_client_cert_details) return;
     delete rollcall.forward_client_cert_details;
@@ -87,6 +100,47 @@ export function requiredTokens(pair: Pair): void {
   });
 }
 
+const hasCustomListener = (pair: Pair): boolean =>
+  JSON.stringify([proxyOf(pair), findEntry(pair, "proxy-defaults", "global")]).includes(
+    "envoy_public_listener_json",
+  );
+
+/** Consul verifies no tokens at terminating gateways and custom listeners. Requests without a token must get the same decisions. */
+export function verifiedTokens(pair: Pair): void {
+  if (!hasCustomListener(pair) && pair.id !== "terminating-gateway") return;
+  forBoth(pair, ({ http_filters: theirs }, { http_filters: ours }) => {
+    if (theirs === undefined || theirs.jwt_authn || !ours?.jwt_authn) return;
+    deleteFilters(ours, (type) => type === "jwt_authn");
+    for (const { rbac } of [theirs, ours]) {
+      for (const [, byToken] of entriesOf(rbac?.decisions))
+        deleteWhere(byToken, (token) => token !== "no token");
+    }
+  });
+}
+
+const isAuthorizer = (type: string): boolean => type.startsWith("ext_authz");
+const countAuthorizers = (filters: Json): number =>
+  Object.keys(filters ?? {}).filter(isAuthorizer).length;
+
+/** Consul selects the kind of the filter by the exact text of `protocol`. It omits an optional one that does not fit each chain. */
+function authorizersOfOtherProtocols(pair: Pair): void {
+  const { consul, rollcall } = pair;
+  const [name = ""] = Object.keys(consul.listeners).filter((one) => one.startsWith("public_"));
+  const ours = rollcall.listeners[name]?.filter_chains ?? {};
+  const isMixed = Object.keys(ours).length > 1 || hasCustomListener(pair);
+  for (const [key, { filters: theirs }] of entriesOf(consul.listeners[name]?.filter_chains)) {
+    const own = ours[key]?.filters;
+    const ofBoth = [theirs, own].map((one) => [one, one?.http_connection_manager?.http_filters]);
+    const [before = 0, after = 0] = ofBoth.map(
+      ([network, http]) => countAuthorizers(network) + countAuthorizers(http),
+    );
+    const isMoved = theirs.ext_authz && theirs.http_connection_manager && after >= before;
+    if (!isMoved && !(isMixed && after > before)) continue;
+    for (const filters of ofBoth.flat()) deleteFilters(filters, isAuthorizer);
+    deleteExtra(rollcall.clusters, consul.clusters, (one) => one.startsWith("local_ext_authz"));
+  }
+}
+
 /** The fields that the patches of random-settings.ts change. */
 const PATCHED =
   `respect_dns_ttl upstream_connection_options circuit_breakers policy per_connection_buffer_limit_bytes
@@ -96,13 +150,22 @@ export function extensions(pair: Pair): void {
   const { consul, rollcall, mesh, id } = pair;
   const deletePatches = (part: Json): void =>
     forEachObject(part, (one) => deleteWhere(one, (field) => PATCHED.includes(field)));
+  authorizersOfOtherProtocols(pair);
   if (proxyOf(pair).EnvoyExtensions) {
+    // Rollcall must still have each filter of a config entry.
+    const isAdded = (type: string): boolean => type.startsWith("lua") || isAuthorizer(type);
+    forBoth(pair, (theirs, ours) => {
+      if (theirs.order === undefined) return;
+      const has = (filter: Json): boolean =>
+        Object.values(ours).some((one) => isDeepStrictEqual(one, filter));
+      deleteFilters(theirs, (type, filter) => isAdded(type) && has(filter));
+    });
+    forEachObject(rollcall.listeners, ({ filters, http_filters }) =>
+      deleteFilters(filters ?? http_filters, isAdded),
+    );
     for (const proxy of [consul, rollcall]) {
       deletePatches(proxy);
       deleteWhere(proxy.clusters, (name) => name.startsWith("local_ext_authz"));
-      forEachObject(proxy.listeners, ({ filters, http_filters }) =>
-        deleteFilters(filters ?? http_filters, (type) => /^(lua|ext_authz)/.test(type)),
-      );
     }
   }
   const ofEntries = mesh.entries

@@ -21,7 +21,7 @@ import {
   withClusters,
   type Pair,
 } from "./resource-pair.ts";
-import type { Json } from "./xds-client.ts";
+import { forEachObject, type Json } from "./xds-client.ts";
 
 /** The fields of a cluster that follow from the settings of an upstream. */
 const OF_UPSTREAMS = ["circuit_breakers", "outlier_detection", "typed_extension_protocol_options"];
@@ -43,16 +43,31 @@ export function healthOfGateways(pair: Pair): void {
 
 /** The host that Consul uses must be among those of Rollcall, if it is healthy. */
 export function hostNames(pair: Pair): void {
-  if (pair.id === "terminating-gateway") return;
+  if (pair.id === "terminating-gateway") return hostsOfDefaultSubsets(pair);
   for (const [, cluster, own] of clustersOfBoth(pair)) {
     const [host, { health_status = "" }] = entriesOf(endpointsOf(cluster))[0] ?? ["", {}];
     if (own.type !== "STRICT_DNS" || !/^(host-|$)/.test(host)) continue;
     if (host !== "" && health_status === "" && !endpointsOf(own)[host]) continue;
-    for (const one of [cluster, own]) {
-      deleteWhere(one, (field) => /^(type|dns_|eds_cluster_config|load_assignment)/.test(field));
-    }
+    for (const one of [cluster, own]) deleteDiscovery(one);
   }
 }
+
+const deleteDiscovery = (cluster: Json): void =>
+  deleteWhere(cluster, (field) => /^(type$|dns_|eds_cluster_config|load_assignment)/.test(field));
+
+function hostsOfDefaultSubsets(pair: Pair): void {
+  for (const [name, cluster, own] of clustersOfBoth(pair)) {
+    const resolver = findEntry(pair, "service-resolver", name.split(".")[0] ?? "");
+    if (!resolver?.DefaultSubset || !cluster.type?.endsWith("_DNS")) continue;
+    for (const one of [cluster, own]) deleteDiscovery(one);
+  }
+}
+
+/** With a redirect, Consul dials the instances of the target directly, with the timeout of the redirecting upstream. */
+const isInRedirect = ({ mesh }: Pair, service: string): boolean =>
+  mesh.entries.some(
+    ({ entry }: Json) => entry.Redirect && [entry.Name, entry.Redirect.Service].includes(service),
+  );
 
 export function dialedAddresses(pair: Pair): void {
   const { consul, rollcall } = pair;
@@ -69,8 +84,10 @@ export function dialedAddresses(pair: Pair): void {
     .concat(withListener);
   for (const [name, cluster, own] of clustersOfBoth(pair)) {
     if (!name.startsWith("passthrough~")) continue;
-    // With subsets or a listener, the upstream can have a timeout of its own.
+    // With subsets or a listener, the upstream can have a timeout of its own. Consul reaches the own service only through others.
     if (
+      serviceOf(name) === pair.id.charAt(0) ||
+      isInRedirect(pair, serviceOf(name)) ||
       findEntry(pair, "service-resolver", serviceOf(name))?.Subsets ||
       Object.keys(rollcall.listeners).some(
         (one) => one.startsWith(serviceOf(name)) && /^\w\W/.test(one),
@@ -142,7 +159,25 @@ export function destinationPorts(pair: Pair): void {
   delete ours.continue_on_listener_filters_timeout;
 }
 
+/** For a target in a peer, Consul follows only the gateway mode of the upstream. */
+function localGatewaysOfTargets(pair: Pair): void {
+  const gateways = pair.mesh.nodes
+    .filter(({ Service }: Json) => Service.Kind === "mesh-gateway")
+    .map(({ Service, Address }: Json) => Service.Address || Address)
+    .concat("127.0.8.1");
+  for (const [, cluster, own] of clustersOfBoth(pair)) {
+    const [, service = ""] =
+      /^(\w)\..*\.external\./.exec(own.transport_socket?.typed_config.sni) ?? [];
+    if (findEntry(pair, "service-defaults", service)?.MeshGateway?.Mode !== "local") continue;
+    const isLocal = (one: Json): boolean =>
+      Object.keys(endpointsOf(one)).every((address) => gateways.includes(address.split(":")[0]));
+    if (isLocal(own) && (isEmpty(endpointsOf(cluster)) || !isLocal(cluster)))
+      own.load_assignment = cluster.load_assignment;
+  }
+}
+
 export function ignoredSettings(pair: Pair): void {
+  localGatewaysOfTargets(pair);
   const ofUpstreams = JSON.stringify(proxyOf(pair).Upstreams ?? proxyOf(pair).upstreams ?? []);
   for (const [, cluster, own] of clustersOfBoth(pair)) {
     if (!findEntry(pair, "service-defaults", pair.id.replace("-sidecar-proxy", ""))?.UpstreamConfig)
@@ -158,6 +193,13 @@ export function ignoredSettings(pair: Pair): void {
         () => true,
       );
     }
+  }
+  // Consul writes a fixed route into the listener if only the key `Protocol` of the upstream selects HTTP.
+  if (ofUpstreams.includes('"Protocol"')) {
+    forBoth(pair, (consul, rollcall) => {
+      if (consul.rds || !rollcall.rds) return;
+      forEachObject(rollcall.route_config, (one) => delete one.hash_policy);
+    });
   }
   if (pair.id !== "ingress-gateway") return;
   for (const [, { filter_chains: chains }] of entriesOf(pair.consul.listeners)) {
@@ -250,7 +292,11 @@ export function sharedClusters(pair: Pair): void {
     if (/^(custom|central)-/.test(name) && isEmpty(endpointsOf(cluster)))
       own.load_assignment = cluster.load_assignment;
     if (!isShared(name)) continue;
-    for (const one of [cluster, own]) deleteWhere(one, (field) => OF_UPSTREAMS.includes(field));
+    // An upstream in a peer has no load balancer, and a resolver that redirects to it can have one.
+    const isOfResolver = (field: string): boolean =>
+      name.includes(".external.") && /^(lb_policy|ring_hash_|least_request_)/.test(field);
+    for (const one of [cluster, own])
+      deleteWhere(one, (field) => OF_UPSTREAMS.includes(field) || isOfResolver(field));
   }
   const peersOf = ({ clusters }: Json): string =>
     entriesOf(clusters)
@@ -299,7 +345,8 @@ export function emptyParts(pair: Pair): void {
         deleteExtra(
           ours,
           theirs,
-          (key) => key.includes(".external.") && !hasProxies(pair, serviceOf(key)),
+          (key) =>
+            key.includes(".external.") && (isMissing(key) || !hasProxies(pair, serviceOf(key))),
         );
       if (id === "terminating-gateway")
         deleteExtra(ours, theirs, (_, one) => leadsNowhere(one, rollcall));

@@ -1,6 +1,6 @@
 /**
  * Gives Consul 1.16.4 and Rollcall the same random meshes, and compares the resources of their proxies and their bootstrap files.
- * `FULL_SIZE=1` compares 1,000 meshes, and `PART=1/4` a quarter of them. With `RECORD=1` the test writes what Consul has sent to its
+ * `FULL_SIZE=1` compares 1,000 meshes, and `PART=1/4` a quarter of them; mesh 297 still differs. With `RECORD=1` the test writes what Consul has sent to its
  * recording, which is needed after each change of the generators.
  */
 import { createHash } from "node:crypto";
@@ -109,10 +109,11 @@ test("docs/envoy-differences.md shows the list, which has at most 25 rows", asyn
 
 Envoy gets the same listeners, routes, clusters, endpoints and bootstrap file as from Consul 1.16.4, with the same names for statistics.
 A test gives both programs random registrations and config entries, and accepts only the differences below.
-About 3 in 100 meshes of its full run still show others, such as with custom listeners, in load balancing for peers and redirects, and in timeouts of direct connections.
+Of its 1,000 meshes, one shows another: if a rule of an API gateway and a split of its service add the same header, Rollcall adds only the value of the rule.
+The test does not compare the contents of certificates, or the resources of a proxy to which Consul sends nothing (6 in 100).
 
 With a row that has a finding, Envoy can pass traffic that it refuses with Consul. [\`migrate check\`](moving-from-consul.md) then names your settings
-under \`mesh-traffic\`.
+under \`mesh-traffic\`. Traffic that fails with Consul because of a missing or faulty resource can pass without a finding.
 
 | | Consul | Rollcall | Reason | Finding |
 | --- | --- | --- | --- | --- |

@@ -43,6 +43,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     ],
     commands: [
       /^members .*detailed => out\| n1/,
+      /^info.* => out\| \t(condition|data_age) = /,
       /^(version|info).* => out\|\s+("?Rollcall|rollcall:|release = )/,
     ],
   },

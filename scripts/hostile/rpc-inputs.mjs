@@ -109,7 +109,14 @@ function staleRequests(address) {
   const name = Buffer.from(address);
   const sender = { ProtocolVersion: 3, ID: Buffer.alloc(0), Addr: name, Term: 0 };
   const entry = { Index: 1, Term: 0, Type: 0, Data: Buffer.from("?"), Extensions: null };
-  const append = { ...sender, Leader: name, PrevLogEntry: 0, PrevLogTerm: 0, LeaderCommitIndex: 9 };
+  const append = {
+    ...sender,
+    Leader: name,
+    PrevLogEntry: 0,
+    PrevLogTerm: 0,
+    LeaderCommitIndex: 9,
+    ReadIndex: 9,
+  };
   const last = { LastLogIndex: 9, LastLogTerm: 0 };
   return [
     { kind: "appendEntries", body: { ...append, Entries: null } },

@@ -161,10 +161,11 @@ export class FeatureGates implements Gates {
 
   /** Returns a feature of the state that this server would lose, or stop at. Rollcall 1.0 refuses such records by itself. */
   featureMissingOn(
-    { tags }: KnownServer,
+    { id, tags }: KnownServer,
     view = this.#options.store.view(),
   ): MissingFeature | undefined {
-    if (isRollcall1(tags)) return undefined;
+    // The tags of a development agent are those of Consul.
+    if (id === this.#options.ownId || isRollcall1(tags)) return undefined;
     for (const [feature, gate] of Object.entries(GATES) as [GateName, Gate][]) {
       const [record] = gate.isMetBy(tags) ? [] : gate.usedBy(view);
       if (record !== undefined) return { feature, record };

@@ -259,7 +259,7 @@ describe("a secure cluster", () => {
       await machine.until("one instance is active", async () => /^\d+$/.test(await readActive()));
       const [stopped, remaining] =
         (await readActive()) === "8200" ? ports : ([8210, 8200] as const);
-      // The standby waits, so that the filler also takes the room that the active instance frees.
+      // The standby waits, so that the filler also takes the space that the active instance frees.
       await machine.signal(`vault-${remaining}`, "STOP");
       await machine.signal(`vault-${stopped}`, "TERM");
       await machine.until("the lock is free", async () => {

@@ -13,7 +13,7 @@ interface Charge {
 }
 type ChargedRecord = NonNullable<StorageDemand["record"]>;
 
-/** Requests without a token are told apart by the top-level folder of their key. */
+/** For requests without a token, each top-level folder of keys counts as one writer. */
 export const writerOf = (token: string, { kind, name }: ChargedRecord): string =>
   token || (kind === "key" ? name.slice(0, name.indexOf("/") + 1) : kind);
 

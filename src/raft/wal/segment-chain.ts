@@ -193,7 +193,7 @@ export class SegmentChain implements AsyncDisposable {
     }
   }
 
-  /** Returns the paths of the segments with `index` and later entries. */
+  /** Returns the files of the segments that contain `index` or later entries. */
   filesFrom(index: number): readonly Pick<Segment, "name" | "path">[] {
     return this.#segments.filter(({ lastIndex }) => lastIndex >= index);
   }
@@ -292,7 +292,7 @@ export class SegmentChain implements AsyncDisposable {
       const freeBytes = await disk.freeBytes(directory).catch(() => 0);
       if (freeBytes < 2 * size) return end;
     }
-    // A write fails repeatedly if a quota is lower than the free space.
+    // The retry itself never preallocates: a disk quota can be lower than the free space.
     const allocates = !this.#hasFailed || this.#isAppendable;
     this.#hasFailed &&= !allocates;
     return allocates ? size - ((size - end) % ALIGNMENT_BYTES) : end;

@@ -198,9 +198,10 @@ class SegmentedWal implements Wal {
       next = from + Math.max(1, entries.length);
     }
     this.#updateState();
-    // A new segment shows where a damaged one ends. Both small files are written again, whether or not they are intact.
+    // Writes `hard-state` and `manifest` again, whether or not they are intact.
     const run = async (): Promise<void> => this.#manifest.saveHardState(this.hardState);
     await this.#writer.submit({ kind: "withoutRetry", run });
+    // An empty write starts a new segment, which shows where a damaged last one ends.
     if (hasNew) await this.#writer.submit({ kind: "append", entries: [], bytes: 0 });
     return this.#damaged.highestIndex;
   }

@@ -1,5 +1,9 @@
 /** Requests that name a namespace, a partition or a peer never read or change local records by mistake. */
+import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { parseQuery } from "../http/query-string.ts";
+import { refuseOtherScopes } from "../http/request-scope.ts";
+import type { HttpRequest } from "../http/request.ts";
 import { ROUTES } from "../http/routes/routes.ts";
 import { startTestAgent, type TestAgent } from "./testkit.ts";
 
@@ -130,34 +134,67 @@ test("a peer has no instances of a local service", async () => {
   });
 });
 
-const OPERATIONS = ROUTES.flatMap(({ prefix, parameter, operations }) =>
-  [...operations].map(([method, { query }]) => ({
-    line: `${method} ${prefix}${parameter === undefined ? "" : "x"}`,
-    hasPeer: "peer" in query,
-  })),
+/** The parameters and headers that Consul 1.16.4 reads, by operation. It refuses each namespace and partition that it reads. */
+const CONSUL_READS = new Map(
+  readFileSync(
+    new URL("api-parameters/testdata/consul-1.16-parameters.txt", import.meta.url),
+    "utf8",
+  )
+    .split("\n")
+    .map((line) => line.split(":") as [operation: string, names: string]),
 );
+const UUID = "00000000-0000-0000-0000-000000000009";
 
-test(
-  "every operation refuses another namespace, partition or sameness group, and a peer that it cannot query",
-  { tags: "slow" },
-  async () => {
-    for (const { line, hasPeer } of OPERATIONS) {
-      const responses = [
-        await send(`${line}?partition=x`),
-        await send(line, undefined, { "X-Consul-Partition": "x" }),
-        await send(`${line}?ns=x`),
-        await send(line, undefined, { "X-Consul-Namespace": "x" }),
-        await send(`${line}?sameness-group=x`),
-        ...(hasPeer ? [] : [await send(`${line}?peer=x`)]),
-      ];
-      for (const response of responses)
-        expect(response, line).toMatch(/^400 Invalid (query|header)/);
+/** The selectors that Consul ignores and Rollcall refuses: the answer or the write would concern other records than they name. */
+const KEPT = {
+  namespace: /\/(txn|query|internal\/acl)/,
+  partition: /\/(txn|query|internal\/acl|event|catalog-overview)/,
+};
+
+test("every operation of Consul refuses only the selectors that Consul refuses, or that name other records", () => {
+  let count = 0;
+  for (const { prefix, parameter, operations } of ROUTES) {
+    for (const [method, operation] of operations) {
+      const reads = CONSUL_READS.get(`${method} ${prefix}`)?.split(" ");
+      if (reads === undefined) continue;
+      const path = parameter === undefined ? prefix : prefix + UUID;
+      const isRefused = (name: string, value: string): boolean => {
+        const request = {
+          path,
+          query: parseQuery(`${name}=${value}`),
+          header: (key: string) => (key === name.toLowerCase() ? value : ""),
+        };
+        try {
+          refuseOtherScopes(request as HttpRequest, method, operation);
+          return false;
+        } catch {
+          return true;
+        }
+      };
+      for (const [name, kept] of [
+        ["ns", KEPT.namespace],
+        ["X-Consul-Namespace", KEPT.namespace],
+        ["partition", KEPT.partition],
+        ["X-Consul-Partition", KEPT.partition],
+        ["authmethod-ns", /^$/],
+      ] as const) {
+        const title = `${method} ${path} ${name}`;
+        expect(isRefused(name, "x"), title).toBe(reads.includes(name) || kept.test(path));
+        if (reads.includes(name)) continue;
+        expect([isRefused(name, "*"), isRefused(name, "default")], title).toEqual([false, false]);
+      }
+      const hasRecords = reads.includes("partition") || KEPT.partition.test(path);
+      expect(isRefused("sameness-group", "x"), path).toBe(hasRecords);
+      expect(isRefused("peer", "x"), path).toBe(hasRecords && !("peer" in operation.query));
+      count++;
     }
-  },
-);
+  }
+  expect(count).toBeGreaterThan(140);
+});
 
-test("accepts the default namespace and partition only where Consul does", async () => {
-  expect(await send("GET /v1/status/leader?ns=default&partition=default")).toMatch(/^200/);
+test("lists nodes for all namespaces, as consul-k8s requests before it deregisters a pod", async () => {
+  expect(await agent.get("/v1/catalog/nodes?ns=*")).toContainEqual(expect.objectContaining(NODE));
+  expect(await send("GET /v1/status/leader?ns=*&partition=default")).toMatch(/^200/);
   expect(await send("GET /v1/kv/a?partition=default")).toBe(
     '400 Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature',
   );

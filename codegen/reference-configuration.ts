@@ -57,7 +57,7 @@ function reloadableKeys(): string {
 
 \`rollcall reload\` and SIGHUP apply these keys. All others need a restart, and the agent logs a warning that names the changed ones.
 
-${formatKeys(keys)}`;
+${formatKeys(keys.toSorted((a, b) => (a.key < b.key ? -1 : 1)))}`;
 }
 
 function refusedKeys(): string {

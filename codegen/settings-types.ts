@@ -39,7 +39,9 @@ function typeOf(shape: Shape, path: string | undefined): string {
     case "any":
       return "unknown";
     case "struct": {
-      const fields = Object.entries(shape.fields).flatMap(([name, field]) => {
+      const entries = Object.entries(shape.fields);
+      if (path !== undefined) entries.sort(([a], [b]) => (a < b ? -1 : 1));
+      const fields = entries.flatMap(([name, field]) => {
         const key = path === undefined ? undefined : `${path}${name}`;
         if (
           key !== undefined &&

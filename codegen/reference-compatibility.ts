@@ -4,8 +4,8 @@
  */
 import { unsupportedFeatureOf } from "../src/connect/config-entries/index.ts";
 import { UNSUPPORTED_COMMANDS, COMMANDS as OWN_COMMANDS } from "../src/cli/registry.ts";
-import type { KeyRow } from "../src/config/key-row.ts";
-import { KEYS as OWN_KEYS } from "../src/config/keys.ts";
+import type { KeyRow } from "../src/config/keys/key-row.ts";
+import { KEYS as OWN_KEYS } from "../src/config/keys/table.ts";
 import { openApiDocument } from "../src/http/openapi.ts";
 import { ROUTES } from "../src/http/routes/routes.ts";
 import { UNSUPPORTED_SUMMARY } from "../src/http/routes/unsupported.ts";

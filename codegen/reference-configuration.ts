@@ -1,9 +1,7 @@
-/** Generates the reference of the configuration keys from the table in config/keys.ts. */
+/** Generates the reference of the configuration keys from the table in config/keys/. */
 import { agentFlags } from "../src/config/index.ts";
-import { KEY_MEANINGS } from "../src/config/key-meanings.ts";
-import { hasEffect, type KeyRow, type KeyType } from "../src/config/key-row.ts";
-import { keyRow, KEYS } from "../src/config/keys.ts";
-import { isReloadable } from "../src/config/reloadable-keys.ts";
+import { type KeyRow, type KeyType } from "../src/config/keys/key-row.ts";
+import { KEYS, SUBJECTS } from "../src/config/keys/table.ts";
 import { markdownTable } from "./markdown-table.ts";
 
 const TYPE_NAMES: Readonly<Record<KeyType, string>> = {
@@ -29,11 +27,10 @@ const TYPE_NAMES: Readonly<Record<KeyType, string>> = {
 };
 
 export function configurationReference(): string {
-  const sections = Object.entries(KEY_MEANINGS).map(([title, meanings]) => {
-    const rows = Object.entries(meanings).map(([key, meaning]) => {
-      const row = keyRow(key);
-      if (row === undefined) throw new Error(`no such key: ${key}`);
-      return [`\`${key}\``, TYPE_NAMES[row.type], defaultOf(row), `${meaning}${flagOf(key)}`];
+  const sections = Object.entries(SUBJECTS).map(([title, keys]) => {
+    const rows = keys.map((row) => {
+      const { key, type, meaning = "" } = row;
+      return [`\`${key}\``, TYPE_NAMES[type], defaultOf(row), `${meaning}${flagOf(key)}`];
     });
     return `### ${title}\n\n${markdownTable(["Key", "Value", "Default", "Meaning"], rows)}`;
   });
@@ -52,7 +49,7 @@ function flagOf(key: string): string {
 }
 
 function reloadableKeys(): string {
-  const keys = KEYS.filter((row) => hasEffect(row) && isReloadable(row.key));
+  const keys = KEYS.filter((row) => row.reloads !== undefined);
   return `### Keys that a reload changes
 
 \`rollcall reload\` and SIGHUP apply these keys. All others need a restart, and the agent logs a warning that names the changed ones.

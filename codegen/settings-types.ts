@@ -1,14 +1,13 @@
 /** Generates the type of the settings of an embedded agent: the configuration keys that have an effect. */
 import type { Shape } from "../src/config/decode.ts";
-import { KEY_MEANINGS } from "../src/config/key-meanings.ts";
-import { hasEffect } from "../src/config/key-row.ts";
-import { CONFIG_SHAPE, KEYS } from "../src/config/keys.ts";
+import { hasEffect } from "../src/config/keys/key-row.ts";
+import { CONFIG_SHAPE, keyRow, KEYS } from "../src/config/keys/table.ts";
 import { indented, propertyName } from "./record-types.ts";
 
 const HEAD = `/**
  * The keys of Consul's configuration files that have an effect in Rollcall.
  *
- * Generated from the table in config/keys.ts. To update it: \`npx vitest run codegen -u\`.
+ * Generated from the table in config/keys/. To update it: \`npx vitest run codegen -u\`.
  */
 `;
 
@@ -17,11 +16,6 @@ const SCALARS = { string: "string", bool: "boolean" } as const;
 export function settingsTypes(): string {
   return `${HEAD}export interface Settings ${typeOf(CONFIG_SHAPE, "")}\n`;
 }
-
-const MEANINGS: Readonly<Record<string, string>> = Object.assign(
-  {},
-  ...Object.values(KEY_MEANINGS),
-);
 
 /** The keys that have an effect, with their defaults. */
 const EFFECTIVE = new Map(KEYS.filter(hasEffect).map((row) => [row.key, row.default] as const));
@@ -52,9 +46,9 @@ function typeOf(shape: Shape, path: string | undefined): string {
         const isGroup = key !== undefined && !EFFECTIVE.has(key);
         const defaultValue = key === undefined ? undefined : EFFECTIVE.get(key);
         const notes = [
-          ...(key === undefined || isGroup ? [] : [withoutLinks(MEANINGS[key])]),
+          ...(key === undefined || isGroup ? [] : [withoutLinks(keyRow(key)?.meaning)]),
           ...(isScalar(defaultValue) ? [`Default: ${JSON.stringify(defaultValue)}.`] : []),
-        ].filter((text) => text !== undefined);
+        ].filter((text) => text !== undefined && text !== "");
         const note = notes.length === 0 ? "" : `  /** ${notes.join(" ")} */\n`;
         const type = indented(typeOf(field, isGroup ? `${key}.` : undefined));
         return [`${note}  readonly ${propertyName(name)}?: ${type};`];

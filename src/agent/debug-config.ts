@@ -2,135 +2,21 @@
  * `DebugConfig` of `/v1/agent/self`: the effective configuration under Consul's internal names. Settings without an
  * effect are included, as in Consul. Nomad places jobs of the service mesh by `ConnectEnabled`, `GRPCPort` and `GRPCTLSPort`.
  */
-import { withoutSecrets, type LoadedConfig, type RuntimeConfig } from "../config/index.ts";
+import { KEYS, withoutSecrets, type LoadedConfig, type RuntimeConfig } from "../config/index.ts";
 import { formatDuration, MILLISECOND, SECOND } from "../go/index.ts";
 import { BUILD_DATE } from "../model/index.ts";
 import { hostPort } from "../platform/index.ts";
-import { LEGACY_KEYS, legacySettings } from "./legacy-debug-config.ts";
-
-/** Consul's internal name, and the configuration key. */
-const FROM_KEYS = `
-ACLEnableKeyListPolicy acl.enable_key_list_policy
-ACLTokenReplication acl.enable_token_replication
-AllowWriteHTTPFrom http_config.allow_write_http_from
-AutoEncryptAllowTLS auto_encrypt.allow_tls
-AutoEncryptDNSSAN auto_encrypt.dns_san
-AutoEncryptIPSAN auto_encrypt.ip_san
-AutoEncryptTLS auto_encrypt.tls
-AutopilotCleanupDeadServers autopilot.cleanup_dead_servers
-AutopilotDisableUpgradeMigration autopilot.disable_upgrade_migration
-AutopilotLastContactThreshold autopilot.last_contact_threshold
-AutopilotMaxTrailingLogs autopilot.max_trailing_logs
-AutopilotMinQuorum autopilot.min_quorum
-AutopilotRedundancyZoneTag autopilot.redundancy_zone_tag
-AutopilotServerStabilizationTime autopilot.server_stabilization_time
-AutopilotUpgradeVersionTag autopilot.upgrade_version_tag
-CheckUpdateInterval check_update_interval
-ConfigEntryBootstrap config_entries.bootstrap
-ConnectCAConfig connect.ca_config
-ConnectMeshGatewayWANFederationEnabled connect.enable_mesh_gateway_wan_federation
-ConnectSidecarMaxPort ports.sidecar_max_port
-ConnectSidecarMinPort ports.sidecar_min_port
-DNSARecordLimit dns_config.a_record_limit
-DNSAllowStale dns_config.allow_stale
-DNSCacheMaxAge dns_config.cache_max_age
-DNSDisableCompression dns_config.disable_compression
-DNSEnableTruncate dns_config.enable_truncate
-DNSMaxStale dns_config.max_stale
-DNSNodeMetaTXT dns_config.enable_additional_node_meta_txt
-DNSNodeTTL dns_config.node_ttl
-DNSOnlyPassing dns_config.only_passing
-DNSRecursorTimeout dns_config.recursor_timeout
-DNSUDPAnswerLimit dns_config.udp_answer_limit
-DNSUseCache dns_config.use_cache
-DefaultQueryTime default_query_time
-DisableAnonymousSignature disable_anonymous_signature
-DisableCoordinates disable_coordinates
-DisableHTTPUnprintableCharFilter disable_http_unprintable_char_filter
-DisableKeyringFile disable_keyring_file
-DisableUpdateCheck disable_update_check
-DiscardCheckOutput discard_check_output
-DiscoveryMaxStale discovery_max_stale
-EnableAgentTLSForChecks enable_agent_tls_for_checks
-EnableCentralServiceConfig enable_central_service_config
-EncryptKey encrypt
-ExposeMaxPort ports.expose_max_port
-ExposeMinPort ports.expose_min_port
-GossipLANGossipInterval gossip_lan.gossip_interval
-GossipLANGossipNodes gossip_lan.gossip_nodes
-GossipLANProbeInterval gossip_lan.probe_interval
-GossipLANProbeTimeout gossip_lan.probe_timeout
-GossipLANRetransmitMult gossip_lan.retransmit_mult
-GossipLANSuspicionMult gossip_lan.suspicion_mult
-GossipWANGossipInterval gossip_wan.gossip_interval
-GossipWANGossipNodes gossip_wan.gossip_nodes
-GossipWANProbeInterval gossip_wan.probe_interval
-GossipWANProbeTimeout gossip_wan.probe_timeout
-GossipWANRetransmitMult gossip_wan.retransmit_mult
-GossipWANSuspicionMult gossip_wan.suspicion_mult
-HTTPBlockEndpoints http_config.block_endpoints
-HTTPResponseHeaders http_config.response_headers
-HTTPSHandshakeTimeout limits.https_handshake_timeout
-HTTPUseCache http_config.use_cache
-LeaveDrainTime performance.leave_drain_time
-MaxQueryTime max_query_time
-PidFile pid_file
-PrimaryGateways primary_gateways
-PrimaryGatewaysInterval primary_gateways_interval
-RPCHandshakeTimeout limits.rpc_handshake_timeout
-RPCHoldTimeout performance.rpc_hold_timeout
-RPCMaxBurst limits.rpc_max_burst
-RPCMaxConnsPerClient limits.rpc_max_conns_per_client
-RPCProtocol protocol
-RPCRateLimit limits.rpc_rate
-ReconnectTimeoutLAN reconnect_timeout
-ReconnectTimeoutWAN reconnect_timeout_wan
-RejoinAfterLeave rejoin_after_leave
-RetryJoinIntervalLAN retry_interval
-RetryJoinIntervalWAN retry_interval_wan
-RetryJoinLAN retry_join
-RetryJoinMaxAttemptsLAN retry_max
-RetryJoinMaxAttemptsWAN retry_max_wan
-RetryJoinWAN retry_join_wan
-SegmentName segment
-Segments segments
-SerfAllowedCIDRsLAN serf_lan_allowed_cidrs
-SerfAllowedCIDRsWAN serf_wan_allowed_cidrs
-ServerName server_name
-SessionTTLMin session_ttl_min
-UnixSocketGroup unix_sockets.group
-UnixSocketMode unix_sockets.mode
-UnixSocketUser unix_sockets.user
-Watches watches
-`;
-
-/** The same for the names that Consul 1.8 lacks. */
-const LATER_KEYS = `
-AdvertiseReconnectTimeout advertise_reconnect_timeout
-AutoReloadConfig auto_reload_config
-ConnectCAProvider connect.ca_provider
-DNSRecursorStrategy dns_config.recursor_strategy
-HTTPMaxHeaderBytes http_config.max_header_bytes
-PeeringEnabled peering.enabled
-RPCClientTimeout limits.rpc_client_timeout
-RaftProtocol raft_protocol
-RaftSnapshotInterval raft_snapshot_interval
-RaftSnapshotThreshold raft_snapshot_threshold
-RaftTrailingLogs raft_trailing_logs
-ServerRejoinAgeMax server_rejoin_age_max
-UseStreamingBackend use_streaming_backend
-XDSUpdateRateLimit xds.update_max_per_second
-`;
+import { legacySettings } from "./legacy-debug-config.ts";
 
 type Values = ReturnType<LoadedConfig["debugConfig"]>;
 
-function readKeys(table: string, values: Values): object {
-  const rows = table
-    .trim()
-    .split("\n")
-    .map((line) => line.split(" ") as [string, string]);
-  return Object.fromEntries(rows.map(([name, key]) => [name, values[key]]));
-}
+/** Returns the values of the keys whose row has a `debugName`. */
+const namedValues = (values: Values): Values =>
+  Object.fromEntries(
+    KEYS.flatMap(({ key, debugName }) =>
+      debugName === undefined ? [] : [[debugName, values[key]]],
+    ),
+  );
 
 /** Values that cannot be configured. */
 const FIXED = {
@@ -165,20 +51,15 @@ export function effectiveConfig({
   const values = debugConfig();
   const all = {
     ...FIXED,
-    ...readKeys(FROM_KEYS, values),
     ...(isCurrent(config)
-      ? laterSettings(config, values)
-      : {
-          ...readKeys(LEGACY_KEYS, values),
-          ...legacySettings(config, values),
-          NonVotingServer: config.isReadReplica,
-        }),
+      ? { ...namedValues(values), ...laterSettings(config, values) }
+      : legacySettings(config, values, namedValues(values))),
     ...identity(config, nodeId, version),
     ...addresses(config),
     ...limits(config),
     ACLsEnabled: config.acl.enabled,
     ConnectEnabled: config.connect.isEnabled,
-    DNSRecursors: config.dns.recursion?.recursors ?? [],
+    DNSRecursors: config.dns.recursion.recursors,
     DNSSOA: {
       Expire: config.dns.soa.expireS,
       Minttl: config.dns.soa.minTtlS,
@@ -202,7 +83,6 @@ function laterSettings(config: RuntimeConfig, values: Values): object {
   const toRate = (rate: number): number => (rate < 0 ? Number.MAX_VALUE : rate);
   const hasLocality = locality.region !== "" || locality.zone !== "";
   return {
-    ...readKeys(LATER_KEYS, values),
     ReadReplica: config.isReadReplica,
     ACLInitialManagementToken: "",
     ACLResolverSettings: {

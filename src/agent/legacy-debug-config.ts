@@ -1,8 +1,8 @@
-/** The names in `DebugConfig` of `/v1/agent/self` that only Consul 1.8 has, for `api_compatibility = "1.8"`. */
+/** The names in `DebugConfig` of `/v1/agent/self` that differ in Consul 1.8, for `api_compatibility = "1.8"`. */
 import type { RuntimeConfig } from "../config/index.ts";
 
 /** Consul's internal name, and the configuration key. */
-export const LEGACY_KEYS = `
+const LEGACY_KEYS = `
 ACLAgentMasterToken acl.tokens.agent_master
 ACLAgentToken acl.tokens.agent
 ACLDefaultPolicy acl.default_policy
@@ -32,12 +32,29 @@ VerifyIncomingRPC verify_incoming_rpc
 VerifyServerHostname verify_server_hostname
 `;
 
-export const legacySettings = (
-  config: RuntimeConfig,
-  values: Readonly<Record<string, unknown>>,
-): object => ({
+/** The names in the table of keys that Consul 1.8 lacks. */
+const LATER_NAMES =
+  `AdvertiseReconnectTimeout AutoReloadConfig ConnectCAProvider DNSRecursorStrategy
+HTTPMaxHeaderBytes PeeringEnabled RPCClientTimeout RaftProtocol RaftSnapshotInterval RaftSnapshotThreshold
+RaftTrailingLogs ServerRejoinAgeMax UseStreamingBackend XDSUpdateRateLimit`.split(/\s/);
+
+type Values = Readonly<Record<string, unknown>>;
+
+/**
+ * @param values by configuration key
+ * @param named by the `debugName` of the key
+ */
+export const legacySettings = (config: RuntimeConfig, values: Values, named: Values): object => ({
+  ...Object.fromEntries(Object.entries(named).filter(([name]) => !LATER_NAMES.includes(name))),
+  ...Object.fromEntries(
+    LEGACY_KEYS.trim()
+      .split("\n")
+      .map((line) => line.split(" "))
+      .map(([name, key = ""]) => [name, values[key]]),
+  ),
   ACLDatacenter: config.primaryDatacenter,
   EnableUI: config.ui.isEnabled,
+  NonVotingServer: config.isReadReplica,
   TLSCipherSuites: String(values["tls_cipher_suites"]).split(",").filter(Boolean),
   TLSMinVersion: values["tls_min_version"] || "tls12",
   VerifyOutgoing: config.tls.rpc.verifyOutgoing,

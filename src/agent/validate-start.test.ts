@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { runCli } from "../cli/run-cli.ts";
 import { createTestHost } from "../cli/testkit.ts";
-import type { KeyType } from "../config/key-row.ts";
-import { KEYS } from "../config/keys.ts";
+import type { KeyType } from "../config/keys/key-row.ts";
+import { KEYS } from "../config/keys/table.ts";
 import { RollcallError } from "../errors/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { loadServer } from "./role.ts";

@@ -1,4 +1,4 @@
-/** Derives the agent's configuration from merged settings. The effect of each key (keys.ts) says whether it is copied. */
+/** Derives the agent's configuration from merged settings. The effect of each key (keys/) says whether it is copied. */
 import { goQuote, PORT_MAX, SECOND } from "../go/index.ts";
 import type { CheckDefinition, KvReplication, ServiceDefinition } from "../model/index.ts";
 import type { Platform } from "../platform/index.ts";
@@ -18,8 +18,8 @@ import {
   textOf,
 } from "./definitions.ts";
 import { parseDurationSetting, toMs } from "./durations.ts";
-import { KEYS } from "./keys.ts";
-import type { KeyRow, RuntimePath } from "./key-row.ts";
+import { KEYS } from "./keys/table.ts";
+import type { KeyRow, RuntimePath } from "./keys/key-row.ts";
 import {
   tokensInUse,
   type AclConfig,

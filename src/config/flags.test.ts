@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { agentFlags } from "./agent-flags.ts";
 import { parseFlags, type FlagSpec } from "./flags.ts";
-import { keyRow } from "./keys.ts";
+import { keyRow } from "./keys/table.ts";
 
 // Error texts of `consul agent` 1.8.7, and of other commands for Go's own flag types.
 test.each([

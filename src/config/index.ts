@@ -2,6 +2,7 @@ export { agentFlags, type AgentFlag } from "./agent-flags.ts";
 export { parseBackupLocation, type BackupLocation } from "./backup-location.ts";
 export { recordDataFormat, validateDataFormat } from "./data-format.ts";
 export { Flags, parseFlags, type FlagSpec, type FlagValue } from "./flags.ts";
+export { KEYS } from "./keys/table.ts";
 export {
   loadConfig,
   loadConfigFiles,

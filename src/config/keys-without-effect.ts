@@ -1,8 +1,8 @@
 /** Reports the keys of a configuration that have no effect: an error for refused keys, and a warning for most others. */
 import { isDeepStrictEqual } from "node:util";
 import { formatErrorList } from "../errors/index.ts";
-import type { KeyRow } from "./key-row.ts";
-import { KEYS } from "./keys.ts";
+import type { KeyRow } from "./keys/key-row.ts";
+import { KEYS } from "./keys/table.ts";
 import type { Settings } from "./settings.ts";
 
 /** Returns an error text that names all refused keys in use, in the table's order, or undefined. */

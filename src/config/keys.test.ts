@@ -8,9 +8,8 @@ import { expect, test } from "vitest";
 import { messageOf } from "../errors/index.ts";
 import { agentFlags } from "./agent-flags.ts";
 import { below, TESTED_IN, words } from "./key-effects/testkit.ts";
-import { KEY_MEANINGS } from "./key-meanings.ts";
-import { hasEffect } from "./key-row.ts";
-import { KEYS } from "./keys.ts";
+import { hasEffect } from "./keys/key-row.ts";
+import { KEYS } from "./keys/table.ts";
 import { loadConfig } from "./load-config.ts";
 import { platformWithFiles } from "./testkit.ts";
 
@@ -186,14 +185,4 @@ test("the flags without a key select the sources of the configuration", async ()
   expect(await domainOf("-config-file=/etc/a.conf", "-config-format=hcl")).toBe("file");
   expect(await domainOf('-hcl=domain = "flag"')).toBe("flag");
   expect((await load({}, "-dev")).config).toMatchObject({ devMode: true, server: true });
-});
-
-const WITHOUT_MEANING = new Set(["segment", "segments", "acl_enforce_version_8"]);
-
-test("describes exactly the keys that have an effect", () => {
-  const effective = KEYS.filter((row) => {
-    return hasEffect(row) && !WITHOUT_MEANING.has(row.key);
-  });
-  const described = Object.values(KEY_MEANINGS).flatMap((keys) => Object.keys(keys));
-  expect(described.toSorted()).toEqual(effective.map(({ key }) => key).toSorted());
 });

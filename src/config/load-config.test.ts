@@ -3,7 +3,7 @@ import { nodePlatform } from "../platform/node/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { agentFlags } from "./agent-flags.ts";
 import { parseFlags } from "./flags.ts";
-import { KEYS } from "./keys.ts";
+import { KEYS } from "./keys/table.ts";
 import { loadConfig, loadConfigFiles, loadDefinitions } from "./load-config.ts";
 import { platformWithFiles, PRIVATE_ADDRESS, testConfig } from "./testkit.ts";
 

@@ -146,7 +146,7 @@ async function findDataDirError(
   }
 }
 
-const DEV_DEFAULTS: Fragment = {
+export const DEV_DEFAULTS: Fragment = {
   source: "dev",
   values: new Map<string, Plain>([
     ["bind_addr", "127.0.0.1"],

@@ -22,8 +22,8 @@ export interface DnsConfig {
     readonly expireS: number;
     readonly minTtlS: number;
   };
-  /** Absent: queries for other domains are refused. */
-  readonly recursion?: {
+  /** Without recursors, queries for other domains are refused. */
+  readonly recursion: {
     /** Upstream servers without duplicates, as `host`, `host:port` or `[host]:port`. */
     readonly recursors: readonly string[];
     /** Timeout for each upstream server. */

@@ -4,8 +4,8 @@
  */
 import { strict as assert } from "node:assert";
 import { formatDuration, parseDuration } from "../go/index.ts";
-import type { KeyRow } from "./key-row.ts";
-import { KEYS, keyRow } from "./keys.ts";
+import type { KeyRow } from "./keys/key-row.ts";
+import { KEYS, keyRow } from "./keys/table.ts";
 import { plainMap, type Plain, type PlainMap } from "../hcl/index.ts";
 
 /** The settings of one source: a file, the flags or an `-hcl` fragment. */

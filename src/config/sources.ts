@@ -4,7 +4,7 @@ import { RollcallError, messageOf } from "../errors/index.ts";
 import { parseHcl, parseJson } from "../hcl/index.ts";
 import type { Disk, DiskEntry } from "../platform/index.ts";
 import { decode, unknownKeysError } from "./decode.ts";
-import { CONFIG_SHAPE } from "./keys.ts";
+import { CONFIG_SHAPE } from "./keys/table.ts";
 import { fragmentOf, type Fragment } from "./settings.ts";
 
 export type Format = "hcl" | "json";

@@ -221,7 +221,7 @@ const RULES: readonly Rule[] = [
       : undefined,
   ({ dnsAddrs }) => (dnsAddrs.some(isSocket) ? "DNS address cannot be a unix socket" : undefined),
   ({ dns }) => {
-    const recursors = dns.recursion?.recursors ?? [];
+    const { recursors } = dns.recursion;
     const socket = recursors.find(isSocket);
     if (socket !== undefined) return `DNS Recursors cannot be unix sockets: ${socket}`;
     if (!recursors.some(isAnyAddress)) return undefined;

@@ -31,7 +31,7 @@ export function parseSettings(config: RuntimeConfig): DnsSettings {
   const domain = parseDomain(config.dnsDomain);
   const altDomain = config.dnsAltDomain === "" ? undefined : parseDomain(config.dnsAltDomain);
   const { recursion } = config.dns;
-  const timeoutMs = recursion?.timeoutMs ?? 0;
+  const { timeoutMs } = recursion;
   return {
     config,
     domain,
@@ -40,9 +40,9 @@ export function parseSettings(config: RuntimeConfig): DnsSettings {
       .map(labelsOf)
       .toSorted((a, b) => b.length - a.length),
     recursion: {
-      recursors: (recursion?.recursors ?? []).map(parseRecursor),
+      recursors: recursion.recursors.map(parseRecursor),
       timeoutMs: timeoutMs > 0 ? timeoutMs : RECURSOR_TIMEOUT_DEFAULT_MS,
-      isRandom: recursion?.strategy === "random",
+      isRandom: recursion.strategy === "random",
     },
     metricLabels: [["node", config.nodeName]],
   };

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeEach, expect, TestRunner, type RunnerTask } 
 import type { Plain } from "../../hcl/index.ts";
 import { pause } from "../../platform/index.ts";
 import { nodePlatform } from "../../platform/node/index.ts";
-import { KEYS } from "../keys.ts";
+import { KEYS } from "../keys/table.ts";
 import { isPlainMap, Settings } from "../settings.ts";
 
 export const words = (text: string): readonly string[] => text.trim().split(/\s+/);

@@ -100,13 +100,17 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const { devMode, dataDir, server: isServer } = given.loaded.config;
   // Loaded before the agent joins a pool: loading blocks the event loop, and members must answer probes in time.
   const serverModule = isServer ? await loadServer() : undefined;
-  if (!devMode) await serverModule?.refuseConsulLog(platform.disk, dataDir);
+  const { config: loadedConfig } = given.loaded;
+  const isDurableServer = isServer && !devMode;
+  if (isDurableServer) await validateLastSeen(platform, logger, loadedConfig);
+  const importConsulData = devMode
+    ? undefined
+    : await serverModule?.prepareImport({ ...given, logger, config: loadedConfig });
   const later: LaterParts = {};
   // First, so that it is released last.
   if (!devMode) scope.defer(await lockDataDir(given, later));
+  const importedIndex = await importConsulData?.();
   if (!devMode) await recordDataFormat(platform.disk, dataDir);
-  const isDurableServer = given.loaded.config.server && !devMode;
-  if (isDurableServer) await validateLastSeen(platform, logger, given.loaded.config);
   const { metrics, setGauges } = startMetrics(given, scope, logger);
   const memory = startMemoryBudget(given, { logger, metrics, scope });
   const tls = await startTls(given, logger, memory);
@@ -147,6 +151,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     meter: metrics,
     onFailure,
     serverRules,
+    importedIndex,
   });
   scope.defer(() => {
     later.roleClosed = role[Symbol.asyncDispose]();

@@ -32,6 +32,7 @@ export interface RoleOptions {
   readonly rpcRate: RpcRate;
   /** Required for a server. */
   readonly serverModule: ServerModule | undefined;
+  readonly importedIndex?: number | undefined;
   /** Called when the agent cannot continue. */
   readonly onFailure: (message: string) => void;
   readonly serverRules?: Partial<ServerRules> | undefined;
@@ -56,6 +57,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
       pool,
       tls,
       gateways: options.gateways,
+      importedIndex: options.importedIndex ?? 0,
       onFailure,
       rules,
     };
@@ -67,7 +69,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
 
 export interface ServerModule {
   readonly startServer: typeof server.startServer;
-  readonly refuseConsulLog: typeof server.refuseConsulLog;
+  readonly prepareImport: typeof server.prepareImport;
   readonly ExternalNodes: typeof external.ExternalNodes;
 }
 
@@ -80,11 +82,11 @@ let serverModule: ServerModule | undefined;
  */
 export async function loadServer(): Promise<ServerModule> {
   if (serverModule !== undefined) return serverModule;
-  const [{ startServer, refuseConsulLog }, { ExternalNodes }] = await Promise.all([
+  const [{ startServer, prepareImport }, { ExternalNodes }] = await Promise.all([
     import("../server/index.ts"),
     import("../server/external/index.ts"),
   ]);
-  serverModule = { startServer, refuseConsulLog, ExternalNodes };
+  serverModule = { startServer, prepareImport, ExternalNodes };
   return serverModule;
 }
 

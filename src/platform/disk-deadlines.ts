@@ -44,6 +44,8 @@ export function withDiskDeadlines<T extends Machine>(machine: T, deadlineMs = DI
     replace: (...args) => changes.run("write", args[0], () => original.replace(...args)),
     append: (...args) => changes.run("write", args[0], () => original.append(...args)),
     rename: (from, to) => changes.run("rename", from, () => original.rename(from, to)),
+    link: (from, to) => changes.run("link", to, () => original.link(from, to)),
+    isLocked: (path) => reads.run("open", path, () => original.isLocked(path)),
     makeDirectory: (...args) =>
       changes.run("mkdir", args[0], () => original.makeDirectory(...args)),
     remove: (path) => changes.run("remove", path, () => original.remove(path)),

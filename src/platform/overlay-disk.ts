@@ -58,11 +58,19 @@ class OverlayDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
+    await this.link(from, to);
+    await this.remove(from);
+  }
+
+  async link(from: string, to: string): Promise<void> {
     const content = await this.read(from);
     if (content === undefined)
-      throw new RollcallError("disk/failed", `rename ${from}: no such file or directory`);
-    await this.remove(from);
+      throw new RollcallError("disk/failed", `open ${from}: no such file or directory`);
     await this.replace(to, content);
+  }
+
+  isLocked(path: string): Promise<boolean | undefined> {
+    return this.#base.isLocked(path);
   }
 
   async makeDirectory(path: string): Promise<void> {

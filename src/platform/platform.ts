@@ -228,8 +228,15 @@ export interface Disk {
     bytes: Uint8Array,
     options?: { readonly mode?: number | undefined },
   ): Promise<number>;
-  /** Replaces an existing file at `to`. Not durable. */
+  /** Renames a file or a directory. Replaces an existing file at `to`. Not durable. */
   rename(from: string, to: string): Promise<void>;
+  /**
+   * Gives a file a second name, which must not exist, durably. Where a hard link is impossible, it copies the file; a crash can then leave
+   * a part of it.
+   */
+  link(from: string, to: string): Promise<void>;
+  /** Returns whether another program has an exclusive lock (flock) on an existing file; undefined if this system cannot tell. */
+  isLocked(path: string): Promise<boolean | undefined>;
   /** Creates missing parents too. Does nothing if the directory exists. The default `mode` is 0o755. */
   makeDirectory(path: string, options?: { readonly mode?: number }): Promise<void>;
   /**

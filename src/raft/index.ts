@@ -16,10 +16,10 @@ export type {
 } from "./api.ts";
 export { CURRENT } from "./condition.ts";
 export type { Condition } from "./condition.ts";
-export { isVoter, serverOf, votersOf } from "./configuration.ts";
+export { configurationOf, isVoter, serverOf, votersOf } from "./configuration.ts";
 export type { Change, Configuration, Server, ServerId, Suffrage } from "./configuration.ts";
 export type { RaftStatus, ReadSafety, Role } from "./effects.ts";
-export { isMoreUpToDate } from "./entry.ts";
+export { isMoreUpToDate, toWalEntry } from "./entry.ts";
 export type { Entry, Index, Position, Term } from "./entry.ts";
 export { isHeartbeat } from "./messages.ts";
 export { recoverByPeersJson } from "./peers-json.ts";

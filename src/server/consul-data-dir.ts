@@ -1,37 +1,88 @@
-/** Recognizes the data directory of a Consul server, whose Raft log has another format. */
+/**
+ * Recognizes the data directory of a Consul server, and one that was imported from Consul (import/data-dir-import.ts).
+ *
+ * An import replaces `raft/raft.db` by the import record, a short text. Consul opens a file of that name with both of its log stores, and
+ * exits because it is no database. Without the record, Consul would start with an empty log, and could vote twice in a term.
+ */
 import { join } from "node:path";
-import { RollcallError } from "../errors/index.ts";
-import type { Disk } from "../platform/index.ts";
+import type { RuntimeConfig } from "../config/index.ts";
+import { onThreads, type Disk, type Logger, type Platform } from "../platform/index.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "../raft/wal/index.ts";
 
-/** Files of Consul's log stores below `raft/`: BoltDB, and its write-ahead log. */
-const LOG_FILES = [
-  ["", "raft.db"],
-  ["wal", "wal-meta.db"],
-] as const;
+export const BOLT_NAME = "raft.db";
+export const WAL_META_NAME = "wal-meta.db";
+export const BACKUP_NAME = "consul-backup";
 
-/** Returns the path of Consul's Raft log in a data directory; undefined if there is none. Changes nothing. */
-export async function findConsulLog(disk: Disk, dataDir: string): Promise<string | undefined> {
-  for (const [folder, file] of LOG_FILES) {
-    const directory = join(dataDir, "raft", folder);
-    const entries = await disk.list(directory);
-    if (entries?.some(({ name }) => name === file) === true) return join(directory, file);
+const RECORD_TEXT = `\
+Rollcall has imported the data of Consul in this directory. Do not delete this file: it keeps Consul from starting without its log.
+Consul's files are in ${BACKUP_NAME}/. To go back to Consul, follow Rollcall's migration guide.
+`;
+const RECORD_BYTES_MAX = 1024;
+
+export interface ImportRecord {
+  /** The last index of Consul's log. */
+  readonly lastIndex: number;
+  /** false while the imported files still have their temporary names. */
+  readonly isComplete: boolean;
+}
+
+/** Whether a file in `raft/wal` belongs to Consul's write-ahead log. The names of Rollcall's segments are shorter. */
+export const isConsulWalFile = (name: string): boolean =>
+  name.startsWith(WAL_META_NAME) || /^\d{20}-[\da-f]{16}\.wal$/.test(name);
+
+/**
+ * Changes nothing.
+ * @returns "consul" for a log of Consul, also a damaged one; undefined if the directory is new, or only Rollcall has written its log
+ */
+export async function findConsulData(
+  disk: Disk,
+  raftDir: string,
+): Promise<"consul" | ImportRecord | undefined> {
+  if ((await listNames(disk, raftDir)).includes(BOLT_NAME)) {
+    await using file = await disk.open(join(raftDir, BOLT_NAME));
+    const lines = Buffer.from(await file.read(0, RECORD_BYTES_MAX))
+      .toString()
+      .split("\n");
+    const record = decodeCheckedJson(Buffer.from(lines.at(-2) ?? ""));
+    return (record as ImportRecord | undefined) ?? "consul";
   }
-  return undefined;
+  return (await listNames(disk, join(raftDir, "wal"))).some(isConsulWalFile) ? "consul" : undefined;
+}
+
+export function writeImportRecord(
+  disk: Disk,
+  raftDir: string,
+  record: ImportRecord,
+): Promise<void> {
+  const bytes = Buffer.concat([Buffer.from(RECORD_TEXT), encodeCheckedJson(record)]);
+  return disk.replace(join(raftDir, BOLT_NAME), bytes);
+}
+
+/** Returns no names for a missing directory. */
+export async function listNames(disk: Disk, directory: string): Promise<string[]> {
+  return ((await disk.list(directory)) ?? []).map(({ name }) => name);
+}
+
+export interface ImportOptions {
+  readonly platform: Platform;
+  readonly logger: Logger;
+  readonly config: RuntimeConfig;
+  /** Called before an import, which can take long. */
+  readonly onWaiting?: (() => void) | undefined;
 }
 
 /**
- * Without Consul's log, a server would start empty, or lose the writes after the last snapshot, and could vote twice in a term.
- * @throws {RollcallError} `config/invalid`
+ * Checks whether the data of Consul can be imported, if the directory has any. Changes nothing, so call it before the directory is locked.
+ * @returns a function that imports the data, and needs the lock. It resolves with the last index that an import has ever taken from Consul, or 0
+ * @throws {RollcallError} `config/invalid` if the directory is in use, damaged, or has unknown records; so does the returned function
  */
-export async function refuseConsulLog(disk: Disk, dataDir: string): Promise<void> {
-  const path = await findConsulLog(disk, dataDir);
-  if (path === undefined) return;
-  throw new RollcallError(
-    "config/invalid",
-    `${path} is the Raft log of a Consul server, which Rollcall cannot read. Nothing was changed. ` +
-      'If other servers have a quorum, make sure that "consul operator raft list-peers" does not list this one: ' +
-      `"consul force-leave NODE" removes it. Then move ${join(dataDir, "raft")} away and start again: they send it all data. ` +
-      'Otherwise start Consul again, run "consul snapshot save FILE", move that directory away on all servers, ' +
-      'start Rollcall, and run "rollcall snapshot restore FILE".',
-  );
+export async function prepareImport(options: ImportOptions): Promise<() => Promise<number>> {
+  const { platform, config } = options;
+  const found = await findConsulData(platform.disk, join(config.dataDir, "raft"));
+  if (found !== "consul" && found?.isComplete !== false) return async () => found?.lastIndex ?? 0;
+  options.onWaiting?.();
+  const { DataDirImport } = await onThreads(platform.clock, import("./import/data-dir-import.ts"));
+  const dataDirImport = new DataDirImport(options);
+  const checked = found === "consul" ? await dataDirImport.check() : undefined;
+  return () => dataDirImport.run(checked);
 }

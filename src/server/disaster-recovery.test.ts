@@ -88,7 +88,7 @@ describe("the safest server", () => {
     await platform.disk.replace("/consul/raft/raft.db", Buffer.from("x"));
     const { safest, inspections } = await compare("/consul", "/nowhere", await writeDataDir(B, []));
     expect(inspections.map(({ faults }) => faults[0])).toEqual([
-      "written by Consul (raft.db), which is not supported",
+      "written by Consul: start Rollcall on it once, which imports it without a quorum",
       "no Raft log found",
       undefined,
     ]);

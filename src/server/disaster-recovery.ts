@@ -6,7 +6,7 @@
  * acknowledged before (Raft paper §5.4). Entries that other inspected servers have beyond it were never acknowledged.
  * Entries that only the lost servers had may have been.
  */
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { readRaftNodeId, validateDataFormat } from "../config/index.ts";
 import { RollcallError, messageOf } from "../errors/index.ts";
 import { noLogger, overlayDisk, type Logger, type Platform } from "../platform/index.ts";
@@ -21,7 +21,7 @@ import {
   type StoredSnapshot,
 } from "../raft/index.ts";
 import { Store, decodeCommand, isChunk } from "./state/index.ts";
-import { findConsulLog } from "./consul-data-dir.ts";
+import { findConsulData } from "./consul-data-dir.ts";
 import { createFsm } from "./fsm.ts";
 import { openRaftStorage } from "./raft-storage.ts";
 import type { Command } from "../model/index.ts";
@@ -88,9 +88,11 @@ export async function inspectDataDir(
       [Symbol.asyncDispose]: close,
     };
   };
-  const consulLog = await findConsulLog(disk, dataDir);
-  if (consulLog !== undefined) {
-    return unusable(`written by Consul (${basename(consulLog)}), which is not supported`);
+  const consulData = await findConsulData(disk, raftDir);
+  if (consulData === "consul" || consulData?.isComplete === false) {
+    return unusable(
+      "written by Consul: start Rollcall on it once, which imports it without a quorum",
+    );
   }
   if ((await disk.list(join(raftDir, "wal"))) === undefined) return unusable("no Raft log found");
   const warnings: string[] = [];

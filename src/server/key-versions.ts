@@ -18,6 +18,8 @@ const OVERHEAD_BYTES = 250;
 interface KeyVersionsOptions {
   /** Versions of each key, with the current one. 0 keeps none. */
   readonly maxPerKey: number;
+  /** Commands up to this index are from Consul, where replaced and deleted values are unreadable. They leave no versions. */
+  readonly importedIndex?: number;
   /** Returns the time of the command with this index; null for one that is replayed. */
   readonly timeOf: (index: number) => KeyVersion["Time"];
 }
@@ -33,7 +35,8 @@ export class KeyVersions implements StoreObserver {
   }
 
   applied(tables: Tables, index: number, changes: readonly RecordChange[]): boolean {
-    if (this.#options.maxPerKey === 0) return false;
+    const { maxPerKey, importedIndex = 0 } = this.#options;
+    if (maxPerKey === 0 || index <= importedIndex) return false;
     let time: KeyVersion["Time"] | undefined;
     for (const { table, key, previous, next } of changes) {
       if (table !== tables.kv) continue;

@@ -41,6 +41,18 @@ export function diskConformance(subject: () => Subject): void {
       });
     });
 
+    test("a link keeps the content of a file that is replaced, also in a renamed directory", async () => {
+      await disk().replace(at("file"), Buffer.from("first"));
+      await disk().makeDirectory(at("a", "b"));
+      await disk().link(at("file"), at("a", "b", "link"));
+      await disk().replace(at("file"), Buffer.from("second"));
+      await disk().rename(at("a"), at("c"));
+      expect(await disk().list(at("a"))).toBeUndefined();
+      await expect(disk().link(at("file"), at("c", "b", "link"))).rejects.toThrow("file exists");
+      expect(await readText(disk(), at("c", "b", "link"))).toBe("first");
+      expect(await disk().isLocked(at("file"))).not.toBe(true);
+    });
+
     test("concurrent replacements of a file leave one of the contents", async () => {
       const texts = ["one", "two", "three", "four"];
       await Promise.all(texts.map((text) => disk().replace(at("file"), Buffer.from(text))));

@@ -19,6 +19,8 @@ export const nodeDisk: Disk = {
   replace,
   append,
   rename,
+  link,
+  isLocked: async (path) => (await import("./file-lock.ts")).isLocked(path),
   makeDirectory,
   isOpenToOthers,
   remove: (path) => removeWith(fs.unlink, path),
@@ -112,6 +114,20 @@ async function rename(from: string, to: string): Promise<void> {
     await fs.rename(from, to);
   } catch (error) {
     throw diskError("rename", from, error);
+  }
+}
+
+async function link(from: string, to: string): Promise<void> {
+  try {
+    // A hard link to a symbolic link would have another target.
+    await fs.link(await fs.realpath(from), to).catch(async () => {
+      await fs.copyFile(from, to, constants.COPYFILE_EXCL);
+      await using copy = await fs.open(to, "r+");
+      await copy.sync();
+    });
+    await syncDirectory(dirname(to));
+  } catch (error) {
+    throw diskError("link", from, error);
   }
 }
 

@@ -24,7 +24,7 @@ export type Damage =
   | Readonly<{ kind: "truncation"; sizeBytes: number }>
   | Readonly<{ kind: "loss" }>;
 
-/** @param operation "open" (also of `list` and `replace`), "read", "write", "sync", "truncate", "rename", "mkdir" or "remove" */
+/** @param operation "open" (also of `list` and `replace`), "read", "write", "sync", "truncate", "rename", "link", "mkdir" or "remove" */
 type CallFilter = (operation: string, path: string) => boolean;
 
 export class SimDisk implements Disk {
@@ -32,6 +32,8 @@ export class SimDisk implements Disk {
   capacityBytes = Number.POSITIVE_INFINITY;
   /** Whether syncs and replacements of the file at this path fail. */
   failSyncs: (path: string) => boolean = () => false;
+  /** The answer of `isLocked`. */
+  hasForeignLock: (path: string) => boolean | undefined = () => false;
   /** Each call waits for this before it takes effect. */
   pace: () => Promise<void> = () => Promise.resolve();
 
@@ -88,11 +90,34 @@ export class SimDisk implements Disk {
 
   async rename(from: string, to: string): Promise<void> {
     await this.#access("rename", from);
-    const content = this.#files.get(resolve("/", from));
-    if (content === undefined) throw diskError("rename", from, errnoError("ENOENT"));
+    const [source, target] = [resolve("/", from), resolve("/", to)];
+    if (!this.#files.has(source) && !this.#directories.has(source)) {
+      throw diskError("rename", from, errnoError("ENOENT"));
+    }
     this.#assertCanCreate(to);
-    this.#files.delete(resolve("/", from));
+    const isMoved = (path: string): boolean => `${path}/`.startsWith(`${source}/`);
+    for (const [path, content] of [...this.#files].filter(([one]) => isMoved(one))) {
+      this.#files.delete(path);
+      this.#files.set(target + path.slice(source.length), content);
+    }
+    for (const path of [...this.#directories].filter(isMoved)) {
+      this.#directories.delete(path);
+      this.#directories.add(target + path.slice(source.length));
+    }
+  }
+
+  async link(from: string, to: string): Promise<void> {
+    await this.#access("link", from);
+    const content = this.#files.get(resolve("/", from));
+    if (content === undefined) throw diskError("link", from, errnoError("ENOENT"));
+    if (this.#files.has(resolve("/", to))) throw diskError("link", from, errnoError("EEXIST"));
+    this.#assertCanCreate(to);
     this.#files.set(resolve("/", to), content);
+  }
+
+  async isLocked(path: string): Promise<boolean | undefined> {
+    await this.#access("open", path);
+    return this.hasForeignLock(resolve("/", path));
   }
 
   async makeDirectory(path: string): Promise<void> {
@@ -227,7 +252,7 @@ export class SimDisk implements Disk {
 
   get unusedBytes(): number {
     let used = 0;
-    for (const content of this.#files.values()) used += content.sizeBytes;
+    for (const content of new Set(this.#files.values())) used += content.sizeBytes;
     return Math.max(0, this.capacityBytes - used);
   }
 

@@ -148,6 +148,8 @@ export function processDisk(disk: Disk, life: ProcessLifetime): Disk {
     replace: (path, bytes) => unlessEnded(() => disk.replace(path, bytes)),
     append: (path, bytes) => unlessEnded(() => disk.append(path, bytes)),
     rename: (from, to) => unlessEnded(() => disk.rename(from, to)),
+    link: (from, to) => unlessEnded(() => disk.link(from, to)),
+    isLocked: (path) => unlessEnded(() => disk.isLocked(path)),
     makeDirectory: (path) => unlessEnded(() => disk.makeDirectory(path)),
     isOpenToOthers: (directory) => unlessEnded(() => disk.isOpenToOthers(directory)),
     remove: (path) => unlessEnded(() => disk.remove(path)),

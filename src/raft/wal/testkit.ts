@@ -183,6 +183,8 @@ export class StoppingDisk implements Disk {
     this.#change("replace", () => this.#disk.replace(path, bytes));
   append = (path: string, bytes: Uint8Array) => this.#disk.append(path, bytes);
   rename = (from: string, to: string) => this.#disk.rename(from, to);
+  link = (from: string, to: string) => this.#disk.link(from, to);
+  isLocked = (path: string) => this.#disk.isLocked(path);
   makeDirectory = (path: string) =>
     this.#change("makeDirectory", () => this.#disk.makeDirectory(path));
   remove = (path: string) => this.#change("remove", () => this.#disk.remove(path));

@@ -38,6 +38,8 @@ export interface ServerOptions {
   readonly tls?: RpcTls;
   /** Set if other datacenters are reached through mesh gateways. */
   readonly gateways?: GatewayRoutes | undefined;
+  /** The last index of a log that was imported from Consul; default: 0. */
+  readonly importedIndex?: number;
   /** Called when the server cannot continue. */
   readonly onFailure: (message: string) => void;
   /** Replaces rules of `SERVER_RULES`, in tests only. */
@@ -65,6 +67,7 @@ export function createSetup(options: ServerOptions, scope: DisposableScope): Ser
     currentConfig: options.currentConfig ?? (() => config),
     tls: options.tls ?? plaintextRpc(platform.network),
     gateways: options.gateways,
+    importedIndex: options.importedIndex ?? 0,
     rules: { ...SERVER_RULES, ...options.rules },
     scope,
     self: { id: options.nodeId, address },
@@ -93,6 +96,7 @@ export function createState(setup: ServerSetup): LocalState {
   const changes = new ChangeLog({ clock, server: config.nodeName });
   const keyVersions = new KeyVersions({
     maxPerKey: config.limits.kvVersions,
+    importedIndex: setup.importedIndex,
     timeOf: (index) => changes.timeOf(index),
   });
   const logFailure = (error: unknown): void =>

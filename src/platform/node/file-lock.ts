@@ -1,0 +1,50 @@
+/**
+ * Detects the exclusive lock of another program on a file (flock(2)). Node has no call for it.
+ *
+ * The program `flock` of util-linux or BusyBox asks the kernel, and so finds the locks of all containers. Without it, /proc/locks
+ * lists the locks of the processes in this PID namespace: it can prove a lock, but not its absence.
+ */
+import { promises as fs } from "node:fs";
+import { diskError } from "../go-errors.ts";
+
+const CONFLICT_EXIT_CODE = 1;
+const TIMEOUT_MS = 10_000;
+
+/** Implements `Disk.isLocked`. */
+export async function isLocked(path: string): Promise<boolean | undefined> {
+  try {
+    await using file = await fs.open(path, "r");
+    return (await askFlock(file.fd)) ?? ((await isInProcLocks(file)) || undefined);
+  } catch (error) {
+    throw diskError("open", path, error);
+  }
+}
+
+/** Takes a shared lock, which ends when the caller closes the descriptor. */
+function askFlock(descriptor: number): Promise<boolean | undefined> {
+  return new Promise((resolve) => {
+    const child = process.getBuiltinModule("node:child_process").spawn("flock", ["-sn", "0"], {
+      stdio: [descriptor, "ignore", "pipe"],
+      timeout: TIMEOUT_MS,
+      windowsHide: true,
+    });
+    // BusyBox has one exit code for conflicts and errors, and prints only errors.
+    let hasError = false;
+    child.stderr?.on("data", () => (hasError = true));
+    child.on("error", () => resolve(undefined));
+    child.on("close", (code) => {
+      if (code === 0) resolve(false);
+      else resolve(code === CONFLICT_EXIT_CODE && !hasError ? true : undefined);
+    });
+  });
+}
+
+/** A line is `1: FLOCK  ADVISORY  WRITE 4711 fd:01:1234 0 EOF`, with the device in hexadecimal, and the inode. */
+async function isInProcLocks(file: fs.FileHandle): Promise<boolean> {
+  const { dev, ino } = await file.stat({ bigint: true });
+  const major = (dev >> 8n) & 0xfffn;
+  const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n);
+  const device = [major, minor].map((part) => part.toString(16).padStart(2, "0")).join(":");
+  const locks = await fs.readFile("/proc/locks", "utf8").catch(() => "");
+  return new RegExp(`FLOCK +ADVISORY +WRITE +\\S+ ${device}:${ino} `).test(locks);
+}

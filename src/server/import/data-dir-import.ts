@@ -1,0 +1,398 @@
+/**
+ * Imports the Raft state of a Consul server, once. All paths are in `<data_dir>/raft`, which can be a file system of its own.
+ *
+ *   1. Read and decode the snapshot and the entries after it. This step changes nothing, and needs no lock.
+ *   2. Write the entries, term and vote to `wal.tmp/`, read them back, and compare them with those of step 1.
+ *   3. Link Consul's files into `consul-backup.tmp/`. The snapshots also stay in place: both programs have one format.
+ *   4. Replace `raft.db` by the import record (../consul-data-dir.ts). This commits the import.
+ *   5. Rename the backup, replace Consul's files in `wal/` by those of `wal.tmp/`, and mark the record as complete.
+ *
+ * After a crash before step 4, Consul can still start, and the import starts again. After it, Consul cannot, and step 5 is repeated.
+ */
+import { createHash } from "node:crypto";
+import { dirname, join } from "node:path";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import {
+  DISK_DEADLINE_MS,
+  hostPort,
+  withoutDiskDeadlines,
+  type Disk,
+  type Logger,
+  type Platform,
+} from "../../platform/index.ts";
+import { configurationOf, toWalEntry, type Entry } from "../../raft/index.ts";
+import { openWal, type HardState, type Wal, type WalEntry } from "../../raft/wal/index.ts";
+import {
+  BACKUP_NAME,
+  BOLT_NAME,
+  findConsulData,
+  isConsulWalFile,
+  listNames,
+  WAL_META_NAME,
+  writeImportRecord,
+  type ImportOptions,
+} from "../consul-data-dir.ts";
+import { ChunkCollector, decodeCommand, decodeSnapshot, isChunk } from "../state/index.ts";
+import { damaged } from "./consul-log.ts";
+import { isSnapshotName, openConsulSource, type ConsulSource } from "./consul-source.ts";
+
+const NEW_WAL_NAME = "wal.tmp";
+const NEW_BACKUP_NAME = `${BACKUP_NAME}.tmp`;
+const MIB = 1024 * 1024;
+const BATCH_BYTES = MIB;
+/** More than an entry needs in the log besides its bytes. */
+const ENTRY_OVERHEAD_BYTES = 64;
+/** For the last segment of the log, and the first writes of the server. */
+const RESERVE_BYTES = 32 * MIB;
+const PROGRESS_INTERVAL_MS = 5000;
+
+const REPLACE_ADVICE =
+  'If other servers have a quorum, remove this one with "consul force-leave NODE", move the directory away, and start again: ' +
+  "they send it all data. Otherwise try whether Consul still starts and can save a snapshot, or restore a backup";
+const UNKNOWN_ADVICE =
+  'A later version or Consul Enterprise may have written it: start Consul again, and run "rollcall migrate check". ' +
+  `The file can also be damaged. ${REPLACE_ADVICE}`;
+
+/** The result of step 1. */
+interface Checked {
+  readonly transactionId: bigint;
+  readonly hardState: HardState;
+  readonly lastIndex: number;
+  /** Of the entries. */
+  readonly digest: string;
+}
+
+export class DataDirImport {
+  readonly #options: ImportOptions;
+  readonly #platform: Platform;
+  readonly #disk: Disk;
+  readonly #logger: Logger;
+  readonly #directory: string;
+  #reportedAtMs: number;
+
+  constructor(options: ImportOptions) {
+    this.#options = options;
+    // As for Raft: a call that takes effect after its deadline could undo a later step.
+    this.#platform = withoutDiskDeadlines(options.platform);
+    this.#disk = this.#platform.disk;
+    this.#logger = options.logger.named("import");
+    this.#directory = join(options.config.dataDir, "raft");
+    this.#reportedAtMs = options.platform.clock.now();
+  }
+
+  /** Step 1. @throws {RollcallError} `config/invalid` */
+  async check(): Promise<Checked> {
+    this.#logger.info("checking the data of Consul", { directory: this.#directory });
+    try {
+      await this.#requireOnlyConsulFiles();
+      await this.#requireFreePort();
+      if (!(await this.#requireUnlocked())) {
+        this.#logger.warn(
+          'cannot tell whether a Consul in another container uses the directory: the program "flock" is missing or has failed',
+        );
+      }
+      await using source = await openConsulSource(this.#platform, this.#directory);
+      return await this.#checkSource(source);
+    } catch (error) {
+      throw this.#refusal(error);
+    }
+  }
+
+  /**
+   * Steps 2 to 5. The caller holds the lock of the data directory.
+   * @param checked undefined if an earlier start has committed the import
+   * @returns the last imported index
+   * @throws {RollcallError} `config/invalid` before the commit, `disk/failed` from then on
+   */
+  async run(checked: Checked | undefined): Promise<number> {
+    // Another process can have held the lock since the check.
+    const found = await findConsulData(this.#disk, this.#directory);
+    if (typeof found === "object") return await this.#complete(found.lastIndex);
+    if (checked === undefined) throw this.#refusal(changedError());
+    const { lastIndex, hardState } = checked;
+    this.#logger.info("importing the data of Consul", { last_index: lastIndex, ...hardState });
+    try {
+      await this.#removeTemporaryFiles();
+      await this.#writeWal();
+      await this.#verifyWal(checked);
+      await this.#linkBackup();
+      await this.#requireUnchanged(checked);
+    } catch (error) {
+      // If this fails too, the next start removes them.
+      await this.#removeTemporaryFiles().catch(() => undefined);
+      throw this.#refusal(error);
+    }
+    await writeImportRecord(this.#disk, this.#directory, { lastIndex, isComplete: false });
+    return await this.#complete(lastIndex);
+  }
+
+  async #requireOnlyConsulFiles(): Promise<void> {
+    if ((await this.#list("wal")).some((name) => ["hard-state", "manifest"].includes(name))) {
+      throw invalid(
+        "it also has a log of Rollcall, so both programs have run on it. To continue with the log of Rollcall, move away " +
+          `${BOLT_NAME}, wal/${WAL_META_NAME}, and the files in wal/ whose names start with 20 digits. Or replace the server. ${REPLACE_ADVICE}`,
+      );
+    }
+    if ((await this.#list("")).includes(BACKUP_NAME)) {
+      throw invalid(`${this.#path(BACKUP_NAME)} is left from an earlier import. Move it away`);
+    }
+  }
+
+  /** Finds a Consul with the same configuration, also on systems that do not show its lock. */
+  async #requireFreePort(): Promise<void> {
+    const { bindAddr: host, ports } = this.#options.config;
+    const address = { host, port: ports.server };
+    try {
+      await using _listener = await this.#platform.network.listen(address, (s) => void s.destroy());
+    } catch (error) {
+      throw invalid(`${messageOf(error)}. If Consul still runs at ${hostPort(address)}, stop it`);
+    }
+  }
+
+  /** Consul locks the BoltDB file of its log store. @returns whether the answer is certain */
+  async #requireUnlocked(): Promise<boolean> {
+    let isCertain = true;
+    for (const name of await this.#listConsulFiles()) {
+      if (name !== BOLT_NAME && name !== join("wal", WAL_META_NAME)) continue;
+      const isLocked = await this.#disk.isLocked(this.#path(name));
+      if (isLocked === true) throw invalid(`a process has locked ${name}. Stop Consul first`);
+      isCertain &&= isLocked === false;
+    }
+    return isCertain;
+  }
+
+  async #checkSource(source: ConsulSource): Promise<Checked> {
+    const { snapshot, transactionId, hardState } = source;
+    const chunks = await this.#checkSnapshot(source);
+    // The start decodes the snapshot again, and must not need the memory for two states.
+    if (snapshot !== undefined) this.#platform.host.collectGarbage();
+    const digest = new EntryDigest();
+    let lastIndex = snapshot?.index ?? 0;
+    let neededBytes = RESERVE_BYTES;
+    for await (const entry of source.entries()) {
+      try {
+        decodeEntry(entry, chunks);
+      } catch (error) {
+        throw undecodable(`entry ${entry.index} of ${source.path}`, error);
+      }
+      const stored = toWalEntry(entry);
+      digest.add(stored);
+      neededBytes += stored.bytes.length + ENTRY_OVERHEAD_BYTES;
+      lastIndex = entry.index;
+      this.#reportProgress("checking the log", { index: lastIndex });
+    }
+    // The files of an interrupted import count as used here, and are deleted before the next one.
+    const isRepeated = (await this.#list("")).includes(NEW_WAL_NAME);
+    const freeBytes = await this.#disk.freeBytes(this.#directory);
+    if (freeBytes < neededBytes && !isRepeated) {
+      const [needed, free] = [Math.ceil(neededBytes / MIB), Math.floor(freeBytes / MIB)];
+      throw invalid(
+        `the import needs ${needed} MiB, and the disk has ${free} MiB. Free some space`,
+      );
+    }
+    return { transactionId, hardState, lastIndex, digest: digest.finish() };
+  }
+
+  /** @returns the chunks of the commands that later entries complete */
+  async #checkSnapshot({ snapshot }: ConsulSource): Promise<ChunkCollector> {
+    const chunks = new ChunkCollector();
+    if (snapshot === undefined) return chunks;
+    const { path, sizeBytes } = snapshot;
+    const report = (bytes: number): void =>
+      this.#reportProgress("checking the snapshot", { bytes, total_bytes: sizeBytes });
+    async function* read(slices: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+      let bytes = 0;
+      for await (const slice of slices) {
+        report((bytes += slice.length));
+        yield slice;
+      }
+    }
+    try {
+      // First the checksum, so that damage is not taken for an unknown record.
+      for await (const _ of read(snapshot.read()));
+    } catch (error) {
+      if (error instanceof Error && error.cause !== undefined) throw error;
+      throw damaged(path, "state.bin does not match its checksum");
+    }
+    try {
+      chunks.restore((await decodeSnapshot(read(snapshot.read()))).chunks);
+      return chunks;
+    } catch (error) {
+      throw undecodable(`a record of ${path}`, error);
+    }
+  }
+
+  async #writeWal(): Promise<void> {
+    const { clock } = this.#platform;
+    await using source = await openConsulSource(this.#platform, this.#directory);
+    await using wal = await this.#openNewWal();
+    // The log repeats failed writes until it is closed.
+    let deadline: Disposable | undefined;
+    using _subscription = wal.subscribe((state) => {
+      if (state === "ok") deadline?.[Symbol.dispose]();
+      const close = (): void => void wal[Symbol.asyncDispose]();
+      deadline = state === "ok" ? undefined : (deadline ?? clock.after(DISK_DEADLINE_MS, close));
+    });
+    await wal.saveHardState(source.hardState);
+    if (source.snapshot !== undefined)
+      await wal.resetTo(source.snapshot.index, source.snapshot.term);
+    let batch: WalEntry[] = [];
+    let batchBytes = 0;
+    for await (const entry of source.entries()) {
+      const stored = toWalEntry(entry);
+      batch.push(stored);
+      batchBytes += stored.bytes.length + ENTRY_OVERHEAD_BYTES;
+      if (batchBytes < BATCH_BYTES) continue;
+      await wal.append(batch);
+      [batch, batchBytes] = [[], 0];
+      this.#reportProgress("writing the log", { index: entry.index });
+    }
+    await wal.append(batch);
+  }
+
+  /** Opens the new log as a start does. */
+  async #verifyWal({ hardState, lastIndex, digest }: Checked): Promise<void> {
+    await using wal = await this.#openNewWal();
+    const read = new EntryDigest();
+    for (let next = wal.firstIndex; next <= wal.lastIndex;) {
+      const entries = await wal.read(next, wal.lastIndex, BATCH_BYTES);
+      for (const entry of entries) read.add(entry);
+      next += entries.length;
+      this.#reportProgress("verifying the log", { index: next - 1 });
+    }
+    const isSameVote =
+      wal.hardState.term === hardState.term && wal.hardState.vote === hardState.vote;
+    if (isSameVote && wal.lastIndex === lastIndex && read.finish() === digest) return;
+    throw invalid(
+      "the imported log differs from the one that was checked. If Consul still runs, stop it. Otherwise the disk is faulty",
+    );
+  }
+
+  async #linkBackup(): Promise<void> {
+    for (const name of await this.#listConsulFiles()) {
+      const link = this.#path(NEW_BACKUP_NAME, name);
+      await this.#disk.makeDirectory(dirname(link));
+      await this.#disk.link(this.#path(name), link);
+    }
+  }
+
+  /** Finds a Consul that has started or written since the check. */
+  async #requireUnchanged({ transactionId, lastIndex }: Checked): Promise<void> {
+    await using source = await openConsulSource(this.#platform, this.#directory);
+    if (source.transactionId !== transactionId) throw changedError();
+    for await (const _ of source.entries(lastIndex + 1)) throw changedError();
+    await this.#requireUnlocked();
+  }
+
+  /** Step 5. Each part can be repeated. */
+  async #complete(lastIndex: number): Promise<number> {
+    const disk = this.#disk;
+    const backup = this.#path(BACKUP_NAME);
+    if ((await this.#list("")).includes(NEW_BACKUP_NAME)) {
+      await disk.rename(this.#path(NEW_BACKUP_NAME), backup);
+    }
+    await disk.makeDirectory(this.#path("wal"));
+    for (const name of await this.#list("wal")) {
+      if (isConsulWalFile(name)) await disk.remove(this.#path("wal", name));
+    }
+    // Consul ignores these, and they can have a complete meta.json.
+    for (const name of await this.#list("snapshots")) {
+      if (name.endsWith(".tmp")) await this.#removeTree(join("snapshots", name));
+    }
+    for (const name of await this.#list(NEW_WAL_NAME)) {
+      // Unlike a rename, this is durable, and works if `wal` is on another file system.
+      await disk.remove(this.#path("wal", name));
+      await disk.link(this.#path(NEW_WAL_NAME, name), this.#path("wal", name));
+      await disk.remove(this.#path(NEW_WAL_NAME, name));
+    }
+    await disk.removeDirectory(this.#path(NEW_WAL_NAME));
+    await writeImportRecord(disk, this.#directory, { lastIndex, isComplete: true });
+    this.#logger.info("imported the data of Consul", { last_index: lastIndex, backup });
+    return lastIndex;
+  }
+
+  /** Returns the relative paths of the files that Consul needs. */
+  async #listConsulFiles(): Promise<string[]> {
+    const top = [BOLT_NAME, "peers.info", "peers.json"];
+    const files = (await this.#list("")).filter((name) => top.includes(name));
+    for (const name of await this.#list("wal")) {
+      if (isConsulWalFile(name)) files.push(join("wal", name));
+    }
+    for (const id of await this.#list("snapshots")) {
+      if (!isSnapshotName(id)) continue;
+      const snapshot = join("snapshots", id);
+      for (const name of await this.#list(snapshot)) files.push(join(snapshot, name));
+    }
+    return files;
+  }
+
+  async #removeTemporaryFiles(): Promise<void> {
+    for (const name of [NEW_BACKUP_NAME, NEW_WAL_NAME]) await this.#removeTree(name);
+  }
+
+  async #removeTree(directory: string): Promise<void> {
+    for (const { name, kind } of (await this.#disk.list(this.#path(directory))) ?? []) {
+      if (kind === "directory") await this.#removeTree(join(directory, name));
+      else await this.#disk.remove(this.#path(directory, name));
+    }
+    await this.#disk.removeDirectory(this.#path(directory));
+  }
+
+  #openNewWal(): Promise<Wal> {
+    const directory = this.#path(NEW_WAL_NAME);
+    return openWal({ ...this.#platform, logger: this.#logger, directory });
+  }
+
+  #reportProgress(message: string, fields: Readonly<Record<string, number>>): void {
+    const nowMs = this.#platform.clock.now();
+    if (nowMs - this.#reportedAtMs < PROGRESS_INTERVAL_MS) return;
+    this.#reportedAtMs = nowMs;
+    this.#logger.info(message, fields);
+  }
+
+  #refusal(error: unknown): unknown {
+    if (!(error instanceof RollcallError)) return error;
+    const advice = error.code === "wire/malformed" ? `. ${REPLACE_ADVICE}` : "";
+    const text = `cannot import the data of Consul in ${this.#directory}: ${error.message}${advice}. Nothing was changed`;
+    return new RollcallError("config/invalid", text, { cause: error });
+  }
+
+  #path(...names: readonly string[]): string {
+    return join(this.#directory, ...names);
+  }
+
+  #list(directory: string): Promise<string[]> {
+    return listNames(this.#disk, this.#path(directory));
+  }
+}
+
+/** A server would skip an entry that it cannot decode, and so lose a write. @throws {RollcallError} `wire/malformed` */
+function decodeEntry(entry: Entry, chunks: ChunkCollector): void {
+  const { type, term, data, extensions } = entry;
+  configurationOf(entry);
+  if (type !== "command") return;
+  const command = isChunk(extensions) ? chunks.add({ term, data, extensions }) : data;
+  if (command !== undefined) decodeCommand(command);
+}
+
+class EntryDigest {
+  readonly #hash = createHash("sha256");
+
+  add({ index, term, bytes }: WalEntry): void {
+    this.#hash.update(`${index} ${term} ${bytes.length} `).update(bytes);
+  }
+
+  finish(): string {
+    return this.#hash.digest("hex");
+  }
+}
+
+const invalid = (text: string): RollcallError => new RollcallError("config/invalid", text);
+
+const changedError = (): RollcallError =>
+  invalid("its files have changed during the import. Stop Consul first");
+
+function undecodable(subject: string, error: unknown): unknown {
+  if (!(error instanceof RollcallError) || error.code !== "wire/malformed") return error;
+  return invalid(`${subject} cannot be decoded: ${error.message}. ${UNKNOWN_ADVICE}`);
+}

@@ -1,5 +1,5 @@
 /** Generates the reference of the HTTP API from its OpenAPI document (`/v1/openapi.json`). */
-import { API_CHANGES } from "../src/http/api-changes.ts";
+import { API_CHANGES } from "../src/http/legacy-api.ts";
 import { openApiDocument } from "../src/http/openapi.ts";
 import { ROUTES } from "../src/http/routes/routes.ts";
 import { markdownTable } from "./markdown-table.ts";

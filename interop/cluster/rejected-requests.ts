@@ -31,6 +31,14 @@ const INVALID_REQUESTS: readonly InvalidRequest[] = [
     path: "/v1/catalog/register",
     body: { ...Node, Check: { CheckID: "c", ServiceID: "no-such-service", Status: "passing" } },
   },
+  {
+    method: "PUT",
+    path: "/v1/catalog/register",
+    body: {
+      ...Node,
+      Service: { Service: "p", Kind: "connect-proxy", Proxy: { DestinationServiceName: "a" } },
+    },
+  },
   { method: "PUT", path: "/v1/catalog/deregister", body: {} },
   { method: "POST", path: "/v1/query", body: { Name: "q" } },
   { method: "POST", path: "/v1/query", body: { Service: { Service: "" } } },
@@ -53,6 +61,11 @@ const INVALID_REQUESTS: readonly InvalidRequest[] = [
     method: "PUT",
     path: `/v1/query/${UNKNOWN_ID}`,
     body: { Name: "q", Service: { Service: "a" } },
+  },
+  {
+    method: "POST",
+    path: "/v1/query",
+    body: { Template: { Type: "name_prefix_match", Regexp: "(" }, Service: { Service: "a" } },
   },
   { method: "GET", path: `/v1/query/${UNKNOWN_ID}` },
   { method: "GET", path: "/v1/query/no-such-query/execute" },

@@ -2,7 +2,6 @@
  * The differences between the recorded responses of Consul 1.8.7 and those of an agent with `api_compatibility = "current"`.
  * http-fixtures.test.ts fails for any other difference.
  */
-import { newError } from "../../src/http/api-changes.ts";
 import { CONSUL_VERSION } from "../../src/model/index.ts";
 import { findValueSpans, type RawResponse } from "./fixture-normalize.ts";
 import type { Fixture } from "./fixture-replay.ts";
@@ -51,10 +50,26 @@ export const changedResponse = ({ group, id }: Fixture): string | undefined =>
 /** The cases with another status or text. */
 export const CHANGED: readonly string[] = Object.keys(CHANGED_CASES);
 
+/** Parts of error texts, and what replaces them. Written apart from `legacy-api.ts`, so that each checks the other. */
+const NEW_TEXTS: readonly (readonly [RegExp, string])[] = [
+  [/^Bad request: /, ""],
+  [/^(?=missing session$|invalid session)/, "raft apply failed: "],
+  [/^(?=Missing (check '|node registration)|Check '.*' is in critical state$)/, "apply failed: "],
+  [/(?<=^Must provide service name) with ID$/, " (Service.Service) when service ID is provided"],
+  [/(\t.*\n)?\t\* Port must be set .*\n/, "\t* Port or SocketPath must be set for a connect-proxy\n$1"],
+  [/(?<=Failed to join )\S+: dial tcp (\S+):/, "$1: dial tcp $1:"],
+  [/(?<=docs\/agent\/)options\.html/, "config/config-files"],
+];
+
+function newText({ status, body }: RawResponse): string {
+  const text = NEW_TEXTS.reduce((result, [old, part]) => result.replace(old, part), body);
+  return status === 400 && /^\d+ errors? occurred:/.test(text) ? `Validation failed: ${text}` : text;
+}
+
 /** Returns the recorded response with the text and the version of later versions. */
 export const withNewText = (recorded: RawResponse): RawResponse => ({
   ...recorded,
-  body: newError(recorded.status, recorded.body).text.replaceAll('"1.8.7', `"${CONSUL_VERSION}`),
+  body: newText(recorded).replaceAll('"1.8.7', `"${CONSUL_VERSION}`),
 });
 
 /** Returns the response without new headers. */

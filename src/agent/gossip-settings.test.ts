@@ -253,7 +253,7 @@ test("both agents log a join with a wrong key, even if another address succeeds"
   await machine.disk.replace("/data/serf/local.keyring", Buffer.from(JSON.stringify([OTHER_KEY])));
   const log = await joinOnce(machine, `encrypt = "${KEY}"\nstart_join = ["${HOSTS.b}"]`);
   expect(log).toMatch(
-    /WARN.*Failed to join 10.0.0.1: No installed keys.*encrypt.*\/data\/serf\/local.keyring/,
+    /WARN.*Failed to join 10.0.0.1:8301: No installed keys.*encrypt.*\/data\/serf\/local.keyring/,
   );
 
   const sender = await platform.network.bindDatagram({ host: HOSTS.b, port: 0 }, () => {});

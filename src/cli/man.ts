@@ -1,5 +1,5 @@
 /** `rollcall man`: the manual page, generated from the help of the commands. Markup: man(7). */
-import { VERSION } from "../model/index.ts";
+import { CONSUL_VERSION, VERSION } from "../model/index.ts";
 import type { Command } from "./command.ts";
 import { sortByName, valueName } from "./command-usage.ts";
 import type { CommandFlag } from "./flags.ts";
@@ -26,7 +26,7 @@ Usage: rollcall man
         `.TH ROLLCALL 1 "" "Rollcall ${VERSION}" "User Commands"`,
         `.SH NAME\nrollcall \\- service discovery, health checks and a key/value store`,
         ".SH SYNOPSIS\n.B rollcall\n.I command\n[options] [args]",
-        ".SH DESCRIPTION\nRollcall is compatible with the APIs and the command line of HashiCorp Consul 1.8.",
+        `.SH DESCRIPTION\nRollcall is compatible with the APIs and the command line of HashiCorp Consul ${CONSUL_VERSION}.`,
         `.SH COMMANDS\n${synopses.join("\n")}`,
         `.SH COMMAND OPTIONS\n${commands.map(section).join("\n")}`,
         ".SH SEE ALSO\n.BR systemctl (1),\n.BR dig (1)\n",

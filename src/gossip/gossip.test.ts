@@ -117,7 +117,7 @@ describe("a simulated cluster", () => {
     const failing = gossip.join(["10.8.0.1:7946", "nosuch", ":"], { signal: NEVER });
     await expect(clock.until(failing)).rejects.toThrow(
       "3 errors occurred:\n" +
-        "\t* Failed to join 10.8.0.1: dial tcp 10.8.0.1:7946: connect: connection refused\n" +
+        "\t* Failed to join 10.8.0.1:7946: dial tcp 10.8.0.1:7946: connect: connection refused\n" +
         "\t* Failed to resolve nosuch: lookup nosuch: no such host\n" +
         "\t* Failed to resolve :: invalid address\n\n",
     );

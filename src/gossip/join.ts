@@ -1,7 +1,7 @@
 /** Joining a cluster: a push/pull with each of the given addresses. */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { PORT_MAX } from "../go/index.ts";
-import type { IpAddress, Logger, Network } from "../platform/index.ts";
+import { hostPort, type IpAddress, type Logger, type Network } from "../platform/index.ts";
 import type { MemberAddress } from "./member.ts";
 import type { PushPulls } from "./push-pull.ts";
 import { NO_KEY_TEXT } from "./wire/index.ts";
@@ -39,7 +39,7 @@ export async function joinAll(addresses: readonly string[], options: JoinOptions
           await options.pushPulls.exchange(address, "join", { signal });
           joinedCount += 1;
         } catch (error) {
-          recordFailure(`Failed to join ${address.host}: ${messageOf(error)}`);
+          recordFailure(`Failed to join ${hostPort(address)}: ${messageOf(error)}`);
         }
       }
     } catch (error) {

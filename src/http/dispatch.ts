@@ -25,11 +25,11 @@ import {
   type Priority,
 } from "../platform/index.ts";
 import { AbandonedWrites } from "./abandoned-writes.ts";
-import { newError } from "./api-changes.ts";
 import { withAudit } from "./audit.ts";
 import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
 import { BrowserRequests } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
+import { legacyError } from "./legacy-api.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
 import { requirePermission, withPermissionChecks } from "./permission.ts";
 import {
@@ -265,12 +265,12 @@ export class Dispatcher {
 
   #errorResponse(error: unknown, logged: LoggedRequest, headers: readonly string[]): HttpResponse {
     this.#logError(logged, error);
-    const old = {
+    const thrown = {
       status: error instanceof RollcallError ? error.status : 500,
       text: clientMessageOf(error),
     };
     const isCurrent = this.#context.config().http.apiCompatibility === "current";
-    const { status, text } = isCurrent ? newError(old.status, old.text) : old;
+    const { status, text } = isCurrent ? thrown : legacyError(thrown, logged.target.path);
     return text === "" ? respondEmpty(status, headers) : respond(textBody(text), headers, status);
   }
 

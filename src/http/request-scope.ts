@@ -84,4 +84,4 @@ function isRefused(method: string, { path }: HttpRequest, scope: Scope, value: s
 }
 
 const invalid = (source: string, scope: Scope) =>
-  badRequest(`Bad request: Invalid ${source} - ${SCOPE_REASONS[scope]}`);
+  badRequest(`Invalid ${source} - ${SCOPE_REASONS[scope]}`);

@@ -12,7 +12,7 @@ import {
   LIMITS,
 } from "../limits/index.ts";
 import { jsonDecoder, type DecodeOptions, type Static, type TSchema } from "../model/index.ts";
-import type { ApiChangeName } from "./api-changes.ts";
+import type { ApiChangeName } from "./legacy-api.ts";
 import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/exchange.ts";
 import type { HttpContext } from "./local-agent.ts";
 import type { Query } from "./query-string.ts";
@@ -239,7 +239,7 @@ export function configuredBodyLimit(
 ): BodyLimit {
   const tooLarge = (): RollcallError => {
     const size = contentLength === undefined ? "" : `(${contentLength} bytes)`;
-    const url = `https://www.consul.io/docs/agent/options.html#${key}`;
+    const url = `https://www.consul.io/docs/agent/config/config-files#${key}`;
     const text = `Request body${size} too large, max size: ${maxBytes} bytes. See ${url}.`;
     return new RollcallError("request/too-large", text);
   };

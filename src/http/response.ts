@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
 import { LIMITS, replyTooLarge } from "../limits/index.ts";
 import { partialJsonEncoder, prettyJson, type Static, type TSchema } from "../model/index.ts";
-import { withoutNewFields } from "./api-changes.ts";
+import { withoutNewFields } from "./legacy-api.ts";
 
 /** Bit 0: indented. Bit 1: gzip. Bit 2: without the fields that Consul 1.8 does not have. */
 export type Variant = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7;

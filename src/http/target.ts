@@ -7,7 +7,7 @@
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { encodeKeyText, percentDecodeKey } from "../go/index.ts";
-import type { ApiGeneration } from "./api-changes.ts";
+import type { ApiGeneration } from "./legacy-api.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { partOf } from "./query-string.ts";
 import { respond, respondEmpty, textBody, type HttpResponse } from "./response.ts";

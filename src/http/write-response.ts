@@ -1,5 +1,5 @@
 /** Writes a response to its connection, with the headers that Go's HTTP server sends and none of Node's own. */
-import { withoutNewHeaders, type ApiGeneration } from "./api-changes.ts";
+import { withoutNewHeaders, type ApiGeneration } from "./legacy-api.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import {
   GZIP,

@@ -123,7 +123,7 @@ test.each<[given: Partial<ServiceDefinition>, aspect: string | undefined, text: 
   [
     { Kind: "connect-proxy" },
     "proxy",
-    "2 errors occurred:\n\t* Proxy.DestinationServiceName must be non-empty for Connect proxy services\n\t* Port must be set for a Connect proxy\n\n",
+    "2 errors occurred:\n\t* Port or SocketPath must be set for a connect-proxy\n\t* Proxy.DestinationServiceName must be non-empty for Connect proxy services\n\n",
   ],
 ])("%j: %s", (given, aspect, text) => {
   const problem = validateServiceDefinition(service(given));

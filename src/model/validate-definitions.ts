@@ -107,13 +107,13 @@ export function validateMeshFields(def: MeshFields): string | undefined {
 }
 
 function* proxyProblems({ Port, SocketPath, Proxy, Connect }: MeshFields): Iterable<string> {
+  if (Port === 0 && SocketPath === "") yield "Port or SocketPath must be set for a connect-proxy";
   if ((Proxy?.DestinationServiceName ?? "").trim() === "") {
     yield "Proxy.DestinationServiceName must be non-empty for Connect proxy services";
   }
   if (Proxy?.DestinationServiceName === "*") {
     yield "Proxy.DestinationServiceName must not be a wildcard for Connect proxy services";
   }
-  if (Port === 0 && SocketPath === "") yield "Port must be set for a Connect proxy";
   if (Connect?.Native === true) {
     yield "A Proxy cannot also be Connect Native, only typical services";
   }

@@ -89,3 +89,4 @@ export { sharingDelegate } from "./shared-queries.ts";
 export { requestRestore, requestSnapshot, serveSnapshot } from "./snapshot-stream.ts";
 export type { SavedSnapshot, SnapshotOptions, Snapshots } from "./snapshot-stream.ts";
 export type { ReplicaHooks } from "./methods/server-hooks.ts";
+export { legacyServerError } from "./legacy-errors.ts";

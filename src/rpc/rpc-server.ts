@@ -19,7 +19,7 @@ import { YamuxSession } from "./yamux-session.ts";
 /** Time that calls in progress get before the server stops. */
 const DRAIN_MS = 1000;
 
-export interface RpcServerOptions {
+export interface RpcServerOptions extends Pick<ServerStreamOptions, "errorText"> {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
@@ -118,8 +118,9 @@ export class RpcServer implements Disposable {
     stream: ByteStream,
     ofConnection: Pick<ServerStreamOptions, "from" | "memory" | "replies" | "onRequest" | "scope">,
   ): ServerStream {
-    const { logger, handlers } = this.#options;
+    const { logger, handlers, errorText } = this.#options;
     return new ServerStream(stream, {
+      errorText,
       logger,
       limitLog: this.#limitLog,
       handlers,

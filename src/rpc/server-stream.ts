@@ -69,6 +69,8 @@ export interface ServerStreamOptions {
   readonly logger: Logger;
   readonly limitLog: LimitLog;
   readonly handlers: RpcHandlers;
+  /** Rewrites the texts of errors. */
+  readonly errorText?: ((text: string) => string) | undefined;
   readonly scope: MethodScope;
   readonly scheduler: Scheduler;
   readonly budget: MemoryBudget;
@@ -278,7 +280,8 @@ export class ServerStream implements StreamEvents {
         error: error instanceof Error ? (error.stack ?? error.message) : String(error),
       });
     }
-    this.#reply(header, clientMessageOf(error) || NO_TEXT, nothing);
+    const text = clientMessageOf(error) || NO_TEXT;
+    this.#reply(header, this.#options.errorText?.(text) ?? text, nothing);
   }
 
   #reply(header: RpcRequestHeader, error: string, write: WriteReply): void {

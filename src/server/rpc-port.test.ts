@@ -13,7 +13,7 @@ const SERVER = { name: "n1", address: "10.0.0.1:8300" };
 const HERE = { datacenter: "", consistency: "default", token: "" } as const;
 
 /** Sends one request of each kind. Returns their errors, or "accepted". */
-async function outcomes(acl: Partial<typeof testConfig.acl>): Promise<Record<string, string>> {
+async function outcomes(acl: Partial<typeof testConfig.acl>, { body: write } = kvs("set", "a", {}), apiCompatibility = testConfig.http.apiCompatibility): Promise<Record<string, string>> {
   const platform = simPlatform({ seed: 1 });
   const { clock, scheduler } = platform;
   const server = await startServer({
@@ -21,7 +21,7 @@ async function outcomes(acl: Partial<typeof testConfig.acl>): Promise<Record<str
     meter: noMeter,
     platform,
     logger: noLogger,
-    config: { ...testConfig, bindAddr: "10.0.0.1", acl: { ...testConfig.acl, ...acl } },
+    config: { ...testConfig, bindAddr: "10.0.0.1", acl: { ...testConfig.acl, ...acl }, http: { ...testConfig.http, apiCompatibility } },
     nodeId: NODE_ID,
     pool: singleServerPool,
     onFailure: (message) => {
@@ -39,7 +39,6 @@ async function outcomes(acl: Partial<typeof testConfig.acl>): Promise<Record<str
     datacenter: "dc1",
     dial: (address, _datacenter, signal) => dial(address, signal),
   });
-  const { body: write } = kvs("set", "a", {});
   if (!("DirEnt" in write)) throw new Error("not a KVS command");
   const keyring = { Operation: "list", Key: "", Forwarded: false, RelayFactor: 0 } as const;
   const save = async (): Promise<void> => {
@@ -87,4 +86,12 @@ test("a host without a token can do nothing if ACLs are enabled and deny by defa
     "list gossip keys": expect.stringContaining("lacks permission 'keyring:read'") as string,
     "save a snapshot": expect.stringContaining("lacks permission 'acl:write'") as string,
   });
+});
+
+test.each([
+  ["current", `rpc error making call: raft apply failed: invalid session "${NODE_ID}"`],
+  ["1.8", `rpc error making call: invalid session "${NODE_ID}"`],
+] as const)("errors have Consul's texts with api_compatibility = %s", async (mode, text) => {
+  const { write } = await outcomes({}, kvs("lock", "a", { Session: NODE_ID }), mode);
+  expect(write).toBe(text);
 });

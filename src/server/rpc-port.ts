@@ -8,6 +8,7 @@ import { type Logger, type Meter, type Platform } from "../platform/index.ts";
 import type { IncomingConnection } from "../raft/index.ts";
 import {
   ConnectionDispatcher,
+  legacyServerError,
   RpcServer,
   serveSnapshot,
   type RpcHandlers,
@@ -54,6 +55,7 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
     logger,
     meter: options.meter,
     handlers,
+    errorText: config.http.apiCompatibility === "1.8" ? legacyServerError : undefined,
   });
   let loadingGrpc: Promise<GrpcServer> | undefined;
   let grpc: GrpcServer | undefined;

@@ -87,8 +87,8 @@ export class LocalServices {
     await this.#saveAndSync(ids, changed);
   }
 
-  #prepare(definition: ServiceDefinition, origin: Origin, checkLabel?: string): Registration {
-    const prepared = prepareService(definition, checkLabel);
+  #prepare(definition: ServiceDefinition, origin: Origin, kind?: "sidecar"): Registration {
+    const prepared = prepareService(definition, kind);
     for (const check of prepared.checks) this.#requireScriptsEnabled(check, origin);
     requireServiceFits(prepared.service, prepared.checks);
     return { ...prepared, token: definition.Token };
@@ -102,7 +102,7 @@ export class LocalServices {
     const sidecar = sidecarDefinition(definition, (id) =>
       sidecarPort({ services: state.services, reserved }, id, config().ports),
     );
-    return sidecar && this.#prepare(sidecar, origin, "check in sidecar_service");
+    return sidecar && this.#prepare(sidecar, origin, "sidecar");
   }
 
   /** @returns the IDs of the checks that changed */
@@ -321,7 +321,7 @@ export class LocalServices {
   #serviceEntry(serviceId: string): ServiceEntry | undefined {
     if (serviceId === "") return undefined;
     const instance = this.#options.state.services.get(serviceId);
-    if (instance === undefined) throw refused(`ServiceID "${serviceId}" does not exist`);
+    if (instance === undefined) throw new RollcallError("request/not-found", `ServiceID "${serviceId}" does not exist`);
     return instance;
   }
 

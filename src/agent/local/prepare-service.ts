@@ -26,9 +26,10 @@ const NOT_IN_DNS_NAMES = /[^a-zA-Z0-9-]/;
 const ERROR_PREFIXES = {
   meta: "Invalid Service Meta: ",
   weights: "Invalid Weights: ",
-  proxy: "",
+  proxy: "Validation failed: ",
   ports: "Validation failed: ",
 } as const;
+const SIDECAR_PREFIXES = { ...ERROR_PREFIXES, proxy: "Failed Validation: " };
 
 export interface PreparedService {
   readonly service: NodeService;
@@ -37,18 +38,17 @@ export interface PreparedService {
   readonly warnings: readonly string[];
 }
 
-/**
- * @param checkLabel names the definition's checks in errors
- * @throws {RollcallError} with Consul's text and status
- */
+/** @throws {RollcallError} with Consul's text and status */
 export function prepareService(
   definition: ServiceDefinition,
-  checkLabel = "check",
+  kind: "service" | "sidecar" = "service",
 ): PreparedService {
+  const prefixes = kind === "service" ? ERROR_PREFIXES : SIDECAR_PREFIXES;
+  const checkLabel = kind === "service" ? "check" : "check in sidecar_service";
   if (definition.Name === "") throw bad("Missing service name");
   if (ANY_ADDRESSES.has(definition.Address)) throw bad("Invalid service address");
   const problem = validateServiceDefinition(definition);
-  if (problem !== undefined) throw bad(`${ERROR_PREFIXES[problem.aspect]}${problem.text}`);
+  if (problem !== undefined) throw bad(`${prefixes[problem.aspect]}${problem.text}`);
   const checks = checksOfService(definition);
   for (const check of checks) {
     const fault = validateCheckDefinition(check);

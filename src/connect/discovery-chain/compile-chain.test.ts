@@ -1,7 +1,7 @@
 /** Replays discovery chains that were recorded from Consul. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { withoutNewFields } from "../../http/api-changes.ts";
+import { withoutNewFields } from "../../http/legacy-api.ts";
 import { parseDuration } from "../../go/index.ts";
 import { DiscoveryChain, jsonEncoder } from "../../model/index.ts";
 import { decodeConfigEntry } from "../config-entries/index.ts";

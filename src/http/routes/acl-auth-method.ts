@@ -48,7 +48,7 @@ async function listMethods(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function getMethod(request: HttpRequest): Promise<HttpResponse> {
-  const AuthMethodName = requireParameter(request, "Bad request: Missing auth method name");
+  const AuthMethodName = requireParameter(request, "Missing auth method name");
   const args = { ...queryOptions(request), AuthMethodName };
   const { value, meta } = await read(request, "ACL.AuthMethodRead", args);
   if (value.AuthMethod === null) throw aclNotFound(request, meta, "auth method");
@@ -62,7 +62,7 @@ async function listRules(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function getRule(request: HttpRequest): Promise<HttpResponse> {
-  const BindingRuleID = requireParameter(request, "Bad request: Missing binding rule ID");
+  const BindingRuleID = requireParameter(request, "Missing binding rule ID");
   const args = { ...queryOptions(request), BindingRuleID };
   const { value, meta } = await read(request, "ACL.BindingRuleRead", args);
   if (value.BindingRule === null) throw aclNotFound(request, meta, "binding rule");

@@ -105,11 +105,11 @@ export function writeOperations<K extends string, T extends TSchema>(
   const body = jsonBody(schema);
   const readBody = jsonBodyReader(schema, {
     unknown: "refuse",
-    errorPrefix: `Bad request: ${title} decoding failed: `,
+    errorPrefix: `${title} decoding failed: `,
   });
-  const mismatch = `Bad request: ${title} ${key} in URL and payload do not match`;
+  const mismatch = `${title} ${key} in URL and payload do not match`;
   const keyOf = (request: HttpRequest): string =>
-    requireParameter(request, `Bad request: Missing ${noun} ${key === "Name" ? "name" : key}`);
+    requireParameter(request, `Missing ${noun} ${key === "Name" ? "name" : key}`);
   const written = {
     requestBody: { description: `The ${noun}`, schema },
     responses: { 200: { description: `The ${noun} as stored`, schema } },
@@ -121,7 +121,7 @@ export function writeOperations<K extends string, T extends TSchema>(
     if (key === "ID" && (record as Readonly<Record<K, string>>)[key] !== "") {
       throw badRequest(
         title === "Policy"
-          ? "Bad request: Cannot specify the ID when creating a new policy"
+          ? "Cannot specify the ID when creating a new policy"
           : mismatch,
       );
     }

@@ -24,7 +24,7 @@ async function listPolicies(request: HttpRequest): Promise<HttpResponse> {
 const getPolicy =
   (by: "PolicyID" | "PolicyName") =>
   async (request: HttpRequest): Promise<HttpResponse> => {
-    const missing = `Bad request: Missing policy ${by === "PolicyID" ? "ID" : "Name"}`;
+    const missing = `Missing policy ${by === "PolicyID" ? "ID" : "Name"}`;
     // The Go client escapes the slash of a name twice.
     const given = requireParameter(request, missing).replace(/%2F/gi, "/");
     const named = { PolicyID: "", PolicyName: "", [by]: given };
@@ -43,7 +43,7 @@ async function listRoles(request: HttpRequest): Promise<HttpResponse> {
 const getRole =
   (by: "RoleID" | "RoleName") =>
   async (request: HttpRequest): Promise<HttpResponse> => {
-    const missing = `Bad request: Missing role ${by === "RoleID" ? "ID" : "Name"}`;
+    const missing = `Missing role ${by === "RoleID" ? "ID" : "Name"}`;
     const named = { RoleID: "", RoleName: "", [by]: requireParameter(request, missing) };
     const args = { ...queryOptions(request), ...named };
     const { value, meta } = await read(request, "ACL.RoleRead", args);

@@ -20,9 +20,9 @@ const DEFAULT_DURATION = "1m";
 async function record(request: HttpRequest): Promise<HttpResponse> {
   const given = request.query.get("for") || DEFAULT_DURATION;
   const durationNs = parseDuration(given);
-  if (durationNs === undefined) throw badRequest(`Bad request: ${durationError(given)}`);
+  if (durationNs === undefined) throw badRequest(durationError(given));
   const DurationMs = Math.round(durationNs / MILLISECOND);
-  const accessor = requireParameter(request, "Bad request: Missing token ID");
+  const accessor = requireParameter(request, "Missing token AccessorID");
   const { token } = await findToken(request, queryOptions(request), accessor);
   const { AccessorID } = token;
   const query = { ...writeOptions(request), AccessorID, DurationMs, Forwarded: false };

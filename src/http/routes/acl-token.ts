@@ -34,7 +34,7 @@ const tokensBody = cachedJsonBody(TOKENS, ({ Tokens }: Tokens) => Tokens);
 const tokenBody = jsonBody(AclToken);
 const readBody = jsonBodyReader(AclToken, {
   unknown: "refuse",
-  errorPrefix: "Bad request: Token decoding failed: ",
+  errorPrefix: "Token decoding failed: ",
 });
 
 async function listTokens(request: HttpRequest): Promise<HttpResponse> {
@@ -61,7 +61,7 @@ async function respondWithToken(
   return respond(tokenBody(value.Token), indexHeaders(meta));
 }
 
-const MISSING = "Bad request: Missing token ID";
+const MISSING = "Missing token AccessorID";
 
 function getToken(request: HttpRequest): Promise<HttpResponse> {
   const TokenID = requireParameter(request, MISSING);
@@ -124,7 +124,7 @@ async function putToken(request: HttpRequest): Promise<HttpResponse> {
   if (parameter.endsWith(CLONE)) return cloneToken(request, parameter.slice(0, -CLONE.length));
   const given = await readBody(request);
   if (given.AccessorID !== "" && given.AccessorID !== parameter) {
-    throw badRequest("Bad request: Token Accessor ID in URL and payload do not match");
+    throw badRequest("Token Accessor ID in URL and payload do not match");
   }
   return setToken(request, { ...given, AccessorID: parameter }, false);
 }

@@ -74,12 +74,12 @@ async function translateRules(request: HttpRequest): Promise<HttpResponse> {
     return respond(textBody(translateLegacyRules(rules)));
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    throw badRequest(`Bad request: ${error.message}`);
+    throw badRequest(error.message);
   }
 }
 
 async function translateTokenRules(request: HttpRequest): Promise<HttpResponse> {
-  const TokenID = requireParameter(request, "Bad request: Missing token ID");
+  const TokenID = requireParameter(request, "Missing token AccessorID");
   const args = { ...queryOptions(request), TokenID, TokenIDType: "accessor" } as const;
   const { value } = await read(request, "ACL.TokenRead", args);
   if (value.Token === null) throw tokenNotFound();
@@ -96,7 +96,7 @@ const RESPONSES = list(AclAuthorizationResponse);
 const responsesBody = jsonBody(RESPONSES);
 const readRequests = jsonBodyReader(REQUESTS, {
   unknown: "refuse",
-  errorPrefix: "Bad request: Failed to decode request body: ",
+  errorPrefix: "Failed to decode request body: ",
 });
 const REQUESTS_MAX = 64;
 /** Needs no permission, and the response repeats the request. */
@@ -110,7 +110,7 @@ async function authorize(request: HttpRequest): Promise<HttpResponse> {
   const Requests = await readRequests(request, REQUESTS_LIMIT);
   if ((Requests ?? []).length > REQUESTS_MAX) {
     throw badRequest(
-      `Bad request: Refusing to process more than ${REQUESTS_MAX} authorizations at once`,
+      `Refusing to process more than ${REQUESTS_MAX} authorizations at once`,
     );
   }
   if ((Requests ?? []).length === 0) return respond(responsesBody([]));
@@ -119,7 +119,7 @@ async function authorize(request: HttpRequest): Promise<HttpResponse> {
     return respond(responsesBody(await request.context.delegate.call("ACL.Authorize", args)));
   } catch (error) {
     if (!(error instanceof RollcallError) || !INVALID_REQUEST.test(error.message)) throw error;
-    throw badRequest(`Bad request: ${error.message}`);
+    throw badRequest(error.message);
   }
 }
 
@@ -182,7 +182,7 @@ const describeTemplate = (TemplateName: string) => ({
 });
 
 function requireTemplate(request: HttpRequest): string {
-  const name = requireParameter(request, "Bad request: Missing templated policy Name");
+  const name = requireParameter(request, "Missing templated policy Name");
   if (TEMPLATES.has(name)) return name;
   throw badRequest(`Invalid templated policy Name: ${name}`);
 }

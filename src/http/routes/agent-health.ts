@@ -129,7 +129,7 @@ function fullCheck(check: HealthCheck): Static<typeof FullCheck> {
 
 async function getHealthById(request: HttpRequest): Promise<HttpResponse> {
   const { pathParameter } = request;
-  if (pathParameter === "") throw refused("Bad request: Missing serviceID");
+  if (pathParameter === "") throw refused("Missing serviceID");
   const found = await readableService(request);
   if (found === undefined) {
     const reason = `ServiceId ${pathParameter} not found`;
@@ -147,7 +147,7 @@ async function getHealthById(request: HttpRequest): Promise<HttpResponse> {
 
 async function getHealthByName(request: HttpRequest): Promise<HttpResponse> {
   const { pathParameter } = request;
-  if (pathParameter === "") throw refused("Bad request: Missing service Name");
+  if (pathParameter === "") throw refused("Missing service Name");
   const caller = await callerOf(request);
   const { agent } = request.context;
   const checksOfNode = agent.checksOfService("");

@@ -123,7 +123,7 @@ function streamLog(request: HttpRequest): HttpResponse {
   const { query, context } = request;
   const name = query.get("loglevel") || "info";
   const level = parseLogLevel(name);
-  if (level === undefined) throw badRequest(`Bad request: Unknown log level: ${name}`);
+  if (level === undefined) throw badRequest(`Unknown log level: ${name}`);
   const json = query.has("logjson");
   return {
     status: 200,

@@ -86,7 +86,7 @@ function decodeBody(body: Uint8Array): ConfigEntry {
     return decodeChecked(body, decodeConfigEntry);
   } catch (error) {
     if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
-    throw badRequest(`Bad request: Request decoding failed: ${messageOf(error)}`);
+    throw badRequest(`Request decoding failed: ${messageOf(error)}`);
   }
 }
 
@@ -161,7 +161,7 @@ const Overrides = struct("discoveryChainReadRequest", {
 });
 const readOverrides = jsonBodyReader(Overrides, {
   unknown: "refuse",
-  errorPrefix: "Bad request: Request decoding failed: ",
+  errorPrefix: "Request decoding failed: ",
 });
 const NO_OVERRIDES = zeroValue(Overrides);
 const MESH_GATEWAY_MODES: ReadonlySet<string> = new Set(["", "none", "local", "remote"]);
@@ -172,9 +172,9 @@ async function getChain(
   request: HttpRequest,
   overrides: Static<typeof Overrides>,
 ): Promise<HttpResponse> {
-  const Name = requireParameter(request, "Bad request: Missing chain name");
+  const Name = requireParameter(request, "Missing chain name");
   if (!MESH_GATEWAY_MODES.has(overrides.OverrideMeshGateway.Mode)) {
-    throw badRequest("Bad request: Invalid OverrideMeshGateway.Mode parameter");
+    throw badRequest("Invalid OverrideMeshGateway.Mode parameter");
   }
   const options = queryOptions(request);
   const { reply, cache } = await readCacheable(request, "DiscoveryChain.Get", {

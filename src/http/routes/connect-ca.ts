@@ -69,7 +69,7 @@ async function setConfiguration(request: HttpRequest): Promise<HttpResponse> {
   } catch (error) {
     if (messageOf(error) !== "CA Provider State is read-only") throw error;
     throw badRequest(
-      "Bad request: Provider State is read-only. It must be omitted or identical to the current value",
+      "Provider State is read-only. It must be omitted or identical to the current value",
     );
   }
   return EMPTY_RESPONSE;
@@ -98,7 +98,7 @@ async function getLeaf(request: HttpRequest): Promise<HttpResponse> {
   requireOwnDatacenter(request);
   const { MinQueryIndex, MaxQueryTimeMs } = queryOptions(request);
   const { context, pathParameter: service } = request;
-  if (service === "") throw refused("URI must be either service or agent");
+  if (service === "") throw refused("URI must be either service, agent, server, or kind");
   if (/\p{Cs}/u.test(service)) throw refused("The name of the service is not valid UTF-8");
   const { certificate, ageMs } = await context.agent.leafCertificate(
     {

@@ -101,7 +101,7 @@ function idOf(request: HttpRequest): string {
   const error = validateUuidPrefix(request.pathParameter);
   if (error === undefined) return request.pathParameter;
   const table = request.follows("fields of intentions") ? "config entry" : "intention";
-  throw badRequest(`Bad request: failed ${table} lookup: ${error}`);
+  throw badRequest(`failed ${table} lookup: ${error}`);
 }
 
 async function getIntention(request: HttpRequest): Promise<HttpResponse> {
@@ -187,14 +187,14 @@ function identityOf(uri: string): SpiffeId {
   try {
     return parseSpiffeId(uri);
   } catch {
-    throw badRequest("Bad request: ClientCertURI not a valid Connect identifier");
+    throw badRequest("ClientCertURI not a valid Connect identifier");
   }
 }
 
 /** Decides about a connection from the name in the certificate of the caller. */
 async function authorize(request: HttpRequest): Promise<HttpResponse> {
   const { Target, ClientCertURI } = await readAuthorizeRequest(request);
-  if (Target === "") throw badRequest("Bad request: Target service must be specified");
+  if (Target === "") throw badRequest("Target service must be specified");
   const caller = identityOf(ClientCertURI);
   requireAccess(await callerOf(request), "service", Target, "write");
   const control = parseCacheControl(request.header("cache-control"));

@@ -13,7 +13,6 @@ const RELAY_FACTOR_MAX = 5;
 const KeyringArgs = struct("keyringArgs", { Key: text({ description: "16, 24 or 32 bytes" }) });
 const readKeyringArgs = jsonBodyReader(KeyringArgs, {
   unknown: "refuse",
-  errorPrefix: "Bad request: Request decode failed: ",
 });
 
 const RESPONSE = struct("KeyringResponse", {
@@ -51,7 +50,7 @@ const changeKeys =
     const relayFactor = requireRelayFactor(request);
     if (isLocalOnly(request)) {
       throw badRequest(
-        "Bad request: Invalid use of local-only: local-only can only be set for list requests",
+        "Invalid use of local-only: local-only can only be set for list requests",
       );
     }
     requireBase64(request, key);
@@ -77,10 +76,10 @@ function requireRelayFactor({ query }: HttpRequest): number {
   const given = query.get("relay-factor");
   if (given === "") return 0;
   const { value, error } = atoi(given);
-  if (value === undefined) throw badRequest(`Bad request: Error parsing relay factor: ${error}`);
+  if (value === undefined) throw badRequest(`Error parsing relay factor: ${error}`);
   if (value < 0 || value > RELAY_FACTOR_MAX) {
     throw badRequest(
-      "Bad request: Invalid relay-factor: Relay factor must be in range: " +
+      "Invalid relay-factor: Relay factor must be in range: " +
         `[0, ${RELAY_FACTOR_MAX}]`,
     );
   }
@@ -91,7 +90,7 @@ function isLocalOnly({ query }: HttpRequest): boolean {
   const given = query.get("local-only");
   if (given === "") return false;
   const { value, error } = parseBool(given);
-  if (value === undefined) throw badRequest(`Bad request: Error parsing local-only: ${error}`);
+  if (value === undefined) throw badRequest(`Error parsing local-only: ${error}`);
   return value;
 }
 

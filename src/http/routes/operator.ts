@@ -112,7 +112,7 @@ const stateBody = jsonBody(AUTOPILOT_STATE);
 const writtenBody = jsonBody(bool());
 const CONFIG_BODY = {
   unknown: "refuse",
-  errorPrefix: "Bad request: Error parsing autopilot config: ",
+  errorPrefix: "Error parsing autopilot config: ",
 } as const;
 const readWithDefaults = jsonBodyReader(AutopilotConfig, {
   ...CONFIG_BODY,
@@ -155,11 +155,11 @@ async function removePeer(request: HttpRequest): Promise<HttpResponse> {
   const [ID, Address] = [query.get("id"), query.get("address")];
   if (ID === "" && Address === "") {
     throw badRequest(
-      "Bad request: Must specify either ?id with the server's ID or ?address with IP:port of peer to remove",
+      "Must specify either ?id with the server's ID or ?address with IP:port of peer to remove",
     );
   }
   if (ID !== "" && Address !== "") {
-    throw badRequest("Bad request: Must specify only one of ?id or ?address");
+    throw badRequest("Must specify only one of ?id or ?address");
   }
   const args = { ...datacenterArgs(request), ID, Address };
   await request.context.delegate.call("Operator.RaftRemovePeer", args);
@@ -185,7 +185,7 @@ async function setAutopilotConfiguration(request: HttpRequest): Promise<HttpResp
 function casOf({ query }: HttpRequest): number | undefined {
   if (!query.has("cas")) return undefined;
   const { value, error } = parseUint(query.get("cas"));
-  if (value === undefined) throw badRequest(`Bad request: Error parsing cas value: ${error}`);
+  if (value === undefined) throw badRequest(`Error parsing cas value: ${error}`);
   return Number(value);
 }
 

@@ -12,7 +12,7 @@ import {
   ZERO_CHECK_DEFINITION,
   type TxnOp,
 } from "../../model/index.ts";
-import { newError } from "../api-changes.ts";
+import { legacyServerError } from "../../rpc/index.ts";
 import { rejectBlockedKey } from "../blocked-endpoints.ts";
 import {
   DC_PARAMETERS,
@@ -66,8 +66,8 @@ async function write(request: HttpRequest, Ops: readonly TxnOp[]): Promise<HttpR
 }
 
 function withErrorTexts(request: HttpRequest, response: TxnResponse): TxnResponse {
-  if (response.Errors === null || !request.follows("error texts")) return response;
-  const Errors = response.Errors.map((one) => ({ ...one, What: newError(409, one.What).text }));
+  if (response.Errors === null || request.follows("error texts")) return response;
+  const Errors = response.Errors.map((one) => ({ ...one, What: legacyServerError(one.What) }));
   return { ...response, Errors };
 }
 

@@ -269,6 +269,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   }),
 };
 
+export const MISSING_SERVICE_NAME =
+  "Must provide service name (Service.Service) when service ID is provided";
 export const ANY_ADDRESSES = new Set(["0.0.0.0", "::", "[::]"]);
 
 const describeMissingId = (kind: "service" | "check"): string =>
@@ -279,7 +281,7 @@ function serviceWithDefaults(given: NodeService, gates: EndpointContext["gates"]
   if (fault !== undefined) throw refused(fault);
   const service = withDefaultPort(given);
   const ID = service.ID === "" ? service.Service : service.ID;
-  if (ID !== "" && service.Service === "") throw refused("Must provide service name with ID");
+  if (ID !== "" && service.Service === "") throw refused(MISSING_SERVICE_NAME);
   if (ANY_ADDRESSES.has(service.Address)) throw refused("Invalid service address");
   if (service.Weights.Passing < 1 && !gates.isOpen("default weights"))
     return { ...service, ID, Weights: DEFAULT_SERVICE.Weights };

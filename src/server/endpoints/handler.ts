@@ -219,12 +219,17 @@ export function caOf({ ca }: EndpointContext): CaContext {
   return ca;
 }
 
-/** Returns the result of a command. @throws {RollcallError} if the store refused it */
+/** Consul's prefix for refused commands of keys and prepared queries. */
+export const APPLY_FAILED = "raft apply failed: ";
+
+/** Returns the result of a command. @throws {RollcallError} with the prefix, if the store refused it */
 export function valueOf(
   result: ApplyResult,
+  prefix = "",
 ): Extract<ApplyResult, { readonly kind: "done" }>["value"] {
-  if (result.kind === "refused") throw result.error;
-  return result.value;
+  if (result.kind !== "refused") return result.value;
+  const { error } = result;
+  throw prefix === "" ? error : new RollcallError(error.code, prefix + error.message);
 }
 
 export const metaOf = ({ leadership }: EndpointContext, Index: number): QueryMeta => ({

@@ -8,6 +8,7 @@ import {
   keyCutter,
   searchKeys,
   validateUuidPrefix,
+  type Command,
   type DirEntry,
   type KvsOp,
   type TxnOp,
@@ -24,7 +25,7 @@ import {
   type ReadView,
 } from "../state/index.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler } from "./blocking-query.ts";
-import { valueOf, type EndpointContext, type HandlerContext, type Handlers } from "./handler.ts";
+import { APPLY_FAILED, valueOf, type EndpointContext, type HandlerContext, type Handlers } from "./handler.ts";
 
 /** Each is an entry in the log. Without a limit, one write of the lock's key would repeat all waiting writes. */
 const FENCED_ATTEMPTS_MAX = 5;
@@ -42,7 +43,7 @@ export const kvHandlers: Handlers<"KVS"> = {
     checkWrite(context, Op, DirEnt);
     if (Op === "lock") return acquireLock(context, DirEnt, token);
     const body = { Datacenter: context.datacenter, Op, DirEnt };
-    return valueOf(await context.apply({ type: "KVS", body }, { token })) === true;
+    return applyKvs(context, body, token);
   },
   "KVS.Acquire": async (context, { DirEnt, WaitMs, Token = "" }, signal) => {
     checkWrite(context, "lock", DirEnt);
@@ -94,7 +95,7 @@ export const kvHandlers: Handlers<"KVS"> = {
     }
     const DirEnt = { ...given, ExpiresAt: context.platform.clock.wallMs() + TtlMs };
     const body = { Datacenter: context.datacenter, Op, DirEnt };
-    return valueOf(await context.apply({ type: "KVS", body }, { token })) === true;
+    return applyKvs(context, body, token);
   },
   "KVS.Get": queryHandler(({ Key }) => ({
     cacheKey: cacheKeyOf("KVS.Get", Key),
@@ -193,21 +194,28 @@ function checkWrite(context: EndpointContext, op: KvsOp, entry: DirEntry): void 
   if (fault !== undefined) throw new RollcallError("request/forbidden", fault);
 }
 
+const applyKvs = async (
+  context: EndpointContext,
+  body: Extract<Command, { type: "KVS" }>["body"],
+  token: string | undefined,
+): Promise<boolean> =>
+  valueOf(await context.apply({ type: "KVS", body }, { token }), APPLY_FAILED) === true;
+
 async function acquireLock(
   context: EndpointContext,
   DirEnt: DirEntry,
   token: string | undefined,
 ): Promise<boolean> {
   const { Key, Session } = DirEnt;
-  if (Session === "") throw refused("missing session");
+  if (Session === "") throw refused(`${APPLY_FAILED}missing session`);
   if (validateUuidPrefix(Session) !== undefined)
-    throw refused(`invalid session ${goQuote(Session)}`);
+    throw refused(`${APPLY_FAILED}invalid session ${goQuote(Session)}`);
   // A lock must not overtake a command in flight that starts a lock delay.
   for (let wait; (wait = context.pendingLockDelay([Key])) !== undefined;) await wait;
   // The state machine cannot check this, because only the leader measures lock delays.
   if (context.lockDelayMs(Key) > 0) return false;
   const body = { Datacenter: context.datacenter, Op: "lock", DirEnt } as const;
-  return valueOf(await context.apply({ type: "KVS", body }, { token })) === true;
+  return applyKvs(context, body, token);
 }
 
 const txnOp = (Verb: string, DirEnt: DirEntry): TxnOp => ({

@@ -5,7 +5,7 @@
 import { readerOfImports, requireAccessToStored } from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { durationError, parseDuration } from "../../go/index.ts";
-import { memoryUpTo } from "../../limits/index.ts";
+import { LimitError, memoryUpTo } from "../../limits/index.ts";
 import {
   foldCase,
   createUuid,
@@ -35,7 +35,7 @@ import {
 } from "../state/index.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { connectInstances } from "./gateway-services.ts";
-import { metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
+import { APPLY_FAILED, metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { InstanceJoin } from "./instance-join.ts";
 import { missingMeta, sortByDistance } from "./list-options.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
@@ -124,16 +124,24 @@ async function write(
     for (const target of [Service, ...(Service.Failover.Targets ?? [])]) {
       requireLocalScope({ ...target, Peer: "" });
     }
-    // A query without a name needs no permission, so it must not fill the log before it is refused.
-    requireQuerySession(given, (id) => context.store.view().session(id) !== undefined);
   }
   const ID = Op === "create" ? newId(context) : given.ID;
   const query = { ...given, ID };
-  // Reports an invalid template to the client, before it is in the Raft log.
-  if (Op !== "delete" && isTemplate(query)) compileQuery(query);
+  if (Op !== "delete") checkLikeStore(context, query);
   const body = { Datacenter: context.datacenter, Op, Query: query };
-  valueOf(await context.apply({ type: "PreparedQuery", body }));
+  valueOf(await context.apply({ type: "PreparedQuery", body }), APPLY_FAILED);
   return ID;
+}
+
+/** A query without a name needs no permission, so it must not fill the log before the store refuses it. */
+function checkLikeStore({ store }: EndpointContext, query: PreparedQuery): void {
+  try {
+    requireQuerySession(query, (id) => store.view().session(id) !== undefined);
+    if (isTemplate(query)) compileQuery(query);
+  } catch (error) {
+    if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
+    throw refused(APPLY_FAILED + error.message);
+  }
 }
 
 function requireExisting({ store }: EndpointContext, id: string): void {

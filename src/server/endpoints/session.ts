@@ -20,7 +20,7 @@ export const sessionHandlers: Handlers<"Session"> = {
     // Any client may destroy an unknown session, and must not fill the log with its other fields.
     const Session = Op === "create" ? withNewId(context, given) : { ...ZERO_SESSION, ID: given.ID };
     const body = { Datacenter: context.datacenter, Op, Session };
-    valueOf(await context.apply({ type: "Session", body }, { token }));
+    valueOf(await context.apply({ type: "Session", body }, { token }), "apply failed: ");
     return Session.ID;
   },
   "Session.Get": queryHandler(({ SessionID }) => ({

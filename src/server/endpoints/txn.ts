@@ -18,7 +18,7 @@ import {
 } from "../../model/index.ts";
 import { isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
 import { faultOfCheckKey } from "../state/index.ts";
-import { ANY_ADDRESSES, applyDeletion, requireFewRepeatedTags } from "./catalog.ts";
+import { ANY_ADDRESSES, MISSING_SERVICE_NAME, applyDeletion, requireFewRepeatedTags } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";
@@ -229,7 +229,7 @@ function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string 
   if (Verb === "get") return undefined;
   const fault = validateMeshFields(Service) ?? validatePorts(Service);
   if (fault !== undefined) return fault;
-  if (Service.ID !== "" && Service.Service === "") return "Must provide service name with ID";
+  if (Service.ID !== "" && Service.Service === "") return MISSING_SERVICE_NAME;
   // Consul 1.8 refuses such a service when it applies the command. Later versions store it, and it cannot be deregistered.
   if (Service.ID === "" && !isDeletion(Verb))
     return "failed inserting service: object missing primary index";

@@ -1,11 +1,12 @@
 /**
- * The differences between the HTTP API of Consul 1.8 and that of later versions. `api_compatibility` selects one of them.
+ * Translates the HTTP API to that of Consul 1.8, for agents with `api_compatibility = "1.8"`.
  *
- * To add a difference, add a row. Fields and headers of a row are removed from the responses of an agent that follows
- * Consul 1.8, and its errors replace those of Consul 1.8 otherwise. Any other difference is a condition in a handler:
- * `request.follows("name of the row")`. The reference in docs/ is generated from this table.
+ * To add a difference, add a row. Its fields and headers are removed from the responses of such an agent, and its errors are
+ * rewritten. Any other difference is a condition in a handler: `request.follows("name of the row")`. The reference in docs/ is
+ * generated from this table.
  */
 import { CONFIG_ENTRIES, type FieldSchema, type TSchema } from "../model/index.ts";
+import { legacyServerError } from "../rpc/index.ts";
 
 /** The version of Consul whose API an agent follows: 1.8, or the latest. */
 export type ApiGeneration = "1.8" | "current";
@@ -25,15 +26,32 @@ interface ApiChange {
 }
 
 interface ErrorChange {
-  /** Part of the text of the error in Consul 1.8. */
+  /** Part of the text that a handler throws. */
   readonly text: RegExp;
   /** Replaces that part; default: the text stays the same. */
-  readonly newText?: string;
-  /** Its status in Consul 1.8; default: any. */
-  readonly oldStatus?: number;
+  readonly legacyText?: string;
+  /** Default: any path. */
+  readonly path?: RegExp;
   /** Default: the status stays the same. */
-  readonly status?: number;
+  readonly legacyStatus?: number;
 }
+
+/** The starts of the texts to which Consul 1.8 adds `Bad request: `. */
+const BAD_REQUESTS = [
+  "Invalid (query parameter|header): ",
+  "Missing (auth method|binding rule|policy|role|token|chain|serviceID|service Name)",
+  "(Token|Policy|Role|AuthMethod|BindingRule|Request) decoding failed: ",
+  "[\\w ]{1,30} in URL and payload do not match|Cannot specify the ID ",
+  "Failed to parse rules|Refusing to process more|Invalid (ACL resource|access level)",
+  "Unknown log level|Invalid OverrideMeshGateway|Provider State is read-only",
+  "failed intention lookup: index error|ClientCertURI not|Target service must",
+  "Invalid (use of local-only|relay-factor)|Must specify (either|only one of) \\?id",
+  "Error parsing (relay factor|local-only|autopilot config|cas value)",
+];
+const badRequest = (start: string): ErrorChange => ({
+  text: new RegExp(`^(?:${start})`),
+  legacyText: "Bad request: $&",
+});
 
 export const API_CHANGES = {
   "fields of intentions": {
@@ -179,7 +197,7 @@ export const API_CHANGES = {
   "unknown service of a check": {
     since: "1.12",
     meaning: "A check of a service that does not exist is refused with status 404. Before: 500.",
-    errors: [{ text: /^ServiceID ".*" does not exist$/s, status: 404 }],
+    errors: [{ text: /^ServiceID ".*" does not exist$/s, legacyStatus: 500 }],
   },
   "unknown ACL record": {
     since: "1.15",
@@ -199,7 +217,11 @@ export const API_CHANGES = {
   "error prefix": {
     since: "1.12",
     meaning: "Error texts do not start with `Bad request: `.",
-    errors: [{ text: /^Bad request: /, newText: "" }],
+    errors: [
+      badRequest(BAD_REQUESTS.join("|")),
+      { ...badRequest("Request decode failed: "), path: /^\/v1\/operator\/keyring/ },
+      { ...badRequest("Failed to decode request body: "), path: /^\/v1\/internal\/acl\// },
+    ],
   },
   "certificate authority": {
     since: "1.14",
@@ -211,28 +233,11 @@ export const API_CHANGES = {
     meaning:
       "Some error texts have a prefix, such as `raft apply failed: ` and `Validation failed: `, or more details.",
     errors: [
-      {
-        text: /^(?=missing session$|invalid session ")/,
-        oldStatus: 500,
-        newText: "raft apply failed: ",
-      },
-      {
-        text: /^(?=Missing check '|Check '.*' is in critical state$)/s,
-        newText: "apply failed: ",
-      },
-      { text: /^(?=\d+ errors? occurred:)/, oldStatus: 400, newText: "Validation failed: " },
-      {
-        text: /^Must provide service name with ID$/,
-        newText: "Must provide service name (Service.Service) when service ID is provided",
-      },
-      {
-        text: /Port must be set for a Connect proxy/,
-        newText: "Port or SocketPath must be set for a connect-proxy",
-      },
-      { text: /(?<=Failed to join )\S+: dial tcp (\S+):/, newText: "$1: dial tcp $1:" },
-      { text: /^Missing token ID$/, newText: "Missing token AccessorID" },
-      { text: /(?<=^URI must be either service) or agent$/, newText: ", agent, server, or kind" },
-      { text: /(?<=docs\/agent\/)options\.html/, newText: "config/config-files" },
+      { text: /^(?:Validation failed|Failed Validation): /, legacyText: "" },
+      { text: /(?<=Failed to join )\[?([^\s\]]+)\]?:\d+(?=: )/g, legacyText: "$1" },
+      { text: /(?<=^Bad request: Missing token )AccessorID$/, legacyText: "ID" },
+      { text: /(?<=^URI must be either service), agent.*/, legacyText: " or agent" },
+      { text: /(?<=docs\/agent\/)config\/config-files/, legacyText: "options.html" },
     ],
   },
   "session IDs": {
@@ -280,25 +285,21 @@ const CHANGES: readonly ApiChange[] = Object.values(API_CHANGES);
 
 const ERRORS = CHANGES.flatMap(({ errors = [] }) => errors);
 
-/** Returns the status and text of an error in the latest version of Consul. */
-export function newError(
-  status: number,
-  text: string,
-): { readonly status: number; readonly text: string } {
-  let error = { status, text };
-  for (const {
-    text: old,
-    newText,
-    oldStatus = error.status,
-    status: newStatus = error.status,
-  } of ERRORS) {
-    if (oldStatus !== error.status || !old.test(error.text)) continue;
-    error = {
-      status: newStatus,
-      text: newText === undefined ? error.text : error.text.replace(old, newText),
-    };
+interface HttpError {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** Returns the status and text that an error of a request for this path has in Consul 1.8. */
+export function legacyError(error: HttpError, requestPath: string): HttpError {
+  let { status } = error;
+  let text = legacyServerError(error.text);
+  for (const change of ERRORS) {
+    if (change.path?.test(requestPath) === false || text.search(change.text) === -1) continue;
+    status = change.legacyStatus ?? status;
+    text = text.replace(change.text, change.legacyText ?? "$&");
   }
-  return error;
+  return { status, text };
 }
 
 const HEADERS: ReadonlySet<string> = new Set(CHANGES.flatMap(({ headers = [] }) => headers));

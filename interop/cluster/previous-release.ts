@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import { AGENT_NODE, run } from "../harness/programs.ts";
 
 export const PREVIOUS_RELEASE = {
-  version: "0.1.0",
-  commit: "aac210516bc3c8c69fa9a8452fa0e1d4c5f5647a",
+  version: "1.0.0",
+  commit: "831fad5f22027f2c04c2e0d44aeb7a05837f818d",
 } as const;
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -25,10 +25,9 @@ export const hasPreviousRelease = (): boolean =>
   spawnSync("git", ["-C", ROOT, "cat-file", "-e", `${PREVIOUS_RELEASE.commit}^{tree}`]).status ===
   0;
 
-export const buildPreviousRelease = (): Promise<string> => buildRelease(PREVIOUS_RELEASE.commit);
-
-/** Returns the path of its command. @param commit that of the previous release, or a later one */
-export async function buildRelease(commit: string): Promise<string> {
+/** Returns the path of its command. */
+export async function buildPreviousRelease(): Promise<string> {
+  const { commit } = PREVIOUS_RELEASE;
   const command = join(BUILDS, commit, "bin/rollcall");
   if (existsSync(command)) return command;
   mkdirSync(BUILDS, { recursive: true });

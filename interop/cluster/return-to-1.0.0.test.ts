@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { send, TOKEN } from "../consul-1.16/move-workload.ts";
 import { AgentProcess, ROLLCALL } from "../harness/index.ts";
-import { buildRelease } from "./previous-release.ts";
+import { buildPreviousRelease } from "./previous-release.ts";
 import {
   readRoot,
   readWhenAvailable,
@@ -10,7 +10,6 @@ import {
   waitForRaftSnapshot,
 } from "./release-records.ts";
 
-const COMMIT = "831fad5f22027f2c04c2e0d44aeb7a05837f818d";
 const GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const FLAGS = [
   "-bootstrap",
@@ -23,7 +22,7 @@ test(
   "a server returns to 1.0.0 after a clean stop and after a crash, and is upgraded again",
   { tags: ["previous-release", "long"] },
   async () => {
-    const release = await buildRelease(COMMIT);
+    const release = await buildPreviousRelease();
     const first = { command: [release], flags: [`-encrypt=${GOSSIP_KEY}`] };
     await using server = new AgentProcess("server", first, FLAGS);
     const { address } = server;

@@ -3,7 +3,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { VERSION } from "../../src/model/index.ts";
-import { request, send, TOKEN } from "../consul-1.16/move-workload.ts";
+import { send, TOKEN } from "../consul-1.16/move-workload.ts";
 import { eventually, ROLLCALL, run } from "../harness/index.ts";
 import { findLostKeys, KeyLoad } from "./key-load.ts";
 import { buildPreviousRelease, PREVIOUS_RELEASE, runOrThrow } from "./previous-release.ts";
@@ -93,8 +93,6 @@ test(
     await replace([trial], ROLLCALL);
     await lead(trial);
     await writeRecords("trial");
-    const later = { Kind: "jwt-provider", Name: "a", JSONWebKeySet: { Local: { Filename: "a" } } };
-    expect((await request(trial, "PUT", "/v1/config", later)).body).toContain("Rollcall 0.1");
     await waitForRaftSnapshot(trial);
     await replace([trial], previous);
     await expectRecords();

@@ -56,14 +56,19 @@ const NEW_TEXTS: readonly (readonly [RegExp, string])[] = [
   [/^(?=missing session$|invalid session)/, "raft apply failed: "],
   [/^(?=Missing (check '|node registration)|Check '.*' is in critical state$)/, "apply failed: "],
   [/(?<=^Must provide service name) with ID$/, " (Service.Service) when service ID is provided"],
-  [/(\t.*\n)?\t\* Port must be set .*\n/, "\t* Port or SocketPath must be set for a connect-proxy\n$1"],
+  [
+    /(\t.*\n)?\t\* Port must be set .*\n/,
+    "\t* Port or SocketPath must be set for a connect-proxy\n$1",
+  ],
   [/(?<=Failed to join )\S+: dial tcp (\S+):/, "$1: dial tcp $1:"],
   [/(?<=docs\/agent\/)options\.html/, "config/config-files"],
 ];
 
 function newText({ status, body }: RawResponse): string {
   const text = NEW_TEXTS.reduce((result, [old, part]) => result.replace(old, part), body);
-  return status === 400 && /^\d+ errors? occurred:/.test(text) ? `Validation failed: ${text}` : text;
+  return status === 400 && /^\d+ errors? occurred:/.test(text)
+    ? `Validation failed: ${text}`
+    : text;
 }
 
 /** Returns the recorded response with the text and the version of later versions. */

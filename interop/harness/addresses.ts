@@ -8,8 +8,6 @@ export const RECORDED_ADDRESSES = {
   apiComparison: { defaults: "127.0.149.1", acl: "127.0.149.2" },
   /** consul-1.16/cli-compatibility.test.ts: the widths of columns depend on it. */
   commandTranscripts: "127.0.0.66",
-  /** cluster/earlier-data-directory.test.ts */
-  earlierDataDirectory: "127.0.174.1",
   /** cluster/stored-releases.test.ts */
   storedReleases: "127.0.64.10",
 } as const;

@@ -1,12 +1,12 @@
 /**
  * The format version of a data directory, in its file `data-format`. A directory without the file has format 1: it is new, or
- * Consul or Rollcall 0.1.0 has written it.
+ * Consul has written it.
  *
  * Raise `FORMAT` with each change of the files that an earlier release would misread, and write it before the first such file.
  *
  * | Format | Since |
  * | ------ | ----- |
- * | 1      | 0.1.0 |
+ * | 1      | 1.0.0 |
  */
 import { join } from "node:path";
 import { RollcallError } from "../errors/index.ts";

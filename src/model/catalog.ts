@@ -1,6 +1,5 @@
 /** Nodes, services and checks, in the format of Consul's HTTP API ("Catalog", "Health") and of its Raft log. */
 import { foldCase } from "./fold-case.ts";
-import { formerlyFreeForm } from "./legacy-free-form.ts";
 import { AccessLogsConfig, EnvoyExtension, TransparentProxyConfig } from "./proxy-settings.ts";
 import {
   alias,
@@ -121,12 +120,9 @@ export const ConnectProxyConfig = struct("ConnectProxyConfig", {
   Expose: ExposeConfig,
   LocalServiceSocketPath: newText("local_service_socket_path"),
   Mode: extension(text()),
-  TransparentProxy: alias(
-    extension(omitZero(formerlyFreeForm(TransparentProxyConfig))),
-    "transparent_proxy",
-  ),
+  TransparentProxy: alias(extension(omitZero(TransparentProxyConfig)), "transparent_proxy"),
   MutualTLSMode: newText("mutual_tls_mode"),
-  AccessLogs: alias(extension(omitZero(formerlyFreeForm(AccessLogsConfig))), "access_logs"),
+  AccessLogs: alias(extension(omitZero(AccessLogsConfig)), "access_logs"),
   EnvoyExtensions: alias(extension(omitEmpty(list(EnvoyExtension))), "envoy_extensions"),
 });
 export type ConnectProxyConfig = Static<typeof ConnectProxyConfig>;

@@ -28,7 +28,6 @@ import {
   type Codec,
   type Schema,
 } from "../msgpack/index.ts";
-import { acceptingFreeForm } from "./legacy-free-form.ts";
 import {
   fieldKind,
   valuesOf,
@@ -49,8 +48,7 @@ export function msgpackCodec<T extends TSchema>(schema: T): Codec<Static<T>> {
 /** @param isStored the value is part of a record that keeps its unknown fields */
 function wireSchema(schema: FieldSchema, isStored = false): Schema {
   const kind = fieldKind(schema);
-  const typed = WIRE_SCHEMAS[kind](schema, isStored || schema["x-stored"] === true);
-  const plain = schema["x-free-form"] === true ? acceptingFreeForm(typed, schema) : typed;
+  const plain = WIRE_SCHEMAS[kind](schema, isStored || schema["x-stored"] === true);
   const wire = schema["x-unknown"] === true ? collectingUnknownFields(plain) : plain;
   if (schema["x-nil"] !== undefined) return withNilValue(wire, schema["x-nil"]);
   const value = schema["x-nullable"] === true || kind === "bytes" ? nullable(wire) : wire;

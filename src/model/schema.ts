@@ -45,8 +45,6 @@ export interface FieldSchema extends TSchema {
   "x-repeated"?: boolean;
   /** See `reportingUnknownFields`. */
   "x-unknown"?: boolean;
-  /** See `formerlyFreeForm`. */
-  "x-free-form"?: boolean;
   /** See `stored`. */
   "x-stored"?: boolean;
   /** The value of the struct if a message has nil. */

@@ -149,7 +149,7 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
 }
 
 /**
- * The last contact to a leader that a read replica reports: a year ago. Consul and Rollcall 0.1 ignore its tag, and would promote it once
+ * The last contact to a leader that a read replica reports: a year ago. Consul ignores its tag, and would promote it once
  * it is healthy. Consul 1.16 reads "never" as 0. Our autopilot measures that contact itself.
  */
 export const REPLICA_CONTACT_MS = 365 * 86_400_000;

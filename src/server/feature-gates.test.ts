@@ -7,7 +7,7 @@ import {
 } from "../model/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
 import { kvs } from "./endpoints/testkit.ts";
-import { FeatureGates, servesReadIndex } from "./feature-gates.ts";
+import { FeatureGates, runsRollcall } from "./feature-gates.ts";
 import {
   finishMigrationCommand,
   legacyIntentionCommand,
@@ -15,8 +15,8 @@ import {
   systemMetadataCommand,
 } from "./state/index.ts";
 
-const server = (id: string, Version: string, Features = {}, RollcallVersion?: string) =>
-  ({ id, name: `${id}-name`, tags: { Version, Features, RollcallVersion } }) as KnownServer;
+const server = (id: string, Version: string, Features = {}) =>
+  ({ id, name: `${id}-name`, tags: { Version, Features } }) as KnownServer;
 const ROLLCALL = server("own", "1.16.4", { pv: 1 });
 
 function gatesOf(others: readonly KnownServer[], peerIds: readonly string[] = []) {
@@ -54,7 +54,7 @@ test("a gate stays open once the state uses it, and then names what an old Consu
   store.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
   expect(gates.isOpen("virtual IPs")).toBe(true);
   expect(gates.featureMissingOn(old)?.feature).toBe("system metadata");
-  expect(gates.featureMissingOn(server("b", "1.8.7", { pv: 1 }, "1.0.0"))).toBeUndefined();
+  expect(gates.featureMissingOn(server("b", "1.8.7", { pv: 1 }))).toBeUndefined();
 });
 
 test.each([
@@ -62,20 +62,10 @@ test.each([
   "config entries after Consul 1.16",
   "unvalidated config entries",
   "templated policies",
-  "default weights",
-] as const)("Rollcall 0.1.0 keeps the gate %s closed", (name) => {
-  const blockerBeside = (version?: string) =>
-    gatesOf([server("a", "1.8.7", { pv: 1 }, version)]).gates.blockerOf(name);
-  expect([undefined, "1.0.0"].map(blockerBeside)).toEqual(["a-name", undefined]);
-});
-
-test("Rollcall 0.1.0 cannot join, or receive a snapshot, once the state has later records", () => {
-  const old = server("a", "1.8.7", { pv: 1 });
-  const { gates, store } = gatesOf([old]);
-  expect(gates.featureMissingOn(old)).toBeUndefined();
-  store.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
-  expect(gates.featureMissingOn(old)?.feature).toBe("system metadata");
-  expect(() => gates.requireRestorable(store.view())).toThrow("a-name with Rollcall 0.1.0");
+] as const)("a Rollcall server with the API of Consul 1.8 opens the gate %s", (name) => {
+  const blockerBeside = (Features: object) =>
+    gatesOf([server("a", "1.8.7", Features)]).gates.blockerOf(name);
+  expect([{}, { pv: 1 }].map(blockerBeside)).toEqual(["a-name", undefined]);
 });
 
 test("refuses a snapshot at which an old Consul server would stop", () => {
@@ -166,7 +156,7 @@ test.each<[record: string, refused: string, accepted: string | undefined, ...Com
     for (const command of commands) store.apply(store.lastIndex + 1, command);
     const missing = gates.featureMissingOn(old);
     expect(missing?.record).toBe(record);
-    expect(gates.isOpen(missing?.feature ?? "default weights")).toBe(false);
+    expect(gates.isOpen(missing?.feature ?? "system metadata")).toBe(false);
     expect(() => gatesOf([old]).gates.requireRestorable(store.view())).toThrow(record);
     expect(gates.featureMissingOn(accepted ? server("b", accepted) : ROLLCALL)).toBeUndefined();
   },
@@ -174,9 +164,8 @@ test.each<[record: string, refused: string, accepted: string | undefined, ...Com
 
 test.each([
   ["Consul", server("a", "1.16.4"), false],
-  ["Rollcall 0.1", server("a", "1.8.7", { pv: 1 }), false],
-  ["Rollcall 1.0", server("a", "1.16.4", { pv: 1 }, "1.0.0"), true],
+  ["Rollcall", server("a", "1.16.4", { pv: 1 }), true],
   ["a server that gossip does not know", undefined, false],
 ])("asks %s for a read index only if it has the method", (_, leader, expected) => {
-  expect(servesReadIndex(leader)).toBe(expected);
+  expect(runsRollcall(leader)).toBe(expected);
 });

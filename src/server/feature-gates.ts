@@ -5,7 +5,7 @@
  * To add a gate, add a row. It guards writes, and with `usedBy` also joins and restores.
  */
 import { refused } from "../errors/index.ts";
-import { isAtLeast, SYSTEM_METADATA, VERSION } from "../model/index.ts";
+import { isAtLeast, SYSTEM_METADATA } from "../model/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
 import {
   entriesAfterConsul116,
@@ -45,13 +45,6 @@ const hasAnyKey: RecordFinder = (view) => (view.hasSystemMetadata() ? ["system m
 /** For a gate that only selects the form of commands. Their records are the same with and without it. */
 const noRecord: RecordFinder = () => [];
 const isRollcall = ({ Features }: ServerTags): boolean => Features["pv"] !== undefined;
-const rollcallVersionOf = (tags: ServerTags): string => tags.RollcallVersion ?? "0.1.0";
-const sinceRollcall =
-  (version: string) =>
-  (tags: ServerTags): boolean =>
-    isRollcall(tags) && isAtLeast(rollcallVersionOf(tags), version);
-/** Rollcall 0.1.0 has the records of Consul 1.8, and skips the commands that it does not know. */
-const isRollcall1 = sinceRollcall("1.0.0");
 
 const GATES = {
   /** Consul has no such gate. Consul 1.8 stops at a log command or snapshot record of type 31. */
@@ -83,7 +76,7 @@ const GATES = {
   },
   /** Consul 1.8 stops at an unknown kind of config entry, and drops unknown fields. */
   "config entries of Consul 1.16": {
-    isMetBy: (tags) => isRollcall1(tags) || since("1.16.0")(tags),
+    isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags),
     usedBy: entriesAfterConsul18,
   },
   /** Earlier versions search the private key of the CA under another ID, and create another root if it is not there. */
@@ -94,22 +87,17 @@ const GATES = {
   },
   /** Consul 1.16 drops unknown fields, such as conditions of intentions, and stops at a `file-system-certificate`. */
   "config entries after Consul 1.16": {
-    isMetBy: (tags) => isRollcall1(tags) || since("1.22.0")(tags),
+    isMetBy: (tags) => isRollcall(tags) || since("1.22.0")(tags),
     usedBy: entriesAfterConsul116,
   },
   /** Consul's state machine refuses an entry that contradicts others, also in a secondary datacenter. */
-  "unvalidated config entries": { isMetBy: isRollcall1, usedBy: noRecord },
+  "unvalidated config entries": { isMetBy: isRollcall, usedBy: noRecord },
   /** Legacy tokens no longer exist, and leaders write the token of the servers and the policy `builtin/global-read-only`. */
   "ACLs of Consul 1.16": { isMetBy: since("1.9.0"), usedBy: hasAnyKey, staysOpen: true },
   /** Earlier versions drop them from tokens and roles, and fail logins whose binding rules name a policy. */
   "templated policies": {
-    isMetBy: (tags) => isRollcall1(tags) || since("1.17.0")(tags),
+    isMetBy: (tags) => isRollcall(tags) || since("1.17.0")(tags),
     usedBy: recordsWithTemplatedPolicies,
-  },
-  /** The state machine of Rollcall 0.1.0 stores missing weights as 0. */
-  "default weights": {
-    isMetBy: (tags) => !isRollcall(tags) || isRollcall1(tags),
-    usedBy: noRecord,
   },
   /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall, usedBy: keysWithTtl },
@@ -150,22 +138,20 @@ export class FeatureGates implements Gates {
     const known = servers();
     // A development agent does not advertise pre-votes.
     const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
-      id === ownId
-        ? { ...tags, RollcallVersion: VERSION, Features: { ...tags.Features, pv: 1 } }
-        : tags;
+      id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1 } } : tags;
     return (
       known.find((server) => !gate.isMetBy(tagsOf(server)))?.name ??
       [ownId, ...peerIds()].find((id) => !known.some((server) => server.id === id))
     );
   }
 
-  /** Returns a feature of the state that this server would lose, or stop at. Rollcall 1.0 refuses such records by itself. */
+  /** Returns a feature of the state that this server would lose, or stop at. Rollcall refuses such records by itself. */
   featureMissingOn(
     { id, tags }: KnownServer,
     view = this.#options.store.view(),
   ): MissingFeature | undefined {
     // The tags of a development agent are those of Consul.
-    if (id === this.#options.ownId || isRollcall1(tags)) return undefined;
+    if (id === this.#options.ownId || isRollcall(tags)) return undefined;
     for (const [feature, gate] of Object.entries(GATES) as [GateName, Gate][]) {
       const [record] = gate.isMetBy(tags) ? [] : gate.usedBy(view);
       if (record !== undefined) return { feature, record };
@@ -179,14 +165,11 @@ export class FeatureGates implements Gates {
       const missing = this.featureMissingOn(server, state);
       if (missing === undefined) continue;
       throw refused(
-        `The snapshot uses ${missing.feature}, which the server ${server.name} with ${programOf(server)} does not know: ${missing.record}. Replace that server first.`,
+        `The snapshot uses ${missing.feature}, which the server ${server.name} with Consul ${server.tags.Version} does not know: ${missing.record}. Replace that server first.`,
       );
     }
   }
 }
-
-const programOf = ({ tags }: KnownServer): string =>
-  isRollcall(tags) ? `Rollcall ${rollcallVersionOf(tags)}` : `Consul ${tags.Version}`;
 
 /** Returns false for an unknown server. */
 export const runsConsul = (server: KnownServer | undefined): boolean =>
@@ -196,9 +179,9 @@ export const runsConsul = (server: KnownServer | undefined): boolean =>
 export const omitsAuthMethods = (server: KnownServer | undefined): boolean =>
   server !== undefined && !isRollcall(server.tags) && !since("1.16.0")(server.tags);
 
-export const servesReadIndex = (server: KnownServer | undefined): boolean =>
-  server !== undefined && isRollcall1(server.tags);
-
-/** Consul 1.16 closes a connection that carries a pre-vote, and later versions have no tag for it. */
-export const supportsPreVote = (server: KnownServer | undefined): boolean =>
+/**
+ * Only such a server gets pre-votes and requests for a read index. Consul 1.16 closes a connection that carries a pre-vote,
+ * and later versions have no tag for it. Returns false for an unknown server.
+ */
+export const runsRollcall = (server: KnownServer | undefined): boolean =>
   server !== undefined && isRollcall(server.tags);

@@ -6,15 +6,13 @@ type Agent = Pick<Member, "Name" | "Status" | "Tags">;
 /** Serf's numbers for alive and failed members. */
 const PRESENT = new Set([1, 4]);
 
-/** Servers of the first releases have only the tag for pre-votes. */
-const isRollcall = ({ Tags }: Agent): boolean =>
-  Tags?.["rollcall"] !== undefined || Tags?.["ft_pv"] !== undefined;
+const isRollcall = ({ Tags }: Agent): boolean => Tags?.["rollcall"] !== undefined;
 
 /** Returns `Rollcall 1.0.0` or `Consul 1.16.4`. */
 export function programOf(agent: Agent): string {
   const [reported = ""] = (agent.Tags?.["build"] ?? "").split(":");
   if (!isRollcall(agent)) return `Consul ${reported}`.trim();
-  const program = `Rollcall ${agent.Tags?.["rollcall"] ?? ""}`.trim();
+  const program = `Rollcall ${agent.Tags?.["rollcall"] ?? ""}`;
   return reported.startsWith("1.8.") ? `${program}, with the API of Consul 1.8` : program;
 }
 

@@ -321,7 +321,8 @@ export class LocalServices {
   #serviceEntry(serviceId: string): ServiceEntry | undefined {
     if (serviceId === "") return undefined;
     const instance = this.#options.state.services.get(serviceId);
-    if (instance === undefined) throw new RollcallError("request/not-found", `ServiceID "${serviceId}" does not exist`);
+    if (instance === undefined)
+      throw new RollcallError("request/not-found", `ServiceID "${serviceId}" does not exist`);
     return instance;
   }
 

@@ -92,7 +92,7 @@ async function reportOf(changes: Changes): Promise<Report> {
 const summaryOf = ({ Findings }: Report): string[] =>
   Findings.map(({ Severity, ID, Subjects }) => `${Severity} ${ID}: ${Subjects.join("; ")}`);
 
-const ROLLCALL = { rollcall: "0.1.0" };
+const ROLLCALL = { rollcall: "1.0.0" };
 
 test("prints the steps for a cluster that can move, and sends only reads", async () => {
   const { exitCode, stdout, requests } = await check({});

@@ -142,8 +142,7 @@ export const versionIn = (build: string): string => /^[\d.]*/.exec(build)?.[0] ?
 
 function agentOf(name: string, isAlive: boolean, tags: ClusterAgent["tags"]): ClusterAgent {
   const version = versionIn(tags["build"] ?? "");
-  // Servers of the first releases of Rollcall have only the tag for pre-votes.
-  const isRollcall = ROLLCALL_TAG in tags || "ft_pv" in tags;
+  const isRollcall = ROLLCALL_TAG in tags;
   return { name, isServer: tags["role"] === "consul", isAlive, isRollcall, version, tags };
 }
 

@@ -69,7 +69,7 @@ test("warns in the last year of the authority, and writes nothing after it", asy
   expect(await readAll()).toEqual(before);
 });
 
-test("names the directory that the configuration uses, such as the default of version 0.1", async () => {
+test("names the directory that the configuration uses", async () => {
   const { secure } = await initCluster("-config-dir=/etc/rollcall", "10.0.0.1");
   for (const args of [["renew"], ["add-server", "10.0.0.2"]]) {
     expect((await secure(...args)).stdout).toContain("chown -R root:rollcall /etc/rollcall\n");

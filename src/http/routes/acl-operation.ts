@@ -120,9 +120,7 @@ export function writeOperations<K extends string, T extends TSchema>(
     const record = await readBody(request);
     if (key === "ID" && (record as Readonly<Record<K, string>>)[key] !== "") {
       throw badRequest(
-        title === "Policy"
-          ? "Cannot specify the ID when creating a new policy"
-          : mismatch,
+        title === "Policy" ? "Cannot specify the ID when creating a new policy" : mismatch,
       );
     }
     return respondWith(request, record);

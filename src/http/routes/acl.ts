@@ -109,9 +109,7 @@ const INVALID_REQUEST = /^Invalid (?:ACL resource|access level)/;
 async function authorize(request: HttpRequest): Promise<HttpResponse> {
   const Requests = await readRequests(request, REQUESTS_LIMIT);
   if ((Requests ?? []).length > REQUESTS_MAX) {
-    throw badRequest(
-      `Refusing to process more than ${REQUESTS_MAX} authorizations at once`,
-    );
+    throw badRequest(`Refusing to process more than ${REQUESTS_MAX} authorizations at once`);
   }
   if ((Requests ?? []).length === 0) return respond(responsesBody([]));
   const args = { ...queryOptions(request), Requests };

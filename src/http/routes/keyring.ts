@@ -49,9 +49,7 @@ const changeKeys =
     const { Key: key } = await readKeyringArgs(request);
     const relayFactor = requireRelayFactor(request);
     if (isLocalOnly(request)) {
-      throw badRequest(
-        "Invalid use of local-only: local-only can only be set for list requests",
-      );
+      throw badRequest("Invalid use of local-only: local-only can only be set for list requests");
     }
     requireBase64(request, key);
     const token = tokenOf(request);
@@ -79,8 +77,7 @@ function requireRelayFactor({ query }: HttpRequest): number {
   if (value === undefined) throw badRequest(`Error parsing relay factor: ${error}`);
   if (value < 0 || value > RELAY_FACTOR_MAX) {
     throw badRequest(
-      "Invalid relay-factor: Relay factor must be in range: " +
-        `[0, ${RELAY_FACTOR_MAX}]`,
+      "Invalid relay-factor: Relay factor must be in range: " + `[0, ${RELAY_FACTOR_MAX}]`,
     );
   }
   return value;

@@ -43,8 +43,6 @@ export interface ServerTags extends AgentTags {
 export interface ConsulServer extends ServerTags {
   /** The version number in `Build`. */
   readonly Version: string;
-  /** The tag `rollcall`. Consul and Rollcall 0.1.0 have none. */
-  readonly RollcallVersion?: string;
 }
 
 /** The protocol version of Consul since 0.7, and the range that it supports. */
@@ -109,7 +107,6 @@ export function serverOf(tags: Tags): ConsulServer | undefined {
     NodeID: tags["id"] ?? "",
     Build: tags["build"] ?? "",
     Version: version,
-    ...(tags["rollcall"] !== undefined && { RollcallVersion: tags["rollcall"] }),
     Acls: ACL_MODES[Number(tags["acls"])] ?? "unknown",
     Port: port,
     WanJoinPort: wanJoinPort,

@@ -3,7 +3,6 @@ import type { ResolvedToken } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
-  DEFAULT_SERVICE,
   catalogCheckType,
   COMMAND_BYTES_MAX,
   commandTooLarge,
@@ -91,7 +90,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       const fault = validateUuid(request.ID);
       if (fault !== undefined) throw refused(`Bad node ID: ${fault}`);
     }
-    const service = request.Service && serviceWithDefaults(request.Service, context.gates);
+    const service = request.Service && serviceWithDefaults(request.Service);
     const Checks = checksWithDefaults(request);
     // A deregistration with an empty ID would remove the whole node.
     if (service?.ID === "") throw refused(describeMissingId("service"));
@@ -276,15 +275,13 @@ export const ANY_ADDRESSES = new Set(["0.0.0.0", "::", "[::]"]);
 const describeMissingId = (kind: "service" | "check"): string =>
   `failed inserting ${kind}: failed inserting ${kind}: object missing primary index`;
 
-function serviceWithDefaults(given: NodeService, gates: EndpointContext["gates"]): NodeService {
+function serviceWithDefaults(given: NodeService): NodeService {
   const fault = validateMeshFields(given) ?? validatePorts(given);
   if (fault !== undefined) throw refused(fault);
   const service = withDefaultPort(given);
   const ID = service.ID === "" ? service.Service : service.ID;
   if (ID !== "" && service.Service === "") throw refused(MISSING_SERVICE_NAME);
   if (ANY_ADDRESSES.has(service.Address)) throw refused("Invalid service address");
-  if (service.Weights.Passing < 1 && !gates.isOpen("default weights"))
-    return { ...service, ID, Weights: DEFAULT_SERVICE.Weights };
   return ID === service.ID ? service : { ...service, ID };
 }
 

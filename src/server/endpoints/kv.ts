@@ -25,7 +25,13 @@ import {
   type ReadView,
 } from "../state/index.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler } from "./blocking-query.ts";
-import { APPLY_FAILED, valueOf, type EndpointContext, type HandlerContext, type Handlers } from "./handler.ts";
+import {
+  APPLY_FAILED,
+  valueOf,
+  type EndpointContext,
+  type HandlerContext,
+  type Handlers,
+} from "./handler.ts";
 
 /** Each is an entry in the log. Without a limit, one write of the lock's key would repeat all waiting writes. */
 const FENCED_ATTEMPTS_MAX = 5;

@@ -18,7 +18,12 @@ import {
 } from "../../model/index.ts";
 import { isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
 import { faultOfCheckKey } from "../state/index.ts";
-import { ANY_ADDRESSES, MISSING_SERVICE_NAME, applyDeletion, requireFewRepeatedTags } from "./catalog.ts";
+import {
+  ANY_ADDRESSES,
+  MISSING_SERVICE_NAME,
+  applyDeletion,
+  requireFewRepeatedTags,
+} from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";

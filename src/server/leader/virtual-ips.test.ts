@@ -11,7 +11,6 @@ test("gives addresses to the registered instances once the last old server is go
     '{"Kind":"terminating-gateway","Name":"g","Services":[{"Name":"db"}]}',
   );
   await delegate.call("ConfigEntry.Apply", { Datacenter: "dc1", Op: "upsert", Entry });
-  // Earlier versions of Rollcall derived the address from the name.
   const TaggedAddresses = { "consul-virtual": { Address: "251.2.3.4", Port: 0 } };
   const Proxy = { ...ZERO_PROXY, DestinationServiceName: "web" };
   for (const service of [

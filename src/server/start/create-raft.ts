@@ -7,7 +7,7 @@ import { outcomeOf, type RemoteServer, type RpcPool } from "../../rpc/index.ts";
 import { BootstrapExpect } from "../bootstrap-expect.ts";
 import { inMemoryConsensus, type Consensus } from "../consensus.ts";
 import { valueOf, type EndpointContext } from "../endpoints/index.ts";
-import { FeatureGates, servesReadIndex, supportsPreVote } from "../feature-gates.ts";
+import { FeatureGates, runsRollcall } from "../feature-gates.ts";
 import { createFsm, type Fsm } from "../fsm.ts";
 import { RaftConsensus } from "../raft-consensus.ts";
 import { openRecoveredRaftStorage } from "../raft-storage.ts";
@@ -54,7 +54,7 @@ export function createRaft(
         },
         settings: config.raft,
         addressOf: (id, configured) => lookup.addressOf(id, configured),
-        supportsPreVote: (id) => supportsPreVote(lookup.byId(id)),
+        supportsPreVote: (id) => runsRollcall(lookup.byId(id)),
         requestReadIndex: ({ id, address }, { follower: ID, term: Term, safety }, limits) => {
           const args = { ID, Term, Consistent: safety === "round" };
           const { rpcClientTimeoutMs } = setup.currentConfig().limits;
@@ -101,9 +101,7 @@ export function createRaft(
     },
     hasReadIndex: () => {
       const { leader } = consensus;
-      return (
-        leader !== undefined && leader.id !== self.id && servesReadIndex(lookup.byId(leader.id))
-      );
+      return leader !== undefined && leader.id !== self.id && runsRollcall(lookup.byId(leader.id));
     },
   };
 }

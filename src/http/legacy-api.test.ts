@@ -9,7 +9,8 @@ const serverOf = (apiCompatibility: ApiGeneration) =>
   startTestServer({
     platform: simPlatform({ seed: 1 }),
     agent: fakeAgent({
-      registerCheck: () => Promise.reject(new RollcallError("request/not-found", 'ServiceID "web" does not exist')),
+      registerCheck: () =>
+        Promise.reject(new RollcallError("request/not-found", 'ServiceID "web" does not exist')),
     }),
     handlers: {
       "KVS.Get": () => ({ value: { Entries: [] }, meta: { ...META, IsFilteredByAcls: true } }),
@@ -67,13 +68,25 @@ describe.each([
 const FORWARDED = "rpc error making call: ";
 
 test.each([
-  ["/v1/kv/a", `${FORWARDED}raft apply failed: invalid session "a"`, `${FORWARDED}invalid session "a"`],
+  [
+    "/v1/kv/a",
+    `${FORWARDED}raft apply failed: invalid session "a"`,
+    `${FORWARDED}invalid session "a"`,
+  ],
   ["/v1/kv/a", 'invalid session "raft apply failed: "', 'invalid session "raft apply failed: "'],
-  ["/v1/agent/join/a", "* Failed to join [::1]:8301: EOF\n* Failed to join 10.0.0.1:1: EOF", "* Failed to join ::1: EOF\n* Failed to join 10.0.0.1: EOF"],
+  [
+    "/v1/agent/join/a",
+    "* Failed to join [::1]:8301: EOF\n* Failed to join 10.0.0.1:1: EOF",
+    "* Failed to join ::1: EOF\n* Failed to join 10.0.0.1: EOF",
+  ],
   ["/v1/acl/token/", "Missing token AccessorID", "Bad request: Missing token ID"],
   ["/v1/operator/keyring", "Request decode failed: EOF", "Bad request: Request decode failed: EOF"],
   ["/v1/session/create", "Request decode failed: EOF", "Request decode failed: EOF"],
-  ["/v1/agent/connect/ca/leaf/", "URI must be either service, agent, server, or kind", "URI must be either service or agent"],
+  [
+    "/v1/agent/connect/ca/leaf/",
+    "URI must be either service, agent, server, or kind",
+    "URI must be either service or agent",
+  ],
 ])("translates an error of %s for Consul 1.8: %j", (path, text, expected) => {
   expect(legacyError({ status: 500, text }, path)).toEqual({ status: 500, text: expected });
 });

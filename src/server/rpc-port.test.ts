@@ -13,7 +13,11 @@ const SERVER = { name: "n1", address: "10.0.0.1:8300" };
 const HERE = { datacenter: "", consistency: "default", token: "" } as const;
 
 /** Sends one request of each kind. Returns their errors, or "accepted". */
-async function outcomes(acl: Partial<typeof testConfig.acl>, { body: write } = kvs("set", "a", {}), apiCompatibility = testConfig.http.apiCompatibility): Promise<Record<string, string>> {
+async function outcomes(
+  acl: Partial<typeof testConfig.acl>,
+  { body: write } = kvs("set", "a", {}),
+  apiCompatibility = testConfig.http.apiCompatibility,
+): Promise<Record<string, string>> {
   const platform = simPlatform({ seed: 1 });
   const { clock, scheduler } = platform;
   const server = await startServer({
@@ -21,7 +25,12 @@ async function outcomes(acl: Partial<typeof testConfig.acl>, { body: write } = k
     meter: noMeter,
     platform,
     logger: noLogger,
-    config: { ...testConfig, bindAddr: "10.0.0.1", acl: { ...testConfig.acl, ...acl }, http: { ...testConfig.http, apiCompatibility } },
+    config: {
+      ...testConfig,
+      bindAddr: "10.0.0.1",
+      acl: { ...testConfig.acl, ...acl },
+      http: { ...testConfig.http, apiCompatibility },
+    },
     nodeId: NODE_ID,
     pool: singleServerPool,
     onFailure: (message) => {

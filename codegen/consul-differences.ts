@@ -163,7 +163,6 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /Consumers\.0\.Partition="x" .* body: /,
       /POST \/v1\/peering\/.* (body: "PeerName is required|status: 500 "failed to decode token)/,
       /force-leave\/n1 with wan=/,
-      /with the body (unknown node|without a port|invalid sidecar) .* body: /,
       / body\S*: ".*(object is missing a value for this index|object missing primary index)/,
       /\/v1\/config with \S+\.(Name=""|Overrides\.0={}|Failover\.x={}|Failover\.x\.\w+=\S+) .* body: "/,
       /\/v1\/config with the body '\[\]'/,

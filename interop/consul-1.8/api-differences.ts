@@ -53,7 +53,10 @@ export const CHANGED: readonly string[] = Object.keys(CHANGED_CASES);
 /** Parts of error texts, and what replaces them. Written apart from `legacy-api.ts`, so that each checks the other. */
 const NEW_TEXTS: readonly (readonly [RegExp, string])[] = [
   [/^Bad request: /, ""],
-  [/^(?=missing session$|invalid session)/, "raft apply failed: "],
+  [
+    /^(?=missing session$|invalid session|failed compiling template|name .* aliases)/,
+    "raft apply failed: ",
+  ],
   [/^(?=Missing (check '|node registration)|Check '.*' is in critical state$)/, "apply failed: "],
   [/(?<=^Must provide service name) with ID$/, " (Service.Service) when service ID is provided"],
   [

@@ -77,7 +77,7 @@ function requireRelayFactor({ query }: HttpRequest): number {
   if (value === undefined) throw badRequest(`Error parsing relay factor: ${error}`);
   if (value < 0 || value > RELAY_FACTOR_MAX) {
     throw badRequest(
-      "Invalid relay-factor: Relay factor must be in range: " + `[0, ${RELAY_FACTOR_MAX}]`,
+      `Invalid relay-factor: Relay factor must be in range: [0, ${RELAY_FACTOR_MAX}]`,
     );
   }
   return value;

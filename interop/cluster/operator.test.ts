@@ -74,7 +74,7 @@ test("list-peers prints the same as Consul's command, for every server, with and
       const actual = await run([ROLLCALL, ...args]);
       // Later versions of Consul print two more columns.
       const stdout = actual.stdout.replace(/ +(Commit Index.*|\d+ +(-|\d+ commits?))$/gm, "");
-      expect({ ...actual, stdout }, server.name).toEqual(expected);
+      expect({ ...actual, stdout }, `${actual.stdout}${expected.stdout}`).toEqual(expected);
       expect(actual.stdout.split("\n")).toHaveLength(cluster.servers.length + 2);
     }
   }

@@ -124,3 +124,9 @@ test("operator verify advises erasing nothing without a majority", async () => {
   expect(stdout).toContain('differs from s2: extra record "a" in kv');
   expect(stdout).toMatch(/^s1, s2: No majority .* Do not erase any server\./m);
 });
+
+test("operator raft list-peers: a follower that reported later than the leader trails by no commits", async () => {
+  const Servers = [{ Leader: true, LastIndex: 20 }, { LastIndex: 21 }, { LastIndex: 19 }];
+  const { stdout } = await run(["operator", "raft", "list-peers"], { Servers });
+  expect(stdout.match(/\S+ commits?$/gm)).toEqual(["0 commits", "1 commit"]);
+});

@@ -19,7 +19,11 @@ const decodePeers = jsonDecoder(struct("RaftConfiguration", { Servers: list(Raft
   unknown: "ignore",
 });
 
-const formatCommits = (count: number): string => `${count} commit${count === 1 ? "" : "s"}`;
+/** The servers report their indexes at different times, so that of a follower can be the higher one. */
+function formatLag(leaderIndex: number, index: number): string {
+  const count = Math.max(0, leaderIndex - index);
+  return `${count} commit${count === 1 ? "" : "s"}`;
+}
 
 export const operatorRaftListPeers: Command = {
   name: "operator raft list-peers",
@@ -45,7 +49,7 @@ Usage: rollcall operator raft list-peers [options]
       String(server.Voter),
       server.ProtocolVersion === "" ? "<=1" : server.ProtocolVersion,
       String(server.LastIndex),
-      server.Leader || leaderIndex === 0 ? "-" : formatCommits(leaderIndex - server.LastIndex),
+      server.Leader || leaderIndex === 0 ? "-" : formatLag(leaderIndex, server.LastIndex),
     ]);
     const header = [
       "Node",

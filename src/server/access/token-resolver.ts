@@ -115,11 +115,10 @@ export class TokenResolver implements PermissionSource {
    */
   resolve(secret: string): ResolvedToken | Promise<ResolvedToken> {
     const { clock, meter = noMeter } = this.#options;
-    return timeCall(clock, meter, "acl.ResolveToken", () => this.resolveUnmeasured(secret));
+    return timeCall(clock, meter, "acl.ResolveToken", () => this.#resolve(secret));
   }
 
-  /** As `resolve`, for repeated DNS lookups: the measurement takes longer than the work. */
-  resolveUnmeasured(secret: string): ResolvedToken | Promise<ResolvedToken> {
+  #resolve(secret: string): ResolvedToken | Promise<ResolvedToken> {
     const { primary } = this.#options;
     this.#requireState();
     if (primary !== undefined && !this.hasTokens) {

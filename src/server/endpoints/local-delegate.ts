@@ -17,7 +17,6 @@ import { kvHandlers } from "./kv.ts";
 import { coordinateHandlers, operatorHandlers, statusHandlers } from "./operator.ts";
 import { peeringHandlers } from "./peering.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
-import { RepeatedAnswers } from "./repeated-answers.ts";
 import { sessionHandlers } from "./session.ts";
 import { TimerBuckets } from "./timer-buckets.ts";
 import { txnHandlers } from "./txn.ts";
@@ -51,7 +50,6 @@ export function localDelegate(
   const context: HandlerContext = { ...endpointContext, timeouts };
   const { acl } = context;
   const access = acl && { acl, context: accessContextOf(context, acl) };
-  const repeated = new RepeatedAnswers(context);
   return {
     call: <M extends MethodName>(
       method: M,
@@ -63,8 +61,6 @@ export function localDelegate(
         if (Datacenter !== "" && Datacenter !== context.datacenter) {
           throw new RollcallError("dc/unknown");
         }
-        const known = repeated.find(args);
-        if (known !== undefined) return Promise.resolve(known as Methods[M]["reply"]);
         const handle = (
           given: typeof args,
           signal: AbortSignal | undefined,
@@ -77,7 +73,6 @@ export function localDelegate(
                 { acl: access.acl, context: access.context, method, args, handle },
                 options?.signal,
               );
-        repeated.add(method, args, reply);
         return reply instanceof Promise ? reply : Promise.resolve(reply);
       } catch (error) {
         return Promise.reject(error);

@@ -120,7 +120,6 @@ export class ResultCache {
   #old: Generation = new Map();
   #youngBytes = 0;
   #oldBytes = 0;
-  #rotationCount = 0;
   /** The rest of the generation that is being dropped. It shrinks only as the young one needs its space. */
   #dropping: Generation = new Map();
   #droppingBytes = 0;
@@ -136,11 +135,6 @@ export class ResultCache {
   constructor(watches: WatchRegistry, maxBytes: number) {
     this.#watches = watches;
     this.maxBytes = maxBytes;
-  }
-
-  /** How often the young generation was full. */
-  get rotationCount(): number {
-    return this.#rotationCount;
   }
 
   get(cacheKey: string): CachedResult<object> | undefined {
@@ -211,7 +205,6 @@ export class ResultCache {
   }
 
   #rotate(): void {
-    this.#rotationCount += 1;
     // The entries that are left are smaller than the result that did not fit.
     while (this.#dropNext());
     this.#dropping = this.#old;

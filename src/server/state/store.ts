@@ -120,11 +120,6 @@ export class Store {
     return this.#version;
   }
 
-  /** Increases with `version`, and when the result cache is full. Other caches of results must then drop them too. */
-  get cacheVersion(): number {
-    return this.#version + this.#results.rotationCount;
-  }
-
   /** How often a snapshot has replaced the state. */
   get restoreCount(): number {
     return this.#restoreCount;

@@ -1,4 +1,5 @@
-import { expect, test, vi } from "vitest";
+/** The DNS server repeats its calls with the same frozen arguments, whose query is compiled once. */
+import { expect, test } from "vitest";
 import { MINUTE } from "../../go/index.ts";
 import { ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../model/index.ts";
 import { ACL_CONFIG, aclUnderTest, type AclUnderTest } from "../access/testkit.ts";
@@ -17,20 +18,6 @@ const READ_NODES = 'node_prefix "" { policy = "read" }';
 
 const register = (node: string) =>
   ({ type: "Register", body: registration(node, { service: SERVICE }) }) as const;
-
-test("evaluates a query with the same frozen arguments only after a change of the store", async () => {
-  const { apply, delegate, store } = endpointsUnderTest();
-  const read = vi.spyOn(store, "read");
-  const args = Object.freeze(query(WEB));
-  const evaluations = async (): Promise<number> => {
-    read.mockClear();
-    await delegate.call("Health.ServiceNodes", args);
-    return read.mock.calls.length;
-  };
-  expect([await evaluations(), await evaluations()]).toEqual([1, 0]);
-  apply(kvs("set", "a"));
-  expect([await evaluations(), await evaluations()]).toEqual([1, 0]);
-});
 
 test("returns the instances of a restored snapshot with the same index", async () => {
   const { apply, delegate, store } = endpointsUnderTest();
@@ -67,7 +54,6 @@ async function repeatingQuery(config = ACL_CONFIG): Promise<Repeating> {
     const { value } = await acl.delegate.call("Health.ServiceNodes", args);
     return value.Nodes.map(({ Node }) => Node.Node);
   };
-  // The second answer is a repeated one.
   expect([await nodes(), await nodes()]).toEqual([["n1"], ["n1"]]);
   return {
     ...acl,

@@ -5,7 +5,7 @@ import * as fc from "fast-check";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { nodePlatform } from "../../platform/node/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { dateHeader, httpDate } from "./response-texts.ts";
+import { dateHeader, httpDate } from "./response-head.ts";
 import { PlainRequestParser } from "./plain-request.ts";
 import { anEntry, META, requestText, startTestServer, type TestServer } from "../testkit.ts";
 

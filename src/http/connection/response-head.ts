@@ -1,0 +1,66 @@
+/** Formats the heads of HTTP/1.1 responses as texts with one character for each byte. */
+import { STATUS_CODES } from "node:http";
+import { secondsTimestamp } from "../../platform/index.ts";
+
+/** Characters that are invalid in headers. Prevents header injection. */
+const INVALID_IN_HEADER = /[^\t -~\x80-\xff]/;
+
+/**
+ * @param headers name, value, name, value …
+ * @param date a result of `dateHeader`
+ * @param closes whether the connection is closed after the response
+ * @throws {TypeError} for a header with an invalid character
+ */
+export function responseHead(
+  status: number,
+  headers: readonly string[],
+  date: string,
+  closes: boolean,
+): string {
+  let text = STATUS_LINES.get(status) ?? statusLine(status);
+  for (let i = 0; i + 1 < headers.length; i += 2) {
+    const value = headers[i + 1] as string;
+    if (INVALID_IN_HEADER.test(value)) throw new TypeError("Invalid character in header content");
+    text += `${headers[i]}: ${value}\r\n`;
+  }
+  return `${text}Date: ${date}\r\n${closes ? "Connection: close\r\n" : ""}\r\n`;
+}
+
+/** The most frequent ones, which then do not load Node's HTTP module. */
+const STATUS_LINES = new Map([
+  [200, "HTTP/1.1 200 OK\r\n"],
+  [404, "HTTP/1.1 404 Not Found\r\n"],
+]);
+
+function statusLine(status: number): string {
+  return `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "Unknown"}\r\n`;
+}
+
+const DAY_MS = 86_400_000;
+const WEEKDAYS = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"] as const; // 1970-01-01 was a Thursday.
+const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
+
+/**
+ * Formats a time for the Date header (RFC 9110 §5.6.7).
+ * @param wallMs milliseconds since 1970 UTC, not negative
+ */
+export function httpDate(wallMs: number): string {
+  const [date = "", time = ""] = secondsTimestamp(wallMs).slice(0, -1).split("T");
+  const [year, month, day] = date.split("-");
+  const weekday = WEEKDAYS[Math.floor(wallMs / DAY_MS) % 7];
+  return `${weekday}, ${day} ${MONTHS[Number(month) - 1]} ${year} ${time} GMT`;
+}
+
+/** Returns a function that returns the current Date header. It formats the time once per second. */
+export function dateHeader(wallMs: () => number): () => string {
+  let second = -1;
+  let text = "";
+  return () => {
+    const now = Math.floor(wallMs() / 1000);
+    if (now !== second) {
+      second = now;
+      text = httpDate(now * 1000);
+    }
+    return text;
+  };
+}

@@ -6,13 +6,13 @@ import {
   requireAccess,
   type AclAccess,
   type AclResource,
-  type Authorizer,
   type ResolvedToken,
 } from "../../acl/index.ts";
-import { ANONYMOUS_ACCESSOR_ID, sameRecord, type Node } from "../../model/index.ts";
+import { ANONYMOUS_ACCESSOR_ID, type Node } from "../../model/index.ts";
 import type { Scheduler } from "../../platform/index.ts";
 import type { Answer, MethodName, Methods, QueryMeta } from "../../rpc/index.ts";
 import type { ReadView } from "../state/index.ts";
+import type { FilteredValue, FilteredValues } from "./filtered-values.ts";
 
 /** The commands in flight, as `PendingOwners` records them. Each list has the values that a record can get from them. */
 export interface PendingRecords {
@@ -44,7 +44,7 @@ export interface AccessContext extends Records {
  * Returns the part of the reply that the caller may see.
  * @throws {RollcallError} `request/forbidden`
  */
-export type ReplyFilter<R> = (reply: R) => R | Promise<R>;
+export type ReplyFilter<R> = (reply: R, cache: FilteredValues) => R | Promise<R>;
 
 /**
  * - `public`: needs no token; even an unknown one is accepted.
@@ -72,44 +72,6 @@ export const requires =
   };
 
 /**
- * Cache of filtered values, by complete value and permissions. Equal requests get the same object, so that callers can
- * cache its encoded bytes.
- */
-let filteredValues = new WeakMap<
-  object,
-  WeakMap<Authorizer, FilteredValue | Promise<FilteredValue>>
->();
-interface FilteredValue {
-  readonly value: object;
-  /** Whether the filter left out anything. */
-  readonly isPartial: boolean;
-}
-
-/** The sizes of cached results do not count these copies, so this cache clears itself. An item has up to about 400 bytes. */
-const CACHED_ITEMS_MAX = 1_000_000;
-let cachedItemCount = 0;
-
-/** Reports whether a filter has only copied the lists of a value. Callers can then share its memory and its encoding. */
-function hasSameItems(value: object, part: object): boolean {
-  return Object.keys({ ...value, ...part }).every((key) => {
-    const [all, kept]: readonly unknown[] = [Reflect.get(value, key), Reflect.get(part, key)];
-    if (!Array.isArray(all) || !Array.isArray(kept)) return all === kept;
-    return all.length === kept.length && all.every((item, at) => item === kept[at]);
-  });
-}
-
-function countCachedItems(value: object): void {
-  if (cachedItemCount > CACHED_ITEMS_MAX) {
-    filteredValues = new WeakMap();
-    cachedItemCount = 0;
-  }
-  for (const field of Object.values(value) as readonly unknown[]) {
-    if (typeof field !== "object" || field === null) continue;
-    cachedItemCount += (Array.isArray(field) ? field : Object.keys(field)).length;
-  }
-}
-
-/**
  * Filters the value of a query. `filter` depends on nothing but the value and the permissions. It may return a promise, to
  * filter a large value in portions.
  */
@@ -118,20 +80,8 @@ export const filterValue =
     { authorizer, accessor }: ResolvedToken,
     filter: (value: V) => V | Promise<V>,
   ): ReplyFilter<Answer<V>> =>
-  ({ value, meta }) => {
-    let byAuthorizer = filteredValues.get(value);
-    if (byAuthorizer === undefined) filteredValues.set(value, (byAuthorizer = new WeakMap()));
-    let filtered = byAuthorizer.get(authorizer);
-    if (filtered === undefined) {
-      const compare = (part: V): FilteredValue => {
-        if (hasSameItems(value, part)) return { value, isPartial: false };
-        countCachedItems(part);
-        return { value: part, isPartial: !sameRecord(value, part) };
-      };
-      const part = filter(value);
-      filtered = part instanceof Promise ? part.then(compare) : compare(part);
-      byAuthorizer.set(authorizer, filtered);
-    }
+  ({ value, meta }, cache) => {
+    const filtered = cache.get(value, authorizer, filter);
     const toAnswer = (known: FilteredValue): Answer<V> => {
       const answer = { value: known.value as V, meta };
       return known.isPartial ? withFilterNote({ accessor }, answer) : answer;

@@ -67,3 +67,4 @@ export const ACCESS_RULES: { readonly [M in MethodName]: AccessRule<M> } = {
   "Txn.Apply": "by-handler",
   "Txn.Read": "by-handler",
 };
+export { FilteredValues } from "./filtered-values.ts";

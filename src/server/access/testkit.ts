@@ -13,6 +13,7 @@ import type { AclContext, AutoConfigContext } from "../endpoints/index.ts";
 import { endpointsUnderTest, type EndpointsUnderTest } from "../endpoints/testkit.ts";
 import { createInitialAcls } from "../leader/initial-acls.ts";
 import { Store } from "../state/index.ts";
+import { FilteredValues } from "./filtered-values.ts";
 import { PendingOwners } from "./pending-owners.ts";
 import { TokenResolver } from "./token-resolver.ts";
 
@@ -67,6 +68,7 @@ export async function aclUnderTest(
         recorder,
       }),
       pending,
+      filtered: new FilteredValues(testMemory(2 ** 28)),
       record: (query) =>
         recordToken(
           { recorder, nodeName: "n1", servers: () => [], call: () => Promise.reject(new Error()) },

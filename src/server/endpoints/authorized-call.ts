@@ -51,7 +51,10 @@ function callAs<M extends MethodName>(
   const reply = call.handle(call.args, signal, caller);
   if (filter === undefined) return reply;
   const filterReply = selectsByContent(call.args) ? hidingMatches(caller, filter) : filter;
-  return reply instanceof Promise ? reply.then(filterReply) : filterReply(reply);
+  const { filtered } = call.acl;
+  return reply instanceof Promise
+    ? reply.then((awaited: Methods[M]["reply"]) => filterReply(awaited, filtered))
+    : filterReply(reply, filtered);
 }
 
 /** Whether the arguments select records by what they contain. */
@@ -76,8 +79,8 @@ function selectsByContent(args: object): boolean {
  */
 const hidingMatches =
   <R>(caller: ResolvedToken, filter: ReplyFilter<R>): ReplyFilter<R> =>
-  (reply) => {
-    const filtered = filter(reply);
+  (reply, cache) => {
+    const filtered = filter(reply, cache);
     return filtered instanceof Promise
       ? filtered.then((part: R) => withFilterNote(caller, part))
       : withFilterNote(caller, filtered);
@@ -142,5 +145,6 @@ async function waitAuthorized<M extends MethodName>(
   }
   const filter = rule(caller, call.args, call.context);
   if (filter === undefined) return reply;
-  return selectsByContent(call.args) ? hidingMatches(caller, filter)(reply) : filter(reply);
+  const filterReply = selectsByContent(call.args) ? hidingMatches(caller, filter) : filter;
+  return filterReply(reply, call.acl.filtered);
 }

@@ -29,7 +29,7 @@ import type {
   QueryMeta,
   RecentChanges,
 } from "../../rpc/index.ts";
-import type { PendingOwners, TokenResolver } from "../access/index.ts";
+import type { FilteredValues, PendingOwners, TokenResolver } from "../access/index.ts";
 import type { CertificateAuthority } from "../ca/index.ts";
 import type { Logins } from "../login/index.ts";
 import type { Gates } from "../feature-gates.ts";
@@ -142,11 +142,12 @@ export interface AclContext {
   readonly tokens: TokenResolver;
   /** The owners that records can get from commands in flight. */
   readonly pending: PendingOwners;
-  /** The state of the replication from the primary datacenter, as the leader knows it. */
+  readonly filtered: FilteredValues;
   /** Returns the name and the settings of this server, for an expanded token. */
   readonly describeResolver: () => Readonly<
     Record<"ResolvedByAgent" | "AgentACLDefaultPolicy" | "AgentACLDownPolicy", string>
   >;
+  /** The state of the replication from the primary datacenter, as the leader knows it. */
   readonly replicationStatus: () => AclReplicationStatus;
   /** Whether `list` permission is required to read the keys under a prefix. */
   readonly requiresKeyList: boolean;

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { AccessRecorder } from "../../acl/index.ts";
 import { AclClient, type Delegate, type RpcPool } from "../../rpc/index.ts";
 import type { Platform } from "../../platform/index.ts";
-import { TokenResolver } from "../access/index.ts";
+import { FilteredValues, TokenResolver } from "../access/index.ts";
 import type { AclContext, BootstrapReset } from "../endpoints/index.ts";
 import type { Logins } from "../login/index.ts";
 import { ServerPermissions } from "../server-permissions.ts";
@@ -79,6 +79,7 @@ export function createAclContext(
       catchUp: (secret) => tokenCatchUp.waitFor(secret),
     }),
     pending: state.pendingOwners,
+    filtered: new FilteredValues(setup.memory),
     replicationStatus: () => leader.routines.aclReplicationStatus,
     describeResolver: () => ({
       ResolvedByAgent: nodeName,

@@ -18,6 +18,7 @@ import {
   protectSession,
   protectTlsSocket,
   readingHandleOf,
+  verificationErrorOf,
 } from "./internals.ts";
 
 async function socketPair(): Promise<{ readonly client: Socket; readonly server: Socket }> {
@@ -30,11 +31,19 @@ async function socketPair(): Promise<{ readonly client: Socket; readonly server:
   return { client: client.on("error", () => {}), server: server.on("error", () => {}) };
 }
 
-async function tlsPair() {
+/** @param ca makes the server request the certificate of the client */
+async function tlsPair(ca?: string) {
   const { client: raw, server: accepted } = await socketPair();
   const pair = { cert: pem("server.pem"), key: pem("server.key") };
-  const server = new TLSSocket(accepted, { isServer: true, ...pair }).on("error", () => {});
-  const client = connectTls({ socket: raw, rejectUnauthorized: false }).on("error", () => {});
+  const server = new TLSSocket(accepted, {
+    isServer: true,
+    ...pair,
+    ...(ca && { ca, requestCert: true }),
+  }).on("error", () => {});
+  const client = connectTls({ socket: raw, rejectUnauthorized: false, ...pair }).on(
+    "error",
+    () => {},
+  );
   await Promise.all([once(server, "secure"), once(client, "secureConnect")]);
   return { client, server, raw };
 }
@@ -104,6 +113,13 @@ test("the TLS socket of a server reports an invalid record", async () => {
   const failed = new Promise<Error>((resolve) => onTlsError(server.resume(), resolve));
   raw.write(Buffer.concat([Buffer.of(23, 3, 3, 0, 32), Buffer.alloc(32)]));
   expect((await failed).message).toMatch(/decryption failed|bad record mac/);
+});
+
+test("the TLS socket of a server tells whether it trusts the certificate of the client", async () => {
+  expect(verificationErrorOf((await tlsPair(pem("ca.pem"))).server)).toBeUndefined();
+  expect(verificationErrorOf((await tlsPair(pem("other-ca.pem"))).server)).toMatchObject({
+    code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
+  });
 });
 
 /** Breaks the methods of a socket that Node has made of a stream, as their assertions do, and calls them as native code does. */

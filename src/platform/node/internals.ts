@@ -38,6 +38,12 @@ export function onTlsError(secured: TLSSocket, listener: (error: Error) => void)
   secured.on("_tlsError", listener);
 }
 
+/** Returns why OpenSSL distrusts the certificate of a client. Only Node's own TLS server sets `authorizationError`. */
+export function verificationErrorOf(secured: TLSSocket): Error | undefined {
+  const handle = Reflect.get(secured, "_handle") as { verifyError(): Error | null | undefined };
+  return handle.verifyError() ?? undefined;
+}
+
 /** The error number of libuv. */
 const EPIPE = -32;
 

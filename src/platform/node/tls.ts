@@ -7,7 +7,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nodeClock } from "./clock.ts";
-import { onTlsError } from "./internals.ts";
+import { onTlsError, verificationErrorOf } from "./internals.ts";
 import { RecordLimit } from "./record-limit.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
@@ -320,11 +320,8 @@ function clientCertificateError(secured: TLSSocket): string | undefined {
   if (secured.isSessionReused() && Date.parse(certificate.validTo) <= nodeClock.wallMs()) {
     return `tls: failed to verify client certificate: ${EXPIRED}`;
   }
-  const { _handle: handle } = secured as unknown as {
-    readonly _handle: { verifyError(): Error | null | undefined };
-  };
-  const error = handle.verifyError();
-  if (error === null || error === undefined) return undefined;
+  const error = verificationErrorOf(secured);
+  if (error === undefined) return undefined;
   const text = TLS_TEXTS[errnoOf(error) ?? ""] ?? `x509: ${messageOf(error)}`;
   return `tls: failed to verify client certificate: ${text}`;
 }

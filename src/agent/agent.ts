@@ -8,7 +8,7 @@ import { recordDataFormat, type RuntimeConfig } from "../config/index.ts";
 import { dnsSelection, startDnsServer } from "../dns/index.ts";
 import { startHttpServer, type LocalAgent } from "../http/index.ts";
 import { messageOf } from "../errors/index.ts";
-import { LimitLog, MemoryBudget, monitorHeap, BUDGET_SHARE } from "../limits/index.ts";
+import { LimitLog, LIMITS, MemoryBudget, monitorHeap, BUDGET_SHARE } from "../limits/index.ts";
 import { consulVersionOf } from "../model/index.ts";
 import {
   KeyedQueue,
@@ -391,7 +391,12 @@ function startMetrics(
     declared: keyMetrics(loaded.config.server),
     naming: metricsNaming(telemetry, platform.host.hostname),
     retentionMs: telemetry.prometheusRetentionMs,
+    labelLimit: {
+      value: LIMITS.metric_labels.value,
+      onExceeded: (metric) => void limitLog.exceeded("metric_labels", metric),
+    },
   });
+  const limitLog = new LimitLog({ clock: platform.clock, logger, meter: metrics });
   const collector = scope.use(new CollectorMetrics(platform, metrics));
   scope.use(platform.scheduler.reportTo(metrics));
   scope.use(sendMetrics({ platform, logger, metrics, config: telemetry }));

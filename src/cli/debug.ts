@@ -26,8 +26,6 @@ const CHANGING: readonly Target[] = ["metrics", "logs", "pprof"];
 const DURATION_MS = 300_000;
 const INTERVAL_MS = 30_000;
 const MIN_MS = { duration: 10_000, interval: 5000 } as const;
-/** Maximum size of the log. The rest is dropped. */
-const LOG_MAX_BYTES = 64 * 1024 * 1024;
 const NANOSECONDS_PER_MS = 1e6;
 
 export const debug: Command = {
@@ -275,9 +273,8 @@ async function readVersion(api: ApiClient): Promise<string> {
 }
 
 /** Returns the logs of the agent until `signal` aborts. */
-async function readLog(api: ApiClient, signal: AbortSignal): Promise<string> {
+async function readLog(api: ApiClient, signal: AbortSignal): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
-  let sizeBytes = 0;
   try {
     const query = [["loglevel", "debug"]] as const;
     for await (const chunk of await api.stream({
@@ -286,13 +283,11 @@ async function readLog(api: ApiClient, signal: AbortSignal): Promise<string> {
       query,
       signal,
     })) {
-      if (sizeBytes > LOG_MAX_BYTES) continue;
-      sizeBytes += chunk.length;
       chunks.push(chunk);
     }
   } catch (error) {
     // If the agent has stopped, keep its last log lines.
     if (!signal.aborted && chunks.length === 0) throw error;
   }
-  return Buffer.concat(chunks).toString();
+  return Buffer.concat(chunks);
 }

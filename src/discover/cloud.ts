@@ -27,7 +27,6 @@ export type CloudRequest = Omit<TextRequest, "signal" | "method"> &
 const API_LIMITS = { timeoutMs: 15_000, bodyMaxBytes: 16 * 1024 * 1024 };
 /** The metadata service is on the same machine. Elsewhere, nothing responds at its address. */
 const METADATA_LIMITS = { timeoutMs: 3000, bodyMaxBytes: 64 * 1024 };
-const PAGES_MAX = 100;
 const ERROR_MAX_CHARS = 300;
 
 /** @throws {Error} unless the status is 2xx, with the status and the beginning of the body */
@@ -98,20 +97,21 @@ export interface Page<T> {
 
 /**
  * Reads all pages of a list. @param read is called with "" for the first page
- * @throws {Error} if there are too many
+ * @throws {Error} if a page leads back to an earlier one
  */
 export async function readPages<T>(
   read: (page: string) => Promise<Page<T>>,
 ): Promise<readonly T[]> {
   const all: T[] = [];
-  let page = "";
-  for (let count = 0; count < PAGES_MAX; count += 1) {
+  const seen = new Set<string>();
+  for (let page = ""; !seen.has(page);) {
+    seen.add(page);
     const { items, next } = await read(page);
     for (const item of items) all.push(item);
     if (next === "") return all;
     page = next;
   }
-  throw new Error(`the list has more than ${PAGES_MAX} pages`);
+  throw new Error("the pages of the list repeat");
 }
 
 /** Returns a value in a JSON document; undefined if it or one of its parents does not exist. */

@@ -176,7 +176,13 @@ export const LIMITS = {
       "The heap after a full garbage collection. Above it, an agent clears its caches, and accepts only deletes, renewals of sessions, updates of checks, and requests for its status and metrics.",
   },
 
-  // Scheduler.
+  metric_labels: {
+    value: 8192,
+    unit: "labels",
+    code: "request/too-large",
+    reason:
+      "All label sets of one metric, such as the services that clients have looked up. Further measurements are dropped; the request succeeds.",
+  },
 
   // Service mesh.
   transparent_proxy_services: {
@@ -221,6 +227,13 @@ export const LIMITS = {
     code: "request/rate-limited",
     reason:
       "Certificates for services that an agent waits for. One token can have a quarter. The agent caches the same number.",
+  },
+  certificate_request_size: {
+    value: 131_072,
+    unit: "characters",
+    code: "request/too-large",
+    reason:
+      "One request for a certificate: about 3,000 hosts of a gateway. Clients with OpenSSL refuse a larger certificate.",
   },
   repeated_mesh_records: {
     value: 100_000,

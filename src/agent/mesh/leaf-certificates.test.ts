@@ -163,8 +163,8 @@ test("the servers refuse no request when an agent needs many certificates at onc
 test("refuses long names before it stores them", async () => {
   using agent = await agentUnderTest();
   const long = "a".repeat(1_000_000);
-  for (const request of [{ service: long }, { token: long }, { dnsNames: [long] }]) {
-    await expect(agent.get(request)).rejects.toThrow("the names of the certificate are too long");
+  for (const request of [{ service: long }, { token: long }]) {
+    await expect(agent.get(request)).rejects.toThrow("the name of the service is too long");
   }
 });
 

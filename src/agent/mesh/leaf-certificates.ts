@@ -11,7 +11,7 @@ import { refused, RollcallError } from "../../errors/index.ts";
 import { wallMsOf } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import type { IssuedCertificate } from "../../model/index.ts";
-import { Deadline, onThreads, type Platform } from "../../platform/index.ts";
+import { Deadline, hashableKeyOf, onThreads, type Platform } from "../../platform/index.ts";
 import { isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
 import type { BlockingOptions, CaRootsCache } from "./ca-roots.ts";
 
@@ -20,8 +20,8 @@ const RENEWAL = { earliest: 0.6, latest: 0.9 } as const;
 const ROTATION_SPREAD_MS = 30_000;
 /** A certificate that cannot be renewed is used until it expires. */
 const RETRY_MS = 30_000;
-/** Limit of the cache key: a token and the names of a certificate. The servers would refuse a request with longer names. */
-const NAMES_MAX_CHARS = 12_288;
+/** Of the token and the service, which a caller without permissions chooses. No valid pair is longer. */
+const CALLER_MAX_CHARS = 12_288;
 /**
  * A server refuses requests that would wait half a second for `csr_max_per_second`. This many wait less, down to 16 certificates a
  * second. Without the limit, most requests of an agent with many sidecars fail together, and are repeated together.
@@ -106,8 +106,10 @@ export class LeafCertificates implements Disposable {
   }
 
   #entryOf({ token, service, dnsNames = [], isMeshGateway }: LeafRequest): Entry {
-    const key = JSON.stringify([token, service, dnsNames, isMeshGateway]);
-    if (key.length > NAMES_MAX_CHARS) throw refused("the names of the certificate are too long");
+    if (token.length + service.length > CALLER_MAX_CHARS) {
+      throw refused("the token or the name of the service is too long");
+    }
+    const key = hashableKeyOf(JSON.stringify([token, service, dnsNames, isMeshGateway]));
     const known = this.#entries.get(key);
     if (known !== undefined) return known;
     if (this.#entries.size >= this.#sweepAtSize) this.#removeExpired();

@@ -59,7 +59,7 @@ test.each([
   ["no PEM text", "x", "no PEM-encoded data found"],
   ["another PEM label", toPem("CERTIFICATE", Buffer.of(1)), "no PEM-encoded data found"],
   ["an empty request", toPem("CERTIFICATE REQUEST", Buffer.of()), "asn1: structure error"],
-  ["a long request", request().padEnd(20_000, "\n"), "certificate request too large"],
+  ["a long request", request().padEnd(140_000, "\n"), "(limit: certificate_request_size)"],
   ["a changed name", withOtherName(), "not signed with its own key"],
   [
     "a short RSA key",

@@ -7,6 +7,7 @@
 import { createPublicKey, sign, verify, type KeyObject } from "node:crypto";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { ipText, parseIp } from "../../go/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import { hasUsableSize } from "../../model/index.ts";
 import { bytesOf, contentOf, der, readDer, TAG, type DerValue } from "./der.ts";
 import { EC_ALGORITHMS, RSA_ALGORITHM } from "./private-key.ts";
@@ -25,9 +26,6 @@ export interface CertificateRequest extends AlternativeNames {
   readonly pem: string;
 }
 
-/** A request with an RSA key of 4096 bits and a few names has about 2 KB. */
-const REQUEST_MAX_CHARS = 16_384;
-const NAMES_MAX = 64;
 const RSA_BITS = { min: 2048, max: 4096 } as const;
 /** An RSA key of 4096 bits has 550 bytes. This also limits the size of the exponent. */
 const KEY_MAX_BYTES = 600;
@@ -119,10 +117,12 @@ function signatureOf({ asymmetricKeyType }: KeyObject): (typeof SIGNATURES)[numb
 
 /**
  * Reads a request, and verifies that the caller has its private key.
- * @throws {RollcallError} `request/refused`
+ * @throws {RollcallError} `request/refused`, `request/too-large`
  */
 export function readCertificateRequest(pem: string): CertificateRequest {
-  if (pem.length > REQUEST_MAX_CHARS) throw refused("certificate request too large");
+  if (pem.length > LIMITS.certificate_request_size.value) {
+    throw new LimitError("certificate_request_size", "certificate request too large");
+  }
   const [, base64] = PEM.exec(pem) ?? [];
   if (base64 === undefined) throw refused("no PEM-encoded data found");
   try {
@@ -204,7 +204,6 @@ function readNames(attributes: DerValue | undefined): AlternativeNames {
     ipAddresses: [],
   };
   const found = attributes === undefined ? [] : alternativeNamesIn(attributes);
-  if (found.length > NAMES_MAX) throw refused("the certificate request has too many names");
   for (const { tag, content } of found) {
     // Go refuses other characters as well.
     if (tag !== NAME_TAG.ip && content.some((byte) => byte <= 0x20 || byte >= 0x7f)) {

@@ -29,14 +29,10 @@ export interface DerValue {
 
 export function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
   const content = Buffer.concat(parts);
-  const { length } = content;
+  const digits: number[] = [];
+  for (let rest = content.length; rest > 0; rest >>>= 8) digits.unshift(rest & 0xff);
   const head =
-    length < 0x80
-      ? [tag, length]
-      : length < 0x100
-        ? [tag, 0x81, length]
-        : [tag, 0x82, length >> 8, length & 0xff];
-  if (length > 0xffff) throw new RollcallError("wire/malformed", "asn1: value too long");
+    content.length < 0x80 ? [tag, content.length] : [tag, 0x80 + digits.length, ...digits];
   return Buffer.concat([Uint8Array.from(head), content]);
 }
 

@@ -119,8 +119,14 @@ describe("memory is limited", () => {
     metrics.total().counters.filter(({ name }) => name === wanted);
 
   test("by the labels of each metric, which displace no other metric; drops are counted", () => {
-    const { metrics } = underTest();
+    const exceeded: string[] = [];
+    const metrics = new Metrics({
+      clock: simPlatform({ seed: 1 }).clock,
+      readGauges: () => [],
+      labelLimit: { value: 2048, onExceeded: (name) => void exceeded.push(name) },
+    });
     query(metrics, 0, 2100);
+    expect(exceeded).toEqual(Array.from({ length: 52 }, () => "query"));
     metrics.count("limits.exceeded", 1, [["limit", "name_length"]]);
     expect(named(metrics, "query")).toHaveLength(2048);
     expect(named(metrics, "limits.exceeded")).toHaveLength(1);
@@ -132,7 +138,12 @@ describe("memory is limited", () => {
 
   test("by the expiry of idle label sets, except in metrics that have few", () => {
     const { clock } = simPlatform({ seed: 1 });
-    const metrics = new Metrics({ clock, readGauges: () => [], retentionMs: 20_000 });
+    const metrics = new Metrics({
+      clock,
+      readGauges: () => [],
+      retentionMs: 20_000,
+      labelLimit: { value: 2048 },
+    });
     query(metrics, 0, 2100);
     metrics.count("limits.exceeded", 1, [["limit", "name_length"]]);
     clock.advance(20_000);

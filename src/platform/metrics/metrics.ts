@@ -11,8 +11,6 @@ import type { Clock } from "../platform.ts";
 
 export const METRICS_INTERVAL_MS = 10_000;
 const NAMES_MAX = 4096;
-/** The labels in all label sets of one metric. */
-const METRIC_LABELS_MAX = 2048;
 /** A metric with no more label sets keeps idle ones: Prometheus sees no increase in the first value of a series, so alerts would miss it. */
 const PERMANENT_SETS_MAX = 64;
 const DEFAULT_RETENTION_MS = 60_000;
@@ -119,6 +117,14 @@ export interface MetricsOptions {
   readonly declared?: readonly DeclaredMetric[];
   /** The idle time after which a label set can leave `total`. Default, also for 0: a minute. */
   readonly retentionMs?: number;
+  /** Default: none. */
+  readonly labelLimit?: LabelLimit;
+}
+
+interface LabelLimit {
+  /** The labels in all label sets of one metric. */
+  readonly value: number;
+  readonly onExceeded?: (metric: string) => void;
 }
 
 export class Metrics implements Meter {
@@ -126,15 +132,20 @@ export class Metrics implements Meter {
   readonly #readGauges: MetricsOptions["readGauges"];
   readonly #declared: readonly DeclaredMetric[];
   readonly #retentionMs: number;
+  readonly #labelsMax: number;
   readonly #listeners: MeasurementListener[] = [];
   #naming: MetricsNaming;
   /** Published names by internal name; undefined for metrics that are filtered out. */
   readonly #publishedNames = new Map<string, string | undefined>();
   #current: Interval;
   #last: Interval | undefined;
-  readonly #sinceStart = new Interval(0, 0);
+  readonly #sinceStart: Interval;
 
-  constructor({ clock, readGauges, naming = PLAIN, declared = [], retentionMs }: MetricsOptions) {
+  constructor(options: MetricsOptions) {
+    const { clock, readGauges, naming = PLAIN, declared = [], retentionMs } = options;
+    const { labelLimit = { value: Infinity } } = options;
+    this.#labelsMax = labelLimit.value;
+    this.#sinceStart = new Interval(0, 0, labelLimit);
     this.#retentionMs = retentionMs || DEFAULT_RETENTION_MS;
     this.#clock = clock;
     this.#readGauges = readGauges;
@@ -257,7 +268,7 @@ export class Metrics implements Meter {
     const now = this.#clock.now();
     const wallMs = this.#clock.wallMs();
     const intoMs = wallMs % METRICS_INTERVAL_MS;
-    return new Interval(now - intoMs, wallMs - intoMs);
+    return new Interval(now - intoMs, wallMs - intoMs, { value: this.#labelsMax });
   }
 
   #currentInterval(): Interval {
@@ -268,7 +279,9 @@ export class Metrics implements Meter {
     const next = this.#startInterval();
     this.#last = isNext
       ? this.#current
-      : new Interval(next.beginAt - METRICS_INTERVAL_MS, next.beginWallMs - METRICS_INTERVAL_MS);
+      : new Interval(next.beginAt - METRICS_INTERVAL_MS, next.beginWallMs - METRICS_INTERVAL_MS, {
+          value: 0,
+        });
     this.#current = next;
     const idleUntil = next.beginAt - METRICS_INTERVAL_MS - this.#retentionMs;
     this.#sinceStart.counters.expire(idleUntil);
@@ -283,10 +296,12 @@ const byName = (a: { readonly name: string }, b: { readonly name: string }): num
 class Interval {
   readonly beginAt: number;
   readonly beginWallMs: number;
-  readonly counters = new Aggregates();
-  readonly samples = new Aggregates();
+  readonly counters: Aggregates;
+  readonly samples: Aggregates;
 
-  constructor(beginAt: number, beginWallMs: number) {
+  constructor(beginAt: number, beginWallMs: number, limit: LabelLimit) {
+    this.counters = new Aggregates(limit);
+    this.samples = new Aggregates(limit);
     this.beginAt = beginAt;
     this.beginWallMs = beginWallMs;
   }
@@ -355,6 +370,11 @@ class LabelSets {
 
 class Aggregates {
   readonly #metrics = new Map<string, LabelSets>();
+  readonly #limit: LabelLimit;
+
+  constructor(limit: LabelLimit) {
+    this.#limit = limit;
+  }
 
   /** @returns false if the limit of names or labels is reached */
   add(name: string, labels: Labels, value: number, usedAt: number): boolean {
@@ -398,7 +418,10 @@ class Aggregates {
     if (known === undefined && this.#metrics.size >= NAMES_MAX && !name.endsWith(DROPPED))
       return undefined;
     const sets = known ?? new LabelSets();
-    if (sets.labelCount + labels.length > METRIC_LABELS_MAX) return undefined;
+    if (sets.labelCount + labels.length > this.#limit.value) {
+      this.#limit.onExceeded?.(name);
+      return undefined;
+    }
     this.#metrics.set(name, sets);
     return sets.insert(emptyAggregate(name, labels));
   }

@@ -35,3 +35,12 @@ test("frees all parts when the heap is full", () => {
   memory.clearCaches();
   expect(read()).not.toBe(first);
 });
+
+test("callers share a result from which their permissions remove nothing", async () => {
+  const cache = new FilteredValues(testMemory());
+  const value = { Items: [{ Secret: "s" }] };
+  const read = async (Items: typeof value.Items) =>
+    (await cache.get(value, {} as Authorizer, () => ({ Items }))).value;
+  expect(await read([...value.Items])).toBe(value);
+  expect(await read([{ Secret: "" }])).toEqual({ Items: [{ Secret: "" }] });
+});

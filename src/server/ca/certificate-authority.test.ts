@@ -92,6 +92,17 @@ describe("a certificate", () => {
     });
   });
 
+  test.each([70, 3000])("of a gateway has its %i hosts", async (length) => {
+    const { authority } = authorityUnderTest();
+    const dnsNames = Array.from({ length }, (_, at) => `host-${at}.shop.example.com`);
+    const issued = await authority.sign(
+      requestFor({ uris: [serviceUri("in")], dnsNames }),
+      () => {},
+    );
+    const [leaf] = certificatesIn(issued.CertPEM);
+    expect(dnsNames.filter((name) => !leaf?.subjectAltName?.includes(name))).toEqual([]);
+  });
+
   test("of a client agent has the trust domain that the agent does not know yet", async () => {
     const { authority } = authorityUnderTest();
     const csr = requestFor({

@@ -2,11 +2,9 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import type { ResolvedToken } from "../../acl/index.ts";
 import type { RollcallError } from "../../errors/index.ts";
 import { PreparedQuery, ZERO_TOKEN, zeroValue } from "../../model/index.ts";
 import { errorOfText } from "../../rpc/call-failure.ts";
-import { filterValue } from "../access/access-rule.ts";
 import { aclUnderTest } from "../access/testkit.ts";
 import { missingMeta } from "./list-options.ts";
 import { endpointsUnderTest, query } from "./testkit.ts";
@@ -71,28 +69,4 @@ test("limits the summaries of the catalog for tokens with different permissions"
   const summarizeAll = () => platform.clock.until(Promise.all(secrets.map(summarize)));
   expect((await summarizeAll()).filter((status) => status === 503)).toHaveLength(200 - 128);
   expect(new Set(await summarizeAll())).toEqual(new Set([200]));
-});
-
-test("caches a limited size of the results for different permissions", async () => {
-  const value = { Items: listOf(100_000, (at) => at) };
-  const meta = { Index: 1, KnownLeader: true, LastContactMs: 0 };
-  const createCaller = () => ({ authorizer: {} }) as ResolvedToken;
-  const read = async (caller: ResolvedToken) =>
-    (await filterValue(caller, () => ({ Items: value.Items.slice(1) }))({ value, meta })).value;
-  const caller = createCaller();
-  const first = await read(caller);
-  expect((await read(caller)) === first).toBe(true);
-  for (const other of listOf(20, createCaller)) await read(other);
-  expect((await read(caller)) === first).toBe(false);
-});
-
-test("callers share a result from which their permissions remove nothing", async () => {
-  const value = { Items: [{ Secret: "s" }] };
-  const meta = { Index: 1, KnownLeader: true, LastContactMs: 0 };
-  const read = async (Items: typeof value.Items) =>
-    (await filterValue({ authorizer: {} } as ResolvedToken, () => ({ Items }))({ value, meta }))
-      .value;
-  expect(await read([...value.Items])).toBe(value);
-  expect(await read([{ Secret: "" }])).toEqual({ Items: [{ Secret: "" }] });
-  expect(await read([])).toEqual({ Items: [] });
 });

@@ -16,12 +16,8 @@ import { isRecord, isSignedBy, type Jws, type KeySet } from "./jws.ts";
 import { CachedDocument, requestProvider, type ProviderRequest } from "./provider.ts";
 import { textOf } from "./settings.ts";
 
-/**
- * A token without a key ID is verified with each key, which takes up to 0.4 ms. Longer keys are ignored,
- * because a provider could use them against this server.
- */
-const KEYS_MAX = 50;
-const RSA_MAX_BITS = 4096;
+/** OpenSSL uses no longer keys. */
+const RSA_MAX_BITS = 16_384;
 /** jose verifies no signatures of shorter keys (RFC 7518 §3.3). */
 export const RSA_MIN_BITS = 2048;
 /** An unknown key loads the keys again, but not more often than this. */
@@ -92,7 +88,6 @@ export async function fetchKeys(platform: LoginPlatform, source: Source): Promis
   if (status !== "200 OK") throw failed(`get keys failed: ${status}`);
   const keys = isRecord(document) ? document["keys"] : undefined;
   if (!Array.isArray(keys)) throw failed("failed to decode keys: the response is not a key set");
-  if (keys.length > KEYS_MAX) throw failed(`the key set has more than ${KEYS_MAX} keys`);
   const select = createLocalJWKSet({ keys: keys.filter(isSmallKey) });
   return ({ kid, ...header }) => select(kid ? { ...header, kid } : header);
 }

@@ -56,6 +56,13 @@ test("ignores a key with a long exponent, and uses the others", { tags: "slow" }
   expect(cpuSeconds()).toBeLessThan(1);
 });
 
+test("uses a key set with 200 keys", async () => {
+  const { platform, provider, login } = await loginsUnderTest();
+  const others = Array.from({ length: 199 }, (_, at) => publicJwk("otherRsa", { kid: `k${at}` }));
+  provider.documents["/jwks"] = { keys: [...others, publicJwk("rsa")] };
+  expect(await platform.clock.until(login())).toBe("accepted");
+});
+
 test.each([5, 1000, 100_000])("refuses a fixed key with an exponent of %i bytes", async (size) => {
   const key = publicJwk("rsa", { e: Buffer.alloc(size, 0xff).toString("base64url") });
   const pem = createPublicKey({ key, format: "jwk" }).export({ type: "spki", format: "pem" });

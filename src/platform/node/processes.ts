@@ -8,9 +8,6 @@ import { OutputTail } from "../output-tail.ts";
 import type { Processes, ProcessRequest, ProcessResult } from "../platform.ts";
 import { signalGroup } from "./process-group.ts";
 
-/** Names of variables that are not inherited: `CONSUL_HTTP_TOKEN`, `AWS_SECRET_ACCESS_KEY`, `PGPASSWORD`. */
-const SECRET = /token|secret|passw|credential|_auth$|_key$|^encrypt/i;
-
 const HAS_GROUPS = process.platform !== "win32";
 
 export const nodeProcesses: Processes = { run };
@@ -29,7 +26,7 @@ function start({ argv: [program, ...args], env, stdin }: ProcessRequest): ChildP
   // Loaded on first use: most commands start no processes.
   return process.getBuiltinModule("node:child_process").spawn(program, args, {
     detached: HAS_GROUPS,
-    env: { ...inheritedEnv(), ...env },
+    env: { ...originalEnv(), ...env },
     stdio: [stdin === undefined ? "ignore" : "pipe", "pipe", "pipe"],
     windowsHide: true,
   });
@@ -43,10 +40,6 @@ export function originalEnv(): NodeJS.ProcessEnv {
       value,
     ]),
   );
-}
-
-function inheritedEnv(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(originalEnv()).filter(([name]) => !SECRET.test(name)));
 }
 
 /** Resolves after the process has exited and its output is closed. Rejects if it could not be started. */

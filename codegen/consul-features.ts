@@ -1,5 +1,5 @@
 /**
- * The endpoints, commands, flags, configuration keys and fields of Consul 1.22, community edition, by the version that
+ * The endpoints, commands, flags, configuration keys and fields of Consul 1.22, community edition, and some of 2.1, by the version that
  * added them. `reference-compatibility.ts` compares them with Rollcall's own tables.
  *
  * Sources: Consul's documentation, changelog and command line. Versions are those of the first release with the feature.
@@ -68,6 +68,9 @@ export const ENDPOINTS: Versions = {
   "1.22": words(`
     /v1/operator/utilization
   `),
+  "2.1": words(`
+    /v1/operator/feature/ /v1/operator/features
+  `),
 };
 
 export const COMMANDS: Versions = {
@@ -115,6 +118,9 @@ export const COMMANDS: Versions = {
   `),
   "1.22": names(`
     operator utilization
+  `),
+  "2.1": names(`
+    operator feature get, operator feature list, operator feature set
   `),
 };
 
@@ -196,6 +202,9 @@ export const KEYS: Versions = {
   `),
   "1.19": words(`
     telemetry.disable_per_tenancy_usage_metrics
+  `),
+  "2.1": words(`
+    feature_gates tls.defaults.tls_ecdh_curves
   `),
 };
 

@@ -15,6 +15,8 @@ const TYPE_NAMES: Readonly<Record<KeyType, string>> = {
   port: "port",
   duration: "duration",
   texts: "list of strings",
+  names: "string, or list of strings",
+  ints: "list of numbers",
   map: "map of strings",
   durations: "map of durations",
   replications: "list of blocks",

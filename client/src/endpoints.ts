@@ -772,6 +772,12 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: StorageUsage;
   };
+  /** List the feature gates. */
+  "GET /v1/operator/features": {
+    readonly query: ReadQuery;
+    readonly body: undefined;
+    readonly answer: readonly FeatureGate[] | null;
+  };
   /** Get the state of the servers as Autopilot knows it. */
   "GET /v1/operator/autopilot/state": {
     readonly query: ReadQuery;
@@ -2239,7 +2245,7 @@ export interface AutopilotServer {
   readonly Meta: Readonly<Record<string, string>> | null;
   /** voter or read-replica */
   readonly NodeType: string;
-  /** behind, stalled, damaged or different */
+  /** behind, stalled, damaged, full or different */
   readonly Condition?: string;
   /** Cause of the condition */
   readonly Reason?: string;
@@ -2743,6 +2749,10 @@ export interface FailingCheck {
   readonly Output?: string;
   /** Last change of the status, if it was recorded */
   readonly Since?: string | null;
+}
+
+export interface FeatureGate {
+  readonly Name: string;
 }
 
 export interface FederationState {
@@ -4061,7 +4071,7 @@ export interface ServerHealth {
   readonly Healthy: boolean;
   readonly Voter: boolean;
   readonly StableSince: string;
-  /** behind, stalled, damaged or different */
+  /** behind, stalled, damaged, full or different */
   readonly Condition?: string;
   /** Cause of the condition */
   readonly Reason?: string;

@@ -230,6 +230,7 @@ const EXCLUDED = [
   "GET /v1/operator/replication",
   "GET /v1/operator/backup",
   "GET /v1/operator/storage",
+  "GET /v1/operator/features",
   "PUT /v1/operator/verify",
   "GET /v1/watch/services",
   "GET /v1/watch/service/:service",

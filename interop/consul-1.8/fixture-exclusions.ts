@@ -16,7 +16,8 @@ const NO_MESH = "recorded with proxies and gateways; the replay has none";
 const NO_ACLS = "recorded with ACLs enabled; acl-enforcement.test.ts compares such responses";
 const PRE_VOTE_TAG = "`ft_pv` is a tag of Rollcall servers that support pre-votes";
 const EXTERNAL_NODES_TAG = "`ft_en` is a tag of Rollcall servers that check external nodes";
-const VERSION_TAG = "`rollcall` has the version of Rollcall";
+const VERSION_TAG =
+  "`rollcall` has the version of Rollcall, and `quota` the storage quota of a server";
 const NO_UI = "the web UI and its endpoints are not supported";
 
 export const EXCLUDED_CASES: readonly Exclusion[] = [
@@ -78,6 +79,7 @@ export const EXCLUDED_PARTS: ReadonlyArray<{
       "/Member/Tags/ft_pv",
       "/Member/Tags/ft_en",
       "/Member/Tags/rollcall",
+      "/Member/Tags/quota",
       "/Stats/rollcall",
     ],
     reason: `coordinates need other members; xDS contains the supported versions of Envoy; ${PRE_VOTE_TAG}; ${EXTERNAL_NODES_TAG}; ${VERSION_TAG}`,

@@ -192,6 +192,7 @@ const EXTRA_REQUESTS: ReadonlyArray<readonly [method: string, path: string, body
   ["GET", "/v1/operator/replication"],
   ["GET", "/v1/operator/backup"],
   ["GET", "/v1/operator/storage"],
+  ["GET", "/v1/operator/features"],
   ["PUT", "/v1/operator/verify"],
   ["GET", "/v1/internal/federation-states/mesh-gateways"],
   [

@@ -168,3 +168,31 @@ test("a check reports to a full storage although the node of its agent has chang
   await platform.clock.run(120_000);
   expect(await running.get("/v1/catalog/nodes?node-meta=rack:a")).toHaveLength(1);
 });
+
+test("a server announces its quota, and is unhealthy while its state exceeds it", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const { clock } = platform;
+  await writeFile(platform, "/etc/quota.hcl", "");
+  const argv = ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"];
+  await using server = await startTestAgent("", { platform, argv: [...argv, "-config-dir=/etc"] });
+  const send = async (method: string, path: string, body = "") =>
+    (await clock.until(server.send({ method, path: `/v1/${path}`, body }))).body;
+  const read = async (path: string) => {
+    await clock.run(10_000);
+    return JSON.parse(await send("GET", path)) as unknown;
+  };
+  const healthy = { Servers: [{ Healthy: true }] };
+  await clock.run(20_000);
+  await send("PUT", "kv/large", "x".repeat(120_000));
+  expect(await read("operator/autopilot/health")).toMatchObject(healthy);
+
+  await writeFile(platform, "/etc/quota.hcl", QUOTA);
+  await send("PUT", "agent/reload");
+  expect(await read("agent/members")).toMatchObject([{ Tags: { quota: "100000" } }]);
+  // A leader that runs Consul sees only the term.
+  expect(await read("operator/autopilot/health")).toMatchObject({
+    Servers: [{ Healthy: false, Condition: "full", LastTerm: 0 }],
+  });
+  await send("DELETE", "kv/large");
+  expect(await read("operator/autopilot/health")).toMatchObject(healthy);
+});

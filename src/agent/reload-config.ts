@@ -1,10 +1,12 @@
 /** Reloads the configuration of a running agent. */
 import type { RuntimeConfig } from "../config/index.ts";
 import { keysNeedingRestart, withReloadableKeys } from "../config/index.ts";
-import { RollcallError } from "../errors/index.ts";
+import { messageOf, RollcallError } from "../errors/index.ts";
+import { QUOTA_TAG } from "../model/index.ts";
 import { parseLogLevel, type Platform } from "../platform/index.ts";
 import { registerConfigured } from "./local/load-registrations.ts";
 import type { Registrations } from "./local/registrations.ts";
+import { quotaTag } from "./pools/gossip-pool.ts";
 import { loadTls, type LoadedTls } from "../tls/index.ts";
 import { metricsNaming } from "./telemetry/index.ts";
 import { withPersistedTokens } from "./tokens.ts";
@@ -37,6 +39,7 @@ export async function reloadConfig(
   options.logger.setLevel?.(parseLogLevel(config.logLevel) ?? "info");
   metrics.rename(metricsNaming(config.telemetry, platform.host.hostname));
   antiEntropy.nodeChanged();
+  announceQuota(core);
   try {
     using _paused = antiEntropy.pause();
     await registerConfigured(services, state, config);
@@ -45,6 +48,18 @@ export async function reloadConfig(
     await sync();
   }
   if (core.role.kind === "server") await core.role.bootstrapConfigEntries();
+}
+
+function announceQuota({ config, platform, pools, logger }: Core): void {
+  const tags = pools.lan.member(config().nodeName)?.tags ?? {};
+  const next = { ...tags, ...quotaTag(config(), platform.host) };
+  if (next[QUOTA_TAG] === tags[QUOTA_TAG]) return;
+  // The tags have changed also if the broadcast times out.
+  pools.lan
+    .setTags(next)
+    .catch((error) =>
+      logger.warn("Failed to announce the storage quota", { error: messageOf(error) }),
+    );
 }
 
 async function reloadTls({ disk }: Platform, { tls }: RuntimeConfig): Promise<LoadedTls> {

@@ -1,6 +1,6 @@
 /** The effect of the `tls` block on each port of a complete agent. */
 import { once } from "node:events";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { loadConfig } from "../config/index.ts";
 import type { TlsContext } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
@@ -111,6 +111,21 @@ test.each(["defaults", ...LISTENERS] as const)(
     );
   },
 );
+
+test.each([
+  ["defaults", '"P384, X25519"'],
+  ["internal_rpc", '["P-384", "X25519"]'],
+  ["https", '"CurveP384,X25519"'],
+  ["grpc", '["P-384", "X25519", "P384"]'],
+] as const)("tls.%s has key exchanges of its own: %s", async (block, value) => {
+  const hcl = `tls { ${block} { tls_ecdh_curves = ${value} } }`;
+  await using agent = await start(`${FILES} ports { https = 8501 } ${hcl}`);
+  const secured = vi.spyOn(agent.platform.network, "secureAccepted");
+  for (const listener of LISTENERS) await accepts(agent, listener);
+  expect(secured.mock.calls.map(([, { tls }]) => tls.context.groups)).toEqual(
+    LISTENERS.map((one) => (block === "defaults" || block === one ? "P-384:X25519" : undefined)),
+  );
+});
 
 test("a server with a certificate serves gRPC on port 8503 by default", async () => {
   await using server = await start(`tls { defaults { ${FILES} } }`);

@@ -43,7 +43,7 @@ export async function validateStart(platform: Platform, config: RuntimeConfig): 
   for (const pool of poolsOf(config)) {
     await ifReadable(readKeyring(disk, noLogger, config, pool));
     validateMemberName(poolNodeName(config, pool));
-    encodeTags(poolTags(config, nodeId ?? UNKNOWN_ID, pool));
+    encodeTags(poolTags(config, nodeId ?? UNKNOWN_ID, pool, platform.host));
   }
   await validateReload(platform, config, () => readStoredServices(disk, dataDir));
 }

@@ -316,6 +316,8 @@ function convertValue(
     case "uint64":
     case "float":
     case "texts":
+    case "names":
+    case "ints":
     case "block":
     case "blocks":
     case "check":

@@ -76,9 +76,21 @@ function settingsOf(settings: Settings, block: Block): TlsSettings {
     cipherSuites: text("tls_cipher_suites")
       .split(/[\s,]+/)
       .filter(Boolean),
+    ecdhCurves: ecdhCurvesOf(settings, block),
     prefersServerCiphers: settings.flag("tls_prefer_server_cipher_suites"),
     verifyIncoming: verifiesIncoming(settings, block),
   };
+}
+
+/** Also accepts Go's names, such as `CurveP256`. */
+function ecdhCurvesOf(settings: Settings, block: Block): readonly string[] {
+  const value =
+    settings.get(`tls.${block}.tls_ecdh_curves`) ?? settings.get("tls.defaults.tls_ecdh_curves");
+  return [value ?? []]
+    .flat()
+    .flatMap((one) => (typeof one === "string" ? one.split(/[\s,]+/) : JSON.stringify(one)))
+    .filter(Boolean)
+    .map((name) => name.replace(/^(?:Curve)?P(?=\d)/, "P-"));
 }
 
 /** Returns the narrowest key that is set, or else the key of Consul 1.8. */

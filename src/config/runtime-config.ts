@@ -80,6 +80,8 @@ export interface TlsSettings {
   /** Names of Go's cipher suites. */
   readonly cipherSuites: readonly string[];
   readonly prefersServerCiphers: boolean;
+  /** Permitted key exchanges, such as `P-256`. Empty: the default ones. */
+  readonly ecdhCurves: readonly string[];
   /** Clients need a certificate. */
   readonly verifyIncoming: boolean;
 }
@@ -257,6 +259,8 @@ export interface RuntimeConfig {
     /** Number of log entries to keep after a snapshot. */
     readonly trailingLogs: number;
   };
+  /** Unknown types of records and log commands that a server drops. */
+  readonly skipRecordTypes: readonly number[];
   /** Initial autopilot configuration of a new cluster. Operators can change it later. */
   readonly autopilot: {
     readonly cleanupDeadServers: boolean;

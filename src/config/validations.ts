@@ -1,7 +1,13 @@
 /** Validates the whole configuration with Consul's error texts. Only the first error is reported, like in Consul. */
 import { formatErrorList, messageOf } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
-import { unsupportedFieldOf, validateUuid, validateMetadata } from "../model/index.ts";
+import {
+  ECDH_CURVES,
+  isLaterRecordType,
+  unsupportedFieldOf,
+  validateUuid,
+  validateMetadata,
+} from "../model/index.ts";
 import { isSocket } from "./addresses.ts";
 import { parseBackupLocation } from "./backup-location.ts";
 import { parseLogLevel } from "./derive-config.ts";
@@ -82,6 +88,12 @@ const startJoinAddresses =
     return `${key}: ${provider} is supported only in ${key.replace("start", "retry")}`;
   };
 
+/** Accepts blocks of any form, as long as each value in them is false. */
+const enablesGate = (value: unknown): boolean =>
+  typeof value === "object" && value !== null
+    ? Object.values(value).some(enablesGate)
+    : Boolean(value) && value !== "false";
+
 const RULES: readonly Rule[] = [
   ({ limits: { memoryMaxBytes } }) =>
     memoryMaxBytes > 0 && memoryMaxBytes < MEMORY_MIN_BYTES
@@ -99,6 +111,20 @@ const RULES: readonly Rule[] = [
   },
   ({ tls: { rpc, https, grpc } }) =>
     validateCipherSuites([rpc, https, grpc].flatMap(({ cipherSuites }) => cipherSuites)),
+  ({ tls: { rpc, https, grpc } }) => {
+    const curves = [rpc, https, grpc].flatMap(({ ecdhCurves }) => ecdhCurves);
+    const unknown = curves.find((name) => !ECDH_CURVES.includes(name));
+    if (unknown === undefined) return undefined;
+    return `tls_ecdh_curves: unsupported curve ${goQuote(unknown)}, please specify some of [${ECDH_CURVES.join(", ")}]`;
+  },
+  ({ skipRecordTypes }) =>
+    skipRecordTypes.every(isLaterRecordType)
+      ? undefined
+      : "skip_record_types can contain only the types 44 to 63",
+  (_, settings) =>
+    enablesGate(settings.get("feature_gates"))
+      ? "feature_gates is not supported if it enables a gate: Rollcall has none of these features"
+      : undefined,
   ({ tls, ports }, settings) =>
     ports.grpc > 0 && wantsGrpcTls(tls, settings) && !settings.has("ports.grpc_tls")
       ? "the `ports.grpc` listener no longer supports TLS. Use `ports.grpc_tls` instead. To serve gRPC without TLS, keep `ports.grpc` and set `ports.grpc_tls` to -1"

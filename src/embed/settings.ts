@@ -1253,6 +1253,8 @@ export interface Settings {
   readonly session_ttl_min?: string;
   /** Stops on SIGINT (Ctrl-C) without leaving the cluster. Default: true for servers, false for clients. */
   readonly skip_leave_on_interrupt?: boolean;
+  /** Types of records and log commands from 44 to 63 that the server drops, instead of refusing them. Later versions of Consul write them, and `migrate check` names them. Set it on all servers, and keep it. */
+  readonly skip_record_types?: readonly number[];
   /** Agents to join once at startup. The agent exits if none responds. */
   readonly start_join?: readonly string[];
   /** Servers of other datacenters to join once at startup. */
@@ -1293,6 +1295,8 @@ export interface Settings {
       readonly key_file?: string;
       /** Like `tls_cipher_suites`, for all kinds of connections. */
       readonly tls_cipher_suites?: string;
+      /** Permitted key exchanges for all kinds of connections, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. */
+      readonly tls_ecdh_curves?: unknown;
       /** Like `tls_min_version`, for all kinds of connections. */
       readonly tls_min_version?: string;
       /** Like `verify_incoming`, for all kinds of connections. Default: false. */
@@ -1313,6 +1317,8 @@ export interface Settings {
       readonly key_file?: string;
       /** Like `tls_cipher_suites`, for `ports.grpc_tls` only. */
       readonly tls_cipher_suites?: string;
+      /** Permitted key exchanges for `ports.grpc_tls` only, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. */
+      readonly tls_ecdh_curves?: unknown;
       /** Like `tls_min_version`, for `ports.grpc_tls` only. */
       readonly tls_min_version?: string;
       /** Demands TLS for gRPC with the certificate of `auto_encrypt` or `auto_config`: the agent does not start with `ports.grpc` unless `ports.grpc_tls` is set. Default: false. */
@@ -1331,6 +1337,8 @@ export interface Settings {
       readonly key_file?: string;
       /** Like `tls_cipher_suites`, for the HTTPS port only. */
       readonly tls_cipher_suites?: string;
+      /** Permitted key exchanges for the HTTPS port only, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. */
+      readonly tls_ecdh_curves?: unknown;
       /** Like `tls_min_version`, for the HTTPS port only. */
       readonly tls_min_version?: string;
       /** Like `verify_incoming`, for the HTTPS port only. Default: false. */
@@ -1347,6 +1355,8 @@ export interface Settings {
       readonly key_file?: string;
       /** Like `tls_cipher_suites`, for port 8300 only. */
       readonly tls_cipher_suites?: string;
+      /** Permitted key exchanges for port 8300 only, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. */
+      readonly tls_ecdh_curves?: unknown;
       /** Like `tls_min_version`, for port 8300 only. */
       readonly tls_min_version?: string;
       /** Like `verify_incoming`, for port 8300 only. Default: false. */

@@ -33,6 +33,17 @@ export const StorageUsage = struct("StorageUsage", {
 });
 export type StorageUsage = Static<typeof StorageUsage>;
 
+/** A restore holds two states, and requests and garbage need memory too. */
+const MEMORY_SHARE = 1 / 4;
+/** The part of the storage quota that is not the reserve. */
+export const DATA_SHARE = 0.9;
+/** The gossip tag with the storage quota of a server, in bytes. */
+export const QUOTA_TAG = "quota";
+
+/** @param configuredBytes `limits.storage_max_bytes`; 0 for the default */
+export const quotaOf = (configuredBytes: number, memoryLimitBytes: number): number =>
+  configuredBytes || Math.floor(MEMORY_SHARE * memoryLimitBytes);
+
 /** Returns whether 80 % of the quota are in use. Consul servers have no quota. */
 export const isNearlyFull = ({ SizeBytes, QuotaBytes }: StorageUsage): boolean =>
   QuotaBytes > 0 && SizeBytes >= 0.8 * QuotaBytes;

@@ -229,3 +229,6 @@ export const ENTRY_JSON = { ...CONFIG_ENTRIES, mesh: struct("MeshConfigEntry", M
 
 export const isConfigEntryKind = (kind: string): kind is ConfigEntryKind =>
   Object.hasOwn(CONFIG_ENTRIES, kind);
+
+/** The key exchanges that the `mesh` entry and the configuration of an agent can name. */
+export const ECDH_CURVES = ["X25519MLKEM768", "X25519", "P-256", "P-384", "P-521"];

@@ -34,6 +34,7 @@ export * from "./json/encode.ts";
 export * from "./json/parse.ts";
 export * from "./json/pretty.ts";
 export * from "./repeated-inputs.ts";
+export * from "./record-types.ts";
 export * from "./key-path.ts";
 export * from "./index-of-text.ts";
 export * from "./key-intervals.ts";

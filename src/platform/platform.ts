@@ -165,6 +165,8 @@ export interface TlsContext {
   readonly minVersion?: TlsVersion;
   /** Cipher suites of TLS 1.2 and earlier, in OpenSSL's format. */
   readonly ciphers?: string;
+  /** Permitted key exchanges, in OpenSSL's format: `X25519:P-256`. */
+  readonly groups?: string;
   /** Whether a server selects the cipher suite by its own order instead of the client's. */
   readonly prefersOwnCiphers?: boolean;
 }
@@ -278,7 +280,7 @@ export interface DiskFile extends AsyncDisposable {
 export interface ProcessRequest {
   /** argv[0] is searched in PATH. */
   readonly argv: readonly [string, ...string[]];
-  /** Added to the agent's environment, of which variables with names like `…_TOKEN` are omitted. */
+  /** Added to the agent's environment. */
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: Uint8Array;
   /** Number of bytes to keep from the end of the combined stdout and stderr. */

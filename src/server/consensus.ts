@@ -154,8 +154,14 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
  */
 export const REPLICA_CONTACT_MS = 365 * 86_400_000;
 
-export function raftStatsOf(consensus: Consensus, isReadReplica: boolean): RaftStats {
-  const { kind, reason } = consensus.condition;
+/** @param excess why the state does not fit this server. Autopilot then promotes it no more than one that is behind */
+export function raftStatsOf(
+  consensus: Consensus,
+  isReadReplica: boolean,
+  excess?: string,
+): RaftStats {
+  const isFull = consensus.condition.kind === "current" && excess !== undefined;
+  const { kind, reason } = isFull ? { kind: "full", reason: excess } : consensus.condition;
   const isCurrent = kind === "current";
   return {
     LastContact: formatLastContact(isReadReplica ? REPLICA_CONTACT_MS : consensus.lastContactMs),

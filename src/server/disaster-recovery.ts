@@ -24,7 +24,7 @@ import { Store, decodeCommand, isChunk } from "./state/index.ts";
 import { findConsulData } from "./consul-data-dir.ts";
 import { createFsm } from "./fsm.ts";
 import { openRaftStorage } from "./raft-storage.ts";
-import type { Command } from "../model/index.ts";
+import { isLaterRecordType, type Command } from "../model/index.ts";
 
 /** The state of a server's data directory. Keeps files open until disposal. */
 export interface DataDirInspection extends AsyncDisposable {
@@ -223,7 +223,8 @@ export async function recoverAsSingleServer(
   if (fatal !== undefined) throw new RollcallError("disk/failed", fatal.text);
   // Entries after an unreadable one cannot be applied.
   await wal.truncateFrom(last.index + 1);
-  const { stateMachine } = createFsm({ store: new Store(), random });
+  // The server has stored such records only if its configuration skips them.
+  const { stateMachine } = createFsm({ store: new Store(), random, skipsType: isLaterRecordType });
   return await recoverCluster({
     ...storage,
     scheduler,

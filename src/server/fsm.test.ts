@@ -13,7 +13,7 @@ import { simPlatform } from "../platform/sim/index.ts";
 import type { Entry } from "../raft/index.ts";
 import { randomCommand } from "./endpoints/random-commands.testkit.ts";
 import { kvs, registration } from "./endpoints/testkit.ts";
-import { createFsm } from "./fsm.ts";
+import { createFsm, skipTypes } from "./fsm.ts";
 import { timeCommands } from "./server-metrics.ts";
 import { encodeCommand, encodeSnapshot, Store, type ApplyResult } from "./state/index.ts";
 import { recordedCommands } from "./state/testkit.ts";
@@ -239,4 +239,46 @@ test("the leader proposes no command that its followers would refuse", () => {
   const { entriesOf } = createFsm({ store: new Store(), random: simPlatform({ seed: 1 }).random });
   const body = registration("n", { meta: { ["k".repeat(9000)]: "" } });
   expect(() => entriesOf({ type: "Register", body })).toThrow("does not fit the log: map key");
+});
+
+describe("a command or record of an unknown type", () => {
+  const unknown = (type: number, body = ANY.encode({ Gates: [1n] })) =>
+    Buffer.concat([Uint8Array.of(type), body]);
+  const skipping = () => {
+    const warnings: unknown[] = [];
+    const logger = {
+      ...noLogger,
+      warn: (_: string, fields: unknown) => void warnings.push(fields),
+    };
+    const [store, { random }] = [new Store(), simPlatform({ seed: 1 })];
+    const fsm = createFsm({ store, random, skipsType: skipTypes([50], logger) });
+    return { ...fsm.stateMachine, store, warnings };
+  };
+  async function* snapshotWith(record: Uint8Array): AsyncIterable<Uint8Array> {
+    const key = Buffer.concat([Uint8Array.of(2), ANY.encode({ Key: "after" })]);
+    // Single bytes, so that the record spans slices.
+    for (const byte of Buffer.concat([start().state(), record, key])) yield Uint8Array.of(byte);
+  }
+
+  test("is refused by default", async () => {
+    expect(start().faultOf?.(entryOf(1, unknown(50)))).toContain("unknown log command type 50");
+    await expect(start().restore(snapshotWith(unknown(50)))).rejects.toThrow("msg type 50");
+  });
+
+  test("is dropped with one warning if its type is skipped", async () => {
+    const fsm = skipping();
+    expect(fsm.faultOf?.(entryOf(1, unknown(50)))).toBeUndefined();
+    expect(fsm.apply(entryOf(1, unknown(50))).kind).toBe("done");
+    await fsm.restore(snapshotWith(unknown(50)));
+    expect(fsm.store.view().key("after")).toBeDefined();
+    expect(fsm.warnings).toEqual([{ type: 50 }]);
+  });
+
+  test("is still refused with another type, or if the record is not msgpack", async () => {
+    const fsm = skipping();
+    expect(fsm.faultOf?.(entryOf(1, unknown(51)))).toContain("type 51");
+    await expect(fsm.restore(snapshotWith(unknown(51)))).rejects.toThrow("msg type 51");
+    const protobuf = unknown(50, Uint8Array.of(2, 8, 1));
+    await expect(fsm.restore(snapshotWith(protobuf))).rejects.toThrow("not msgpack");
+  });
 });

@@ -1,6 +1,6 @@
 /** Raft's finite state machine over the state store: decodes and applies commands, saves and restores snapshots. */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Command } from "../model/index.ts";
+import type { Command, SkipsType } from "../model/index.ts";
 import { noLogger, type Logger, type Random, type Scheduler } from "../platform/index.ts";
 import type { Entry, StateMachine } from "../raft/index.ts";
 import { SERVER_RULES, type ServerRules } from "./server-rules.ts";
@@ -27,6 +27,7 @@ interface FsmOptions {
   /** If given, decoding a snapshot yields to the event loop more often. A server that answers requests needs this. */
   readonly scheduler?: Scheduler;
   readonly logger?: Logger;
+  readonly skipsType?: SkipsType;
   /** Applies a command; `store.apply` if not given. */
   readonly apply?: Store["apply"];
 }
@@ -60,6 +61,7 @@ export function createFsm({
   random,
   scheduler,
   logger = noLogger,
+  skipsType,
   rules = SERVER_RULES,
   apply = (index, command) => store.apply(index, command),
 }: FsmOptions): Fsm {
@@ -94,7 +96,7 @@ export function createFsm({
   });
 
   const decode = (slices: AsyncIterable<Uint8Array>): Promise<SnapshotContent> =>
-    decodeSnapshot(slices, { scheduler });
+    decodeSnapshot(slices, { scheduler, skipsType });
   const install = (content: SnapshotContent): void => {
     store.restore(content);
     chunks.restore(content.chunks);
@@ -108,7 +110,7 @@ export function createFsm({
       apply: (entry) => {
         try {
           const data = commandData(entry);
-          const command = data === undefined ? undefined : decodeCommand(data);
+          const command = data === undefined ? undefined : decodeCommand(data, skipsType);
           return command === undefined ? NOTHING_DONE : apply(entry.index, command);
         } catch (error) {
           if (error instanceof RollcallError) return skip(entry, error);
@@ -116,7 +118,7 @@ export function createFsm({
         }
       },
       faultOf: ({ data, extensions }) =>
-        isChunk(extensions) ? faultOfChunk(extensions) : rules.faultOfCommand(data),
+        isChunk(extensions) ? faultOfChunk(extensions) : rules.faultOfCommand(data, skipsType),
       snapshot: () => encodeSnapshot(content()),
       restore: async (slices) => install(await decode(slices)),
       reset: () =>
@@ -137,6 +139,16 @@ export function createFsm({
       if (fault === undefined) return entries;
       throw new RollcallError("request/too-large", `The request does not fit the log: ${fault}`);
     },
+  };
+}
+
+/** Returns the rule of `skip_record_types`, which logs one warning for each type that it meets. */
+export function skipTypes(types: readonly number[], logger: Logger): SkipsType {
+  const unseen = new Set(types);
+  return (type) => {
+    if (unseen.delete(type))
+      logger.warn("dropping records of a later version of Consul (skip_record_types)", { type });
+    return types.includes(type);
   };
 }
 

@@ -1,6 +1,7 @@
 /** The Raft state on disk: the write-ahead log and the snapshots, in `<data-dir>/raft`. */
 import { join } from "node:path";
 import { RollcallError } from "../errors/index.ts";
+import { isLaterRecordType } from "../model/index.ts";
 import type { Logger, Platform } from "../platform/index.ts";
 import {
   openSnapshotStore,
@@ -67,7 +68,9 @@ async function recoverFromPeersJson(
   try {
     const options = { disk, directory, raftProtocol: RAFT_PROTOCOL, logger };
     await recoverByPeersJson(options, (configuration) => {
-      const { stateMachine } = createFsm({ store: new Store(), random, logger });
+      // The server has stored such records only if its configuration skips them.
+      const skipsType = isLaterRecordType;
+      const { stateMachine } = createFsm({ store: new Store(), random, logger, skipsType });
       return recoverCluster({ ...storage, scheduler, disk, stateMachine, configuration });
     });
   } catch (error) {

@@ -23,7 +23,7 @@ export interface IncomingCall {
 export interface ServerRules {
   readonly newStore: () => Store;
   /** Returns why a server must not store a command that it receives, or undefined. */
-  readonly faultOfCommand: (encoded: Uint8Array) => string | undefined;
+  readonly faultOfCommand: typeof faultOfCommand;
   /** Whether the server answers from its own store, without asking the leader. */
   readonly answersLocally: (call: IncomingCall) => boolean;
   /**

@@ -114,7 +114,7 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
     ? createPeeringContext(setup, { store, writes, ca })
     : undefined;
   const duties = { peering, writes, ca, verifier, backups };
-  const leader: Leader = createLeader(setup, { ...duties, store, raft, rpc, delegate });
+  const leader: Leader = createLeader(setup, { ...duties, store, quota, raft, rpc, delegate });
   const leaderLoop = leader.loop;
   const tokenCatchUp = createTokenCatchUp(setup, { state, raft, rpc, leader, delegate });
   const acl = createAclContext(setup, { state, raft, rpc, leader, delegate, tokenCatchUp });

@@ -4,6 +4,7 @@
  * state changes. Nothing is written to disk after the first invalid byte of its state.
  */
 import { messageOf, refused, RollcallError } from "../errors/index.ts";
+import type { SkipsType } from "../model/index.ts";
 import {
   paced,
   pause,
@@ -45,6 +46,7 @@ export interface ServerSnapshotsOptions {
   readonly requireRestorable: (content: SnapshotContent) => void;
   /** @throws {LimitError} `storage` if a state with this much memory exceeds the quota */
   readonly requireRoom: (sizeBytes: number) => void;
+  readonly skipsType?: SkipsType;
   /** Replaces the current state. */
   readonly install: (content: SnapshotContent) => void;
   readonly openSpool: () => Promise<StateSpool>;
@@ -131,10 +133,11 @@ export class ServerSnapshots implements Snapshots {
   }
 
   async #restoreHere(archive: AsyncIterable<Uint8Array>): Promise<void> {
-    const { consensus, scheduler, logger, openSpool, install, onRestored } = this.#options;
+    const { consensus, scheduler, logger, openSpool, install, onRestored, skipsType } =
+      this.#options;
     await using spool = await openSpool();
     const decode = (slices: AsyncIterable<Uint8Array>) =>
-      decodeSnapshot(slices, { scheduler, requireRoom: this.#options.requireRoom });
+      decodeSnapshot(slices, { scheduler, skipsType, requireRoom: this.#options.requireRoom });
     const { meta, content } = await decodeArchive(archive, decode, spool);
     this.#options.requireRestorable(content);
     const { Index: index } = meta;

@@ -8,7 +8,13 @@
  * leader commits, and only warns.
  */
 import { LimitError } from "../limits/index.ts";
-import { isNearlyFull, type Command, type StorageUsage } from "../model/index.ts";
+import {
+  DATA_SHARE,
+  isNearlyFull,
+  quotaOf,
+  type Command,
+  type StorageUsage,
+} from "../model/index.ts";
 import { RepeatLimit, type Clock, type Logger } from "../platform/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { EndpointContext } from "./endpoints/index.ts";
@@ -24,12 +30,8 @@ import {
   type Store,
 } from "./state/index.ts";
 
-/** A restore holds two states, and requests and garbage need memory too. */
-const MEMORY_SHARE = 1 / 4;
 /** A full cluster grows a little beyond its quota, and its own snapshot must still be restorable. */
 const RESTORE_FACTOR = 1.1;
-/** The part of the quota that is not the reserve. */
-const DATA_SHARE = 0.9;
 /** Each writer can acquire and release about 50 known keys beyond its share. */
 const HANDOVER_BYTES = 16_384;
 /** All writers together stop here, since their number has no limit. A leader that finds a larger state accepts an overdraft. */
@@ -78,11 +80,18 @@ export class StorageQuota {
 
   get quotaBytes(): number {
     const { configuredBytes, memoryLimitBytes } = this.#options;
-    return configuredBytes() || Math.floor(MEMORY_SHARE * memoryLimitBytes);
+    return quotaOf(configuredBytes(), memoryLimitBytes);
   }
 
   get usage(): StorageUsage {
     return { SizeBytes: this.#sizeBytes, QuotaBytes: this.quotaBytes };
+  }
+
+  /** Describes a state that this server could not restore. Only a leader with a larger quota, or without one, creates it. */
+  get excess(): string | undefined {
+    const { SizeBytes, QuotaBytes } = this.usage;
+    if (SizeBytes <= RESTORE_FACTOR * QuotaBytes) return undefined;
+    return `its state of ${SizeBytes} bytes exceeds its storage quota of ${QuotaBytes} bytes`;
   }
 
   /** Returns `apply`, extended to reject with the `LimitError` `storage`. */

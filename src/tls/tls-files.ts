@@ -80,6 +80,7 @@ export async function readTlsFiles(
       ...pair,
       minVersion: version,
       ciphers: cipherList(settings.cipherSuites, version),
+      ...(settings.ecdhCurves.length > 0 && { groups: groupList(settings.ecdhCurves) }),
       prefersOwnCiphers: settings.prefersServerCiphers,
     },
     certificates: [
@@ -203,6 +204,19 @@ function cipherList(names: readonly string[], version: TlsVersion): string {
   // OpenSSL disables these versions at its default security level.
   if (version === "TLSv1" || version === "TLSv1.1") list.push("@SECLEVEL=0");
   return list.join(":");
+}
+
+/** @throws {RollcallError} `config/invalid`, so that the agent does not start with a list that would fail each handshake */
+function groupList(curves: readonly string[]): string {
+  const ecdhCurve = [...new Set(curves)].join(":");
+  try {
+    process.getBuiltinModule("node:tls").createSecureContext({ ecdhCurve });
+  } catch {
+    throw invalid(
+      `tls_ecdh_curves: the OpenSSL of this Node lacks one of ${curves.join(", ")}. X25519MLKEM768 needs Node 24.5`,
+    );
+  }
+  return ecdhCurve;
 }
 
 const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");

@@ -26,6 +26,7 @@ export function conditionNotices({ Servers }: OperatorHealthReply) {
 const ADVICE: Readonly<Record<string, string>> = {
   stalled: "Check its disk and its memory.",
   damaged: "It repairs itself if another server has a good copy.",
+  full: "Delete data, give it more memory, or raise limits.storage_max_bytes.",
   different: "It does not repair itself.",
 };
 

@@ -10,8 +10,8 @@ import { startSerf, type Serf } from "../../gossip/serf/index.ts";
 import type { Tags } from "../../gossip/serf/wire/index.ts";
 import { regexMatcher } from "../../model/filter/index.ts";
 import { formatDuration, MILLISECOND, parseDuration } from "../../go/index.ts";
-import { consulVersionOf, ROLLCALL_TAG, VERSION } from "../../model/index.ts";
-import type { Logger, Metrics, Platform } from "../../platform/index.ts";
+import { consulVersionOf, QUOTA_TAG, quotaOf, ROLLCALL_TAG, VERSION } from "../../model/index.ts";
+import type { Host, Logger, Metrics, Platform } from "../../platform/index.ts";
 import { clientTags, RECONNECT_TIMEOUT_TAG, serverTags } from "../../rpc/wire/index.ts";
 import type { GatewayTunnel } from "./gateway-tunnel.ts";
 import { openKeyring } from "./keyring-file.ts";
@@ -83,7 +83,7 @@ export async function startPool(
     bind: { host: settings.bindAddr, port },
     advertise: { host: advertised, port },
     protocol: SERF_PROTOCOL,
-    tags: poolTags(config, nodeId, pool),
+    tags: poolTags(config, nodeId, pool, platform.host),
     profile: poolProfile(config, pool),
     ...keys,
     verification: () => currentConfig().gossip,
@@ -157,7 +157,13 @@ export function reconnectTimeoutMsOf(tags: Tags): number | undefined {
   return ns === undefined || ns <= 0 ? undefined : ns / MILLISECOND;
 }
 
-export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName): Tags {
+/** `migrate check` reads this tag, also through the agents of Consul. */
+export const quotaTag = ({ server, devMode, limits }: RuntimeConfig, host: Host): Tags =>
+  server && !devMode
+    ? { [QUOTA_TAG]: String(quotaOf(limits.storageMaxBytes, host.memoryLimitBytes)) }
+    : {};
+
+export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName, host: Host): Tags {
   const { grpc, grpcTls } = config.ports;
   const isCurrent = config.http.apiCompatibility === "current";
   const own = { [ROLLCALL_TAG]: VERSION };
@@ -191,5 +197,5 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName):
       ...(!config.devMode && { ...(!config.disableExternalChecks && { en: 1 }), pv: 1 }),
     },
   };
-  return { ...serverTags(server, pool), ...own };
+  return { ...serverTags(server, pool), ...own, ...(pool === "lan" && quotaTag(config, host)) };
 }

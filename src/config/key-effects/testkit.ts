@@ -117,10 +117,14 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
       below(`tls.${block}`, "verify_outgoing verify_server_hostname"),
     ),
   ],
-  "src/agent/tls-settings.test.ts": below(
-    "tls.grpc",
-    "ca_file ca_path cert_file key_file tls_min_version tls_cipher_suites verify_incoming use_auto_cert",
-  ),
+  "src/agent/tls-settings.test.ts": [
+    ...below(
+      "tls.grpc",
+      "ca_file ca_path cert_file key_file tls_min_version tls_cipher_suites verify_incoming use_auto_cert",
+    ),
+    ...words("defaults internal_rpc https grpc").map((block) => `tls.${block}.tls_ecdh_curves`),
+  ],
+  "src/agent/later-consul.test.ts": ["skip_record_types"],
   "src/agent/reload-config.test.ts": ["enable_debug"],
   "src/agent/outage.test.ts": below("dns_config", "use_cache cache_max_age"),
   "src/rpc/agent-cache.test.ts": below("cache", "entry_fetch_rate entry_fetch_max_burst"),

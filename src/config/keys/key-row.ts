@@ -43,6 +43,9 @@ export const TYPES = {
   /** A Go duration: "1h30m". */
   duration: "string",
   texts: listOf("string"),
+  /** A list of names, or one text with commas between them. */
+  names: { kind: "any" },
+  ints: listOf("int"),
   map: mapOf("string"),
   durations: mapOf("string"),
   block: anyMap,

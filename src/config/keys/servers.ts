@@ -34,6 +34,8 @@ export const SERVER_KEYS: readonly KeyRow[] = [
   copied("raft_trailing_logs", "int", 10240, "raft.trailingLogs",
     "Number of log entries to keep after a snapshot, so that followers can catch up without it.",
     { debugName: "RaftTrailingLogs" }),
+  copied("skip_record_types", "ints", [], "skipRecordTypes",
+    "Types of records and log commands from 44 to 63 that the server drops, instead of refusing them. Later versions of Consul write them, and `migrate check` names them. Set it on all servers, and keep it."),
   copied("autopilot.cleanup_dead_servers", "flag", true, "autopilot.cleanupDeadServers",
     "Removes failed servers when a new server joins.",
     { debugName: "AutopilotCleanupDeadServers" }),

@@ -131,5 +131,12 @@ function blockKeys(block: string, purpose: string): readonly KeyRow[] {
   return [
     ...group("", texts, (name) => like(name, "text", "")),
     like("verify_incoming", "flag", false),
+    derived(
+      `tls.${block}.tls_ecdh_curves`,
+      "names",
+      undefined,
+      `Permitted key exchanges ${purpose}, the preferred one first: \`X25519MLKEM768\`, \`X25519\`, \`P-256\`, \`P-384\`, \`P-521\`. Default: the last four.`,
+      { reloads: LISTENERS },
+    ),
   ];
 }

@@ -36,6 +36,7 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
     undefined,
     "there is one log store, which checks its files",
   ),
+  ignored("feature_gates", "block", "there are no feature gates; one that is enabled is refused"),
   ignored("raft_boltdb", "block", "the log is not stored in BoltDB"),
   unsupported("raft_prevote_disabled", "flag", false, "servers always ask for pre-votes"),
   unsupported(

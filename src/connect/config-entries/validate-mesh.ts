@@ -1,5 +1,5 @@
 /** Validates the `mesh` entry: versions, cipher suites and key exchange groups of TLS, and the normalization of requests. */
-import type { Mesh } from "../../model/index.ts";
+import { ECDH_CURVES, type Mesh } from "../../model/index.ts";
 
 type TlsConfig = NonNullable<NonNullable<Mesh["TLS"]>["Incoming"]>;
 
@@ -24,9 +24,6 @@ export const ENVOY_CIPHER_SUITES: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_AES_256_GCM_SHA384: "AES256-GCM-SHA384",
   TLS_RSA_WITH_AES_256_CBC_SHA: "AES256-SHA",
 };
-
-/** Names of key exchange groups that Envoy knows. It refuses listeners with others. */
-const CURVES = ["X25519MLKEM768", "X25519", "P-256", "P-384", "P-521"];
 
 /** The values of Envoy. */
 const NORMALIZATION_ACTIONS = {
@@ -71,9 +68,9 @@ export function validateTls({
   if (max !== undefined && min !== undefined && max >= 0 && max < min) {
     return `configuring max version ${TLSMaxVersion} less than the configured min version ${TLSMinVersion} is invalid`;
   }
-  const curve = ECDHCurves?.find((name) => !CURVES.includes(name));
+  const curve = ECDHCurves?.find((name) => !ECDH_CURVES.includes(name));
   if (curve !== undefined) {
-    return `unsupported ECDH curve: ${curve}, please specify some of [${CURVES.join(", ")}]`;
+    return `unsupported ECDH curve: ${curve}, please specify some of [${ECDH_CURVES.join(", ")}]`;
   }
   if (!CipherSuites?.length) return undefined;
   if (TLSMinVersion === "TLSv1_3") {

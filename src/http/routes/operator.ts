@@ -43,7 +43,7 @@ const RaftConfiguration = struct("RaftConfiguration", {
 });
 /** Consul does not have these fields. A current server omits them. */
 const CONDITION = {
-  Condition: omitEmpty(text({ description: "behind, stalled, damaged or different" })),
+  Condition: omitEmpty(text({ description: "behind, stalled, damaged, full or different" })),
   Reason: omitEmpty(text({ description: "Cause of the condition" })),
 };
 const OperatorHealth = struct("OperatorHealthReply", {
@@ -70,6 +70,8 @@ const OperatorHealth = struct("OperatorHealthReply", {
   // Only from 80 % of the quota on.
   Storage: omitEmpty(pointer(StorageUsage)),
 });
+
+const FeatureGates = list(struct("FeatureGate", { Name: text() }));
 
 const AUTOPILOT_STATE = struct("AutopilotState", {
   Healthy: bool(),
@@ -273,6 +275,14 @@ async function getStorageUsage(request: HttpRequest): Promise<HttpResponse> {
   return respond(storageBody(usage));
 }
 
+const featuresBody = jsonBody(FeatureGates);
+
+async function listFeatureGates(request: HttpRequest): Promise<HttpResponse> {
+  // The servers of both programs check `operator:read` for this method.
+  await request.context.delegate.call("Operator.RaftGetConfiguration", queryOptions(request));
+  return respond(featuresBody([]));
+}
+
 const verificationBody = jsonBody(Verification);
 
 async function verifyReplicas(request: HttpRequest): Promise<HttpResponse> {
@@ -381,6 +391,17 @@ export const operatorRoutes = [
       query: DC_PARAMETERS,
       responses: { 200: { description: "The numbers of the leader", schema: StorageUsage } },
       handle: getStorageUsage,
+    },
+  }),
+  /** In Consul since version 2.1. */
+  defineRoute("/v1/operator/features", TAG, {
+    GET: {
+      summary: "List the feature gates",
+      description: "Rollcall has none.",
+      permission: "by-server",
+      query: READ_PARAMETERS,
+      responses: { 200: { description: "An empty list", schema: FeatureGates } },
+      handle: listFeatureGates,
     },
   }),
   /** In Consul since version 1.9. */

@@ -295,3 +295,24 @@ describe("HandshakeReader", () => {
     }).toThrow(text);
   });
 });
+
+test.each([
+  ["P-384", "P-384", true],
+  ["P-384", "X25519", false],
+  ["X25519MLKEM768", "X25519MLKEM768", true],
+  ["X25519MLKEM768", "X25519", false],
+])("a server with the group %s and a client with %s connect: %s", async (own, other, expected) => {
+  const [client, server] = await connectedPair();
+  const ends = await Promise.allSettled([
+    network.secureAccepted(server, {
+      signal,
+      tls: { context: { ...context, groups: own }, requiresCertificate: true },
+    }),
+    network.secure(client, {
+      signal,
+      tls: { context: { ...context, groups: other }, serverName: "", skipVerify: true },
+    }),
+  ]);
+  for (const stream of [client, server]) stream.destroy();
+  expect(ends.map(({ status }) => status === "fulfilled")).toEqual([expected, expected]);
+});

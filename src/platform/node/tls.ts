@@ -171,6 +171,8 @@ function contextOf(options: TlsContext): Promise<SecureContext> {
 
 async function createContext(options: TlsContext): Promise<SecureContext> {
   const { ca, cert, key, minVersion, ciphers, prefersOwnCiphers = false } = options;
+  const isFips = process.getBuiltinModule("node:crypto").getFips() === 1;
+  const ecdhCurve = options.groups ?? (isFips ? undefined : GROUPS);
   const authorities = ca ?? (await systemAuthorities());
   try {
     return process.getBuiltinModule("node:tls").createSecureContext({
@@ -183,7 +185,7 @@ async function createContext(options: TlsContext): Promise<SecureContext> {
       // As in Go. With DHE, a server can choose a group that costs its client one second of processor time.
       ciphers: ciphers ?? `${process.getBuiltinModule("node:tls").DEFAULT_CIPHERS}:!kDHE`,
       honorCipherOrder: prefersOwnCiphers,
-      ...(process.getBuiltinModule("node:crypto").getFips() === 1 ? {} : { ecdhCurve: GROUPS }),
+      ...(ecdhCurve === undefined ? {} : { ecdhCurve }),
       // As in Go. Clients could use much CPU time with it.
       secureOptions: process.getBuiltinModule("node:crypto").constants.SSL_OP_NO_RENEGOTIATION,
       // OpenSSL refuses to resume the session of a client with a certificate without it.

@@ -203,6 +203,7 @@ export class VaultClient {
     const defaults = {
       minVersion: "tls12",
       cipherSuites: [],
+      ecdhCurves: [],
       prefersServerCiphers: false,
       verifyIncoming: false,
     };

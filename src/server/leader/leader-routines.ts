@@ -31,6 +31,7 @@ import { controlApiGateways } from "./api-gateway-controller.ts";
 import type { CaContext } from "../endpoints/index.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
+import type { StorageQuota } from "../storage-quota.ts";
 import type { FeatureGates } from "../feature-gates.ts";
 import { maintainFederationStates } from "./federation-states.ts";
 import { createInitialAcls } from "./initial-acls.ts";
@@ -61,6 +62,7 @@ export interface LeaderRoutinesOptions {
   readonly tokens: () => TokenSlots;
   readonly nodeId: string;
   readonly store: Store;
+  readonly quota: Pick<StorageQuota, "excess">;
   readonly consensus: Consensus;
   readonly lookup: ServerLookup;
   readonly gates: FeatureGates;
@@ -258,7 +260,7 @@ export class LeaderRoutines {
       servers: () => lookup.all,
       statsOf: async (server, timeoutMs) =>
         server.id === nodeId
-          ? raftStatsOf(consensus, config.isReadReplica)
+          ? raftStatsOf(consensus, config.isReadReplica, this.#options.quota.excess)
           : rpc.call(server, "Status.RaftStats", {}, { timeoutMs }),
       isWrong: (id) => this.#options.verifier.isWrong(id),
       forceLeave: (name) => pool.forceLeave(name),

@@ -6,6 +6,7 @@ import { LeaderLoop } from "../leader/leader-loop.ts";
 import { initialAutopilot, LeaderRoutines, type MaintainedCa } from "../leader/leader-routines.ts";
 import { enableVirtualIps } from "../leader/virtual-ips.ts";
 import type { Store } from "../state/index.ts";
+import type { StorageQuota } from "../storage-quota.ts";
 import type { Verifier } from "../verify/index.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
 import type { PeeringParts } from "./peering-context.ts";
@@ -13,6 +14,7 @@ import type { ServerSetup } from "./server-setup.ts";
 
 interface LeaderOptions {
   readonly store: Store;
+  readonly quota: StorageQuota;
   readonly raft: RaftParts;
   readonly writes: Writes;
   readonly rpc: RpcPool;
@@ -36,7 +38,7 @@ export interface Leader {
 /** The caller starts the loop, and disposes of it. */
 export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader {
   const { platform, logger, meter, config, currentConfig, nodeId, lookup, pool } = setup;
-  const { store, raft, writes, rpc, delegate, ca, verifier, backups } = options;
+  const { store, quota, raft, writes, rpc, delegate, ca, verifier, backups } = options;
   const { consensus, gates } = raft;
   const { applyOrThrow: apply } = writes;
   const { clock } = platform;
@@ -57,6 +59,7 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
     tokens: () => currentConfig().tokens,
     nodeId,
     store,
+    quota,
     consensus,
     lookup,
     gates,

@@ -107,7 +107,7 @@ export function createRaft(
 }
 
 function createStoreFsm(
-  { platform: { clock, scheduler, random }, logger, meter, rules }: ServerSetup,
+  { platform: { clock, scheduler, random }, logger, meter, rules, skipsType }: ServerSetup,
   { store, lockDelays }: LocalState,
   onApplied: OnApplied,
 ): Fsm {
@@ -125,6 +125,7 @@ function createStoreFsm(
     scheduler,
     logger,
     rules,
+    skipsType,
     apply: timeCommands(apply, { clock, meter }),
   });
 }

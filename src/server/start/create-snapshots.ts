@@ -44,6 +44,7 @@ export function createSnapshots(
     datacenter,
     consensus: raft.consensus,
     content: raft.fsm.content,
+    skipsType: setup.skipsType,
     requireRestorable: ({ tables }) => raft.gates.requireRestorable(new ReadView(tables)),
     requireRoom: (sizeBytes) => {
       try {
@@ -94,7 +95,15 @@ export function createBackups(
 }
 
 export function createVerifier(
-  { platform: { clock, scheduler, random }, logger, config, self, lookup, tls }: ServerSetup,
+  {
+    platform: { clock, scheduler, random },
+    logger,
+    config,
+    self,
+    lookup,
+    tls,
+    skipsType,
+  }: ServerSetup,
   { store, consensus, rpc }: { store: Store; consensus: Consensus; rpc: RpcPool },
 ): Verifier {
   const { datacenter } = config;
@@ -103,6 +112,7 @@ export function createVerifier(
     scheduler,
     random: random.fork("verify"),
     logger: logger.named("verify"),
+    skipsType,
     store,
     appliedIndex: () => consensus.appliedIndex,
     condition: () => consensus.condition,

@@ -3,6 +3,7 @@ import { RollcallError } from "../../errors/index.ts";
 import { heapFull } from "../../limits/index.ts";
 import { priorityOf, type Delegate, type RpcHandlers, type Snapshots } from "../../rpc/index.ts";
 import { raftStatsOf } from "../consensus.ts";
+import type { StorageQuota } from "../storage-quota.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import { datacenterMaps } from "../routing/datacenter-router.ts";
 import type { RequestLimits } from "../routing/request-limits.ts";
@@ -16,6 +17,7 @@ import type { ServerSetup } from "./server-setup.ts";
 
 interface PortOptions {
   readonly store: Store;
+  readonly quota: StorageQuota;
   readonly raft: RaftParts;
   readonly leaderLoop: LeaderLoop;
   readonly wan: Wan;
@@ -44,6 +46,7 @@ export function openRpcPort(
   }: ServerSetup,
   {
     store,
+    quota,
     raft,
     leaderLoop,
     wan,
@@ -62,7 +65,7 @@ export function openRpcPort(
         : delegate.call(method, args, options),
     ),
     hooks: {
-      raftStats: () => raftStatsOf(raft.consensus, config.isReadReplica),
+      raftStats: () => raftStatsOf(raft.consensus, config.isReadReplica, quota.excess),
       // A new leader writes the first tokens and config entries before it is ready. Until then, followers forward their reads.
       // So does a follower with a wrong state that it cannot repair.
       readIndex: ({ ID: follower, Term: term, Consistent }) =>

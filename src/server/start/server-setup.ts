@@ -1,6 +1,7 @@
 /** The options of a server, and the parts that depend on nothing else: its identity, its peers in the LAN pool, and its state. */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf } from "../../errors/index.ts";
+import type { SkipsType } from "../../model/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import {
   hostPort,
@@ -14,6 +15,7 @@ import { plaintextRpc, type RpcTls } from "../../rpc/index.ts";
 import { PendingOwners } from "../access/index.ts";
 import { ChangeLog } from "../change-log.ts";
 import { LockFences } from "../endpoints/index.ts";
+import { skipTypes } from "../fsm.ts";
 import { KeyVersions } from "../key-versions.ts";
 import { LockDelays } from "../leader/session-timers.ts";
 import { PendingInvalidations } from "../pending-invalidations.ts";
@@ -55,15 +57,17 @@ export interface ServerSetup extends Required<Omit<ServerOptions, "gateways">> {
   readonly self: Peer;
   readonly lookup: ServerLookup;
   readonly metrics: ServerMetrics;
+  readonly skipsType: SkipsType;
 }
 
 export function createSetup(options: ServerOptions, scope: DisposableScope): ServerSetup {
   const { platform, meter, config, pool } = options;
   const { clock } = platform;
   const address = hostPort({ host: config.advertiseAddr, port: config.ports.server });
+  const logger = options.logger.named("server");
   return {
     ...options,
-    logger: options.logger.named("server"),
+    logger,
     currentConfig: options.currentConfig ?? (() => config),
     tls: options.tls ?? plaintextRpc(platform.network),
     gateways: options.gateways,
@@ -73,6 +77,7 @@ export function createSetup(options: ServerOptions, scope: DisposableScope): Ser
     self: { id: options.nodeId, address },
     lookup: new ServerLookup(clock, config.datacenter, pool.members()),
     metrics: new ServerMetrics({ clock, meter }),
+    skipsType: skipTypes(config.skipRecordTypes, logger),
   };
 }
 

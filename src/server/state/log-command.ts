@@ -35,6 +35,7 @@ import {
   TxnRequest,
   type Codec,
   type Command,
+  type SkipsType,
 } from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter, ByteArena } from "../../msgpack/index.ts";
 import { OPAQUE_RECORD } from "./opaque-record.ts";
@@ -147,9 +148,9 @@ export function encodeCommand(command: Command): Uint8Array {
 const ELEMENTS_MAX = 2_097_152;
 
 /** Returns why this version cannot apply the command, or undefined. */
-export function faultOfCommand(encoded: Uint8Array): string | undefined {
+export function faultOfCommand(encoded: Uint8Array, skipsType?: SkipsType): string | undefined {
   try {
-    decodeCommand(encoded);
+    decodeCommand(encoded, skipsType);
     return undefined;
   } catch (error) {
     return messageOf(error);
@@ -157,15 +158,15 @@ export function faultOfCommand(encoded: Uint8Array): string | undefined {
 }
 
 /**
- * @returns undefined for an unknown type that may be ignored
- * @throws {RollcallError} `wire/malformed`, also for an unknown type that may not be ignored
+ * @returns undefined for an unknown type that may be ignored, or is skipped
+ * @throws {RollcallError} `wire/malformed`, also for other unknown types
  */
-function typeOf(encoded: Uint8Array): Command["type"] | undefined {
+function typeOf(encoded: Uint8Array, skipsType?: SkipsType): Command["type"] | undefined {
   const [lead] = encoded;
   if (lead === undefined) throw new RollcallError("wire/malformed", "an empty log command");
   const code = lead & ~IGNORE_FLAG;
   const type = TYPE_BY_CODE.get(code);
-  if (type !== undefined || (lead & IGNORE_FLAG) !== 0) return type;
+  if (type !== undefined || (lead & IGNORE_FLAG) !== 0 || skipsType?.(code) === true) return type;
   throw new RollcallError(
     "wire/malformed",
     `unknown log command type ${code}: a newer server wrote it`,
@@ -175,11 +176,11 @@ function typeOf(encoded: Uint8Array): Command["type"] | undefined {
 /**
  * Decodes a command. The values of keys are views into `encoded`: the store copies those that it keeps.
  *
- * @returns undefined for an unknown type that may be ignored
- * @throws {RollcallError} `wire/malformed`, also for an unknown type that may not be ignored
+ * @returns undefined for an unknown type that may be ignored, or is skipped
+ * @throws {RollcallError} `wire/malformed`, also for other unknown types
  */
-export function decodeCommand(encoded: Uint8Array): Command | undefined {
-  const type = typeOf(encoded);
+export function decodeCommand(encoded: Uint8Array, skipsType?: SkipsType): Command | undefined {
+  const type = typeOf(encoded, skipsType);
   if (type === undefined) return undefined;
   const from = new MsgpackReader(encoded, 1, ELEMENTS_MAX, decodedBytes);
   from.returnsViews = type === "KVS" || type === "Txn";

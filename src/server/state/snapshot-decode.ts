@@ -8,8 +8,16 @@ import {
   type HealthCheck,
   type RegisterRequest,
   type ServiceVirtualIp,
+  type SkipsType,
 } from "../../model/index.ts";
-import { TruncatedError, MsgpackReader, ByteArena, viewOf } from "../../msgpack/index.ts";
+import {
+  any,
+  codecOf,
+  TruncatedError,
+  MsgpackReader,
+  ByteArena,
+  viewOf,
+} from "../../msgpack/index.ts";
 import { tokenOfLegacy } from "./acl-write.ts";
 import { nodeOf } from "./catalog-write.ts";
 import { concatBytes, readChunkingState } from "./command-chunks.ts";
@@ -49,12 +57,13 @@ interface DecodeOptions {
     | undefined;
   /** Gets the estimated memory of the state after each step, and can throw to stop the decoding. */
   readonly requireRoom?: (sizeBytes: number) => void;
+  readonly skipsType?: SkipsType | undefined;
 }
 
-/** @throws {RollcallError} `wire/malformed`, also for records of unknown type */
+/** @throws {RollcallError} `wire/malformed`, also for records of an unknown type that is not skipped */
 export async function decodeSnapshot(
   slices: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { scheduler, requireRoom }: DecodeOptions = {},
+  { scheduler, requireRoom, skipsType }: DecodeOptions = {},
 ): Promise<SnapshotContent> {
   const content: Mutable<SnapshotContent> = {
     tables: emptyTables(),
@@ -63,7 +72,7 @@ export async function decodeSnapshot(
   };
   let hasHeader = false;
   const records = new RecordStream((from) => {
-    if (hasHeader) readRecord(from, content);
+    if (hasHeader) readRecord(from, content, skipsType);
     else {
       content.lastIndex = CODEC.header.read(from).LastIndex;
       hasHeader = true;
@@ -149,15 +158,26 @@ const FIRST_ENTERPRISE_TYPE = 64;
 
 type ReadRecord = (from: MsgpackReader, content: Mutable<SnapshotContent>) => void;
 
-function readRecord(from: MsgpackReader, content: Mutable<SnapshotContent>): void {
+function readRecord(
+  from: MsgpackReader,
+  content: Mutable<SnapshotContent>,
+  skipsType?: SkipsType,
+): void {
   const type = from.peek();
-  const read = READERS.get(type);
+  const read = READERS.get(type) ?? (skipsType?.(type) === true ? skipRecord : undefined);
   if (read === undefined) {
     const writer = type >= FIRST_ENTERPRISE_TYPE ? "Consul Enterprise" : "a later version";
     throw new RollcallError("wire/malformed", `Unrecognized msg type ${type}: ${writer} wrote it`);
   }
   from.offset += 1;
   read(from, content);
+}
+
+/** Nearly every byte is a msgpack number, so a number means another format, whose end is unknown. */
+function skipRecord(from: MsgpackReader): void {
+  const value = codecOf(any).read(from);
+  if (typeof value === "string" || (typeof value === "object" && value !== null)) return;
+  throw new RollcallError("wire/malformed", "a record of a skipped type is not msgpack");
 }
 
 /** Returns the reader of a record that a table stores as it is. */

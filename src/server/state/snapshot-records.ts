@@ -18,6 +18,8 @@ import { CODEC, RECORD_TYPE } from "./snapshot-encode.ts";
 export interface SnapshotRecord {
   /** Consul's name of the type, such as `KVS`. */
   readonly type: string;
+  /** The number of the type. */
+  readonly code: number;
   readonly sizeBytes: number;
   /** The key of a KV entry. */
   readonly key: string | undefined;
@@ -116,6 +118,7 @@ export function snapshotRecords(visit: (record: SnapshotRecord) => void): {
     const value = codec.read(from);
     visit({
       type: TYPE_NAMES[code] ?? `Unknown(${code})`,
+      code,
       sizeBytes: from.offset - start,
       key: code === RECORD_TYPE.entry ? (value as DirEntry).Key : undefined,
       isKnown: isKnownRecordType(code),

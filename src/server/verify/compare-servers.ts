@@ -9,7 +9,7 @@
  * Consul servers cannot be read at a chosen index. So two servers count as equal if they differ from the coordinator in the same way.
  */
 import { messageOf, refused } from "../../errors/index.ts";
-import type { ReplicaRequest, TableHashes } from "../../model/index.ts";
+import type { ReplicaRequest, SkipsType, TableHashes } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import type { RemoteServer, RpcPool, SavedSnapshot } from "../../rpc/index.ts";
 import { decodeArchive } from "../snapshot/index.ts";
@@ -38,6 +38,7 @@ export interface VerifiedServer extends RemoteServer {
 export interface CompareOptions extends RecordingOptions {
   readonly call: RpcPool["call"];
   readonly staleSnapshotOf: (server: RemoteServer, token: string) => Promise<SavedSnapshot>;
+  readonly skipsType?: SkipsType;
 }
 
 export interface CompareRequest {
@@ -174,7 +175,7 @@ async function compareSnapshot(
   token: string,
   signal: AbortSignal,
 ): Promise<ComparedServer> {
-  const { clock, scheduler, staleSnapshotOf } = options;
+  const { clock, scheduler, staleSnapshotOf, skipsType } = options;
   using recording = new StateRecording(options);
   for (let attempt = 1; ; attempt += 1) {
     await pause(clock, SNAPSHOT_DELAY_MS, signal);
@@ -187,7 +188,7 @@ async function compareSnapshot(
       const hashing = { hasNodeIndexes: true };
       const own = await hashState(await recording.stateAt(index), scheduler, hashing);
       const { content } = await decodeArchive(archive, (slices) =>
-        decodeSnapshot(slices, { scheduler }),
+        decodeSnapshot(slices, { scheduler, skipsType }),
       );
       const state = await hashState(content.tables, scheduler, hashing);
       const difference = await firstDifference(own, state);

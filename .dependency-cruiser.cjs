@@ -262,6 +262,7 @@ const MODULES = {
     "server/state",
     "connect/ca",
     "connect/config-entries",
+    "connect/discovery-chain",
     "connect/intentions",
     "connect/proxy",
     "connect/xds",

@@ -1,21 +1,18 @@
 /**
- * The differences between Consul 1.16.4 and Rollcall that the comparisons of the HTTP API and of the commands accept.
- * docs/compatibility.md shows them. A comparison fails for any other difference, and for a pattern that matches none.
+ * How the comparisons of the HTTP API and of the commands recognize the differences between Consul 1.16.4 and Rollcall, whose texts are in
+ * src/cli/migrate/differences/api.ts. A comparison fails for any other difference, and for a pattern that matches none.
  */
-interface ConsulDifference {
-  readonly difference: string;
-  readonly reason: string;
+import type { API } from "../src/cli/migrate/differences/api.ts";
+
+interface Patterns {
   /** Match the lines of interop/consul-1.16/api-comparison/: `setup request | read | part: Consul → Rollcall`. */
   readonly http?: readonly RegExp[];
   /** Match the lines of the transcripts in src/cli/testdata that are not compared: `command => out| text`. */
   readonly commands?: readonly RegExp[];
 }
 
-export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
-  {
-    difference:
-      "Rollcall accepts the fields of later versions, such as `Ports` and `TemplatedPolicies`, and the agent token `dns`",
-    reason: "The newest Go client sends them",
+const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
+  "later-fields": {
     http: [
       /status: 400 .*unknown field \\"(Ports|DestinationPort|AI|TemplatedPolicies|BindVars)\\"/,
       /body: .*unknown field \\"Ports\\".* → "Validation failed/,
@@ -29,16 +26,13 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /^only Rollcall has \w+ \/v1\/(acl\/templated-|(ex|im)ported-services)/,
     ],
   },
-  {
-    difference:
-      "Rollcall has more endpoints and parameters, the header `X-Rollcall-Fence`, and more gossip tags. [HTTP API](http-api.md) describes them",
-    reason: "Its own features",
+  "own-features": {
     http: [
       /^only Rollcall has \w+ \/(debug\/pprof|v1\/(openapi|agent\/ready|watch\/|connect\/troubleshoot|acl\/(explain|record|oidc)))/,
-      /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup|storage)|internal\/ui\/(summary|changes|agent))/,
+      /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup|storage|features)|internal\/ui\/(summary|changes|agent))/,
       /\/v1\/(kv|health)\/.* with (explain|count|versions|fence|ttl)=/,
       /x-rollcall-fence: missing/,
-      /(Tags\.(ft_en|ft_pv|rollcall)|Config\.(RollcallVersion|BindAddr)): missing/,
+      /(Tags\.(ft_en|ft_pv|rollcall|quota)|Config\.(RollcallVersion|BindAddr)): missing/,
       /^only Rollcall has PUT .*transfer-leader|transfer-leader .* headers\.allow/,
     ],
     commands: [
@@ -47,10 +41,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /^(version|info).* => out\|\s+("?Rollcall|rollcall:|release = )/,
     ],
   },
-  {
-    difference:
-      "Rollcall has the endpoints of legacy tokens. It accepts native services without a port, `CheckID` in a check, and empty or default namespaces and partitions in more places",
-    reason: "Agents and clients of Consul 1.8 keep working",
+  "legacy-api": {
     http: [
       /^only Rollcall has \w+ \/v1\/acl\/(rules|info|list|create|update|destroy|clone)/,
       /must be set for a Connect native service/,
@@ -59,10 +50,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     ],
     commands: [/^acl set-agent-token master /, /^services register native2\.hcl /],
   },
-  {
-    difference:
-      "Rollcall refuses the [fields of config entries](#config-entries) that its proxies do not apply",
-    reason: "Not implemented",
+  "refused-fields": {
     http: [
       /→ (500 )?"Rollcall does not support .*: remove it from the config entry"$/,
       /\/v1\/config with (the zero values of )?sameness-group/,
@@ -70,20 +58,13 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /PeerName="x" .* status: .* → 400 /,
     ],
   },
-  {
-    difference: "Leaders report federation states only if servers federate through mesh gateways",
-    reason: "Nothing else uses them",
+  "federation-states": {
     http: [/^\w+ GET \/v1\/internal\/federation-state/],
   },
-  {
-    difference: "The internal endpoints for topologies and gateways are refused",
-    reason: "Only Consul's own web UI uses them",
+  "internal-endpoints": {
     http: [/^\w+ GET \/v1\/internal\/ui\/(gateway-|service-topology)/],
   },
-  {
-    difference:
-      "Rollcall honors or refuses what Consul ignores: fields of services and checks in transactions, namespaces, and `dc`, `tag` and `peer` for some endpoints",
-    reason: "A request never has another effect than it names",
+  "ignored-parameters": {
     http: [
       /with TxnOp\..* body\.Results\.\S+: (missing|""|0) →/,
       /health\/(connect|ingress)\/web with (tag|peer)=/,
@@ -100,10 +81,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /^services export .*-consumer-partitions=/,
     ],
   },
-  {
-    difference:
-      "Responses do not tell a token whether a record exists that it may not read. Names in ACL rules ignore case",
-    reason: "See the [security model](../SECURITY.md)",
+  "hidden-names": {
     http: [
       /^acl GET \/v1\/agent\/(health\/)?service\/.* status: 40[34] /,
       /→ "Permission denied.* on \\"<hidden>\\"/,
@@ -113,15 +91,10 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /^acl GET \S+\/WEB as weak/,
     ],
   },
-  {
-    difference: "`/v1/agent/connect/authorize` denies identities of other trust domains",
-    reason: "Consul compares only the name of the service",
+  "foreign-identities": {
     http: [/authorize with the body foreign/],
   },
-  {
-    difference:
-      "`/v1/config/` needs a kind. Virtual IPs are only in the catalog, and not in `/v1/agent/service`. Services of an ingress gateway have no `ServiceKind`. Empty `Failover.Targets` are `null`, and a zero `ExpirationTime` is omitted",
-    reason: "Consul does not document these",
+  undocumented: {
     http: [
       /^\w+ GET \/v1\/config\/ (as weak )?\|/,
       /gateway-services\/ingress.*ServiceKind: "service" → missing/,
@@ -129,27 +102,20 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /GET \/v1\/agent\/\S*service.* body\S*TaggedAddresses: {"consul-virtual"|Failover\.Targets: \[\] → null/,
     ],
   },
-  {
-    difference:
-      "`X-Consul-Query-Backend` is always `blocking-query`. More responses have the headers of blocking queries",
-    reason: "Agents share their blocking queries, and need no streaming",
+  "query-headers": {
     http: [
       /GET \/v1\/health\/.* with (cached|index)=.* headers\.x-consul-query-backend/,
       /(pem=true|\/v1\/acl\/|\/intentions\/|\/v1\/peering\/).* headers\.x-consul-(index|knownleader|lastcontact|query-backend): missing/,
     ],
   },
-  {
-    difference: "`/v1/agent/self` has other `DebugConfig`, `Stats` and `xDS`",
-    reason: "They describe the program",
+  "agent-self": {
     http: [/\/v1\/agent\/self.* body\.(DebugConfig|Stats|xDS|Config\.BuildDate)/],
     commands: [
       /^GET .* => out\| DebugConfig\.Logging\.LogLevel/,
       /^info.* => out\| \t(goroutines = |version = go)/,
     ],
   },
-  {
-    difference: "An invalid request can get another error text or error status",
-    reason: "Clients do not depend on these texts",
+  "error-texts": {
     http: [
       /as weak .* status: (400|500) .* → 403 /,
       /^acl .* body: "Permission denied(: token with AccessorID '' .*)?" → "Permission denied: /,
@@ -178,10 +144,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       / => err\|.*(unconvertible type|Failed to join|\/v1\/agent\/token\/|No node found with name|interval must be longer|\* (Port or Sock|Proxy.Dest))/,
     ],
   },
-  {
-    difference:
-      "Rollcall does not repeat faults of Consul 1.16.4, such as certificates for callers without `service:write`, the secret of the default token for callers without a token, identities that `acl token update -append-…` removes, nodes without addresses after `merge-central-config`, and status 200 for disabled Prometheus metrics",
-    reason: "They are not intended",
+  faults: {
     http: [
       /^acl GET \/v1\/agent\/connect\/ca\/leaf\/.* → 403 /,
       /catalog\/\w+\/web with merge-central-config= .* body\.\*\.(Address|Datacenter|ID|NodeMeta): (""|null)/,
@@ -205,18 +168,13 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /^(intention create -replace -allow b l7|troubleshoot ports) =>/,
     ],
   },
-  {
-    difference: "The flags `-aws-*` of `login` and `-pprof-addr` of `connect proxy` are refused",
-    reason: "AWS logins and Go's profiler are not implemented",
+  "refused-flags": {
     commands: [
       /^(login .* -aws-|connect proxy -pprof-addr).* => (out|err)\|/,
       /^acl auth-method create .* => err\|.*Type should be one of/,
     ],
   },
-  {
-    difference:
-      "Commands have their own help, advice and debug output. `config read` and Envoy's configuration have another order, and other empty or deprecated fields. `debug` writes private files, and starts no `hcdiag`",
-    reason: "Programs that read the output get the same values",
+  "command-output": {
     commands: [
       /^troubleshoot .* => (out\| +-> |err\|.*troubleshoot upstreams)/,
       /^acl token read .* => out\|\s+Description: (Defined at|Backstop|Defines what|Settings of|Decides)/,
@@ -226,12 +184,12 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /^debug .* => new\|/,
     ],
   },
-  {
-    difference: "Snapshots have other sizes, and fewer records while no service uses the mesh",
-    reason: "They describe the program",
+  "snapshot-sizes": {
     commands: [
       /^snapshot inspect .* => out\| +(ID|Size|Index|Type|-+|Total|[A-Z]\w+ +\S+ +[\d.]+K?B)( |$)/,
       /^snapshot inspect -format=json .* => out\| +("(ID|Size|Name|Sum|Count|TotalSize)"|[{}],?$)/,
     ],
   },
-];
+};
+
+export const CONSUL_DIFFERENCES = Object.values(PATTERNS);

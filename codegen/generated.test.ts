@@ -19,14 +19,20 @@ test.each(protoFiles())("the gRPC methods match src/%s.proto", async (file) => {
   await expect(grpcMethods(file)).toMatchFileSnapshot(`../src/${file}-proto.ts`);
 });
 
-test.each(["commands", "compatibility", "configuration", "http-api", "limits", "metrics"])(
-  "docs/%s.md matches the code",
-  async (page) => {
-    const path = `../docs/${page}.md`;
-    const markdown = readFileSync(new URL(path, import.meta.url), "utf8");
-    await expect(regeneratePage(markdown)).resolves.toMatchFileSnapshot(path);
-  },
-);
+test.each([
+  "commands",
+  "compatibility",
+  "configuration",
+  "differences",
+  "envoy-differences",
+  "http-api",
+  "limits",
+  "metrics",
+])("docs/%s.md matches the code", async (page) => {
+  const path = `../docs/${page}.md`;
+  const markdown = readFileSync(new URL(path, import.meta.url), "utf8");
+  await expect(regeneratePage(markdown)).resolves.toMatchFileSnapshot(path);
+});
 
 test("src/README.md describes all source files", async () => {
   await expect(sourceIndex()).toMatchFileSnapshot("../src/README.md");

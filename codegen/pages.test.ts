@@ -19,7 +19,8 @@ const PAGE_BYTES_MAX = 12_000;
 /** Generated as a whole. */
 const SOURCE_INDEX = "src/README.md";
 /** Only the parts of these pages that are not generated count toward their size. */
-const GENERATED_REFERENCE = /^docs\/(commands|compatibility|configuration|http-api|metrics)\.md$/;
+const GENERATED_REFERENCE =
+  /^docs\/(commands|compatibility|configuration|(envoy-)?differences|http-api|metrics)\.md$/;
 const SOURCE_FOLDERS = "bench client codegen docs examples interop packaging scripts sim src ui";
 
 const root = fileURLToPath(new URL("..", import.meta.url));

@@ -17,7 +17,6 @@ import {
   valuesOf,
   type FieldSchema,
 } from "../src/model/index.ts";
-import { CONSUL_DIFFERENCES } from "./consul-differences.ts";
 import {
   COMMANDS,
   CONFIG_ENTRIES,
@@ -28,6 +27,7 @@ import {
   type Versions,
 } from "./consul-features.ts";
 import { markdownTable } from "./markdown-table.ts";
+import { apiDifferences } from "./reference-differences.ts";
 
 /** Why endpoints, flags and fields are missing, by the beginning of their name. The first match counts. */
 const REASONS: readonly (readonly [start: string, reason: string])[] = [
@@ -49,10 +49,9 @@ export async function compatibilityReference(): Promise<string> {
 }
 
 function differences(): string {
-  const rows = CONSUL_DIFFERENCES.map(({ difference, reason }) => [difference, reason]);
   const intro =
     "Tests compare both programs: each endpoint with each parameter, and each field of the newest Go client. Only these results differ:";
-  return `## Differences from Consul 1.16.4\n\n${intro}\n\n${markdownTable(["Difference", "Reason"], rows)}`;
+  return `## Differences from Consul 1.16.4\n\n${intro}\n\n${apiDifferences()}`;
 }
 
 const KEYS_NOTE =

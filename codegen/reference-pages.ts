@@ -13,6 +13,12 @@ import { apiReference } from "./reference-api.ts";
 import { commandReference } from "./reference-commands.ts";
 import { compatibilityReference } from "./reference-compatibility.ts";
 import { configurationReference } from "./reference-configuration.ts";
+import {
+  differencesReference,
+  envoyDifferences,
+  findingsReference,
+  limitDetectors,
+} from "./reference-differences.ts";
 
 const metricsReference = (): string =>
   markdownTable(
@@ -45,6 +51,10 @@ const GENERATORS: Readonly<Record<string, () => string | Promise<string>>> = {
   commands: commandReference,
   compatibility: compatibilityReference,
   configuration: configurationReference,
+  differences: differencesReference,
+  "envoy-differences": envoyDifferences,
+  findings: findingsReference,
+  "limit-detectors": limitDetectors,
   limits: limitsReference,
   metrics: metricsReference,
 };

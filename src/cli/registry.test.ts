@@ -102,7 +102,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "operator raft remove-peer": `${client} ${server} address id`,
   "operator raft transfer-leader": `${client} ${server} id`,
   "operator usage instances": `${client} ${server} all-datacenters billable connect`,
-  "migrate check": `${client} format snapshot`,
+  "migrate check": `${client} accept format snapshot`,
   "operator verify": `${client} datacenter`,
   "peering delete": `${client} name partition`,
   "peering establish": `${client} meta name partition peering-token`,

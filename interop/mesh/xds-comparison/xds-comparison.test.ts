@@ -95,29 +95,9 @@ test("proxies get the recorded resources of Consul 1.16", async () => {
       await waitUntilEqual(mesh, () => observation, ours, used);
     }
   }
-  expect(DIFFERENCES.filter((row) => !used.has(row)).map(({ subject }) => subject)).toEqual([]);
+  expect(DIFFERENCES.filter((row) => !used.has(row)).map(({ id }) => id)).toEqual([]);
 });
 
-test("docs/envoy-differences.md shows the list, which has at most 25 rows", async () => {
+test("the list has at most 25 rows", () => {
   expect(DIFFERENCES.length).toBeLessThanOrEqual(25);
-  const rows = DIFFERENCES.map(({ subject, consul, rollcall, reason, finding = "" }) =>
-    `| ${[subject, consul, rollcall, reason, finding].join(" | ")} |`.replace("|  |", "| |"),
-  );
-  const page = `# Differences in Envoy's configuration
-
-<!-- Generated from interop/mesh/xds-comparison/differences.ts: run xds-comparison.test.ts beside it with -u. -->
-
-Envoy gets the same listeners, routes, clusters, endpoints and bootstrap file as from Consul 1.16.4, with the same names for statistics.
-A test gives both programs random registrations and config entries, and accepts only the differences below.
-Of its 1,000 meshes, one shows another: if a rule of an API gateway and a split of its service add the same header, Rollcall adds only the value of the rule.
-The test does not compare the contents of certificates, or the resources of a proxy to which Consul sends nothing (6 in 100).
-
-With a row that has a finding, Envoy can pass traffic that it refuses with Consul. [\`migrate check\`](moving-from-consul.md) then names your settings
-under \`mesh-traffic\`. Traffic that fails with Consul because of a missing or faulty resource can pass without a finding.
-
-| | Consul | Rollcall | Reason | Finding |
-| --- | --- | --- | --- | --- |
-${rows.join("\n")}
-`;
-  await expect(page).toMatchFileSnapshot("../../../docs/envoy-differences.md");
 });

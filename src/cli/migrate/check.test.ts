@@ -1,98 +1,24 @@
-/** `migrate check` with the responses of a cluster of Consul 1.16.4 that has ACLs, three servers and a client, and with its snapshots. */
-import { readFileSync } from "node:fs";
+/** The steps, the output and the errors of `migrate check`. differences/table.test.ts has its findings. */
 import { buffer } from "node:stream/consumers";
 import { describe, expect, test } from "vitest";
-import { CONFIG_ENTRY_REQUEST, type OpaqueRecord } from "../../model/index.ts";
-import { any, codecOf, type AnyValue } from "../../msgpack/index.ts";
-import { readArchive, writeArchive } from "../../server/snapshot/index.ts";
+import { writeArchive } from "../../server/snapshot/index.ts";
 import { runScripted, type ScriptedResult } from "../testkit.ts";
-import type { Report } from "./report.ts";
-
-type Row = Readonly<Record<string, unknown>>;
-interface Member {
-  readonly Name: string;
-  readonly Tags: Row;
-}
-const read = (path: string): Buffer => readFileSync(new URL(path, import.meta.url));
-const recorded = JSON.parse(read("testdata/consul-1.16.json").toString()) as Record<
-  "snapshot" | "snapshotDenied" | "operatorDenied",
-  string
-> &
-  Record<"health" | "healthWithFailedServer" | "peers", { readonly Servers: readonly Row[] }> & {
-    readonly members: readonly Member[];
-  };
-const SNAPSHOT = Buffer.from(recorded.snapshot, "base64");
-const meta = await readArchive([SNAPSHOT], { write: async () => {} });
-const parts: Uint8Array[] = [];
-await readArchive([SNAPSHOT], { write: async (part) => void parts.push(Uint8Array.from(part)) });
-
-/** Returns the recorded snapshot with further records. */
-function snapshotWith(...records: readonly Uint8Array[]): Promise<Buffer> {
-  const state = Buffer.concat([...parts, ...records]);
-  return buffer(writeArchive({ meta: { ...meta, Size: state.length }, state: [state], nowMs: 0 }));
-}
-const record = (type: number, value: AnyValue): Uint8Array =>
-  Buffer.concat([Uint8Array.of(type), codecOf(any).encode(value)]);
-const entry = (Entry: OpaqueRecord): Uint8Array =>
-  Buffer.concat([Uint8Array.of(22), CONFIG_ENTRY_REQUEST.encode({ Entry })]);
-const proxyOnClient = (Service: OpaqueRecord): Uint8Array =>
-  record(0, { Node: "c1", Service: { ID: "p", Service: "p", Kind: "connect-proxy", ...Service } });
-
-interface Changes {
-  readonly args?: readonly string[];
-  readonly files?: Readonly<Record<string, string>>;
-  readonly snapshot?: Buffer;
-  /** Further tags, by name of member. */
-  readonly tags?: Readonly<Record<string, Row>>;
-  /** Further fields of the peers. */
-  readonly peers?: Readonly<Record<string, Row>>;
-  /** Servers that have left. */
-  readonly left?: readonly string[];
-  readonly health?: { readonly status: number; readonly body: string };
-  readonly members?: readonly Member[];
-  readonly datacenters?: readonly string[];
-}
-const ok = (json: unknown) => ({ status: 200, body: JSON.stringify(json) });
-
-function check({
-  args = [],
-  files = {},
-  snapshot = SNAPSHOT,
-  left = [],
-  ...changes
-}: Changes): Promise<ScriptedResult> {
-  const Servers = recorded.peers.Servers.filter(({ Node }) => !left.includes(Node as string)).map(
-    (peer) => ({ ...peer, ...changes.peers?.[peer["Node"] as string] }),
-  );
-  const members = (changes.members ?? recorded.members).map((member) => ({
-    ...member,
-    ...(left.includes(member.Name) && { Status: 3 }),
-    Tags: { ...member.Tags, ...changes.tags?.["*"], ...changes.tags?.[member.Name] },
-  }));
-  const responses = [
-    { status: 200, body: snapshot.toString("latin1") },
-    changes.health ?? ok(recorded.health),
-    ok({ Servers }),
-    ok(members),
-    ok(changes.datacenters ?? ["dc1"]),
-  ];
-  return runScripted({ args: ["migrate", "check", ...args], files, responses });
-}
-
-async function reportOf(changes: Changes): Promise<Report> {
-  const { stdout, stderr, exitCode } = await check({
-    ...changes,
-    args: ["-format=json", ...(changes.args ?? [])],
-  });
-  expect(stderr).toBe("");
-  const report = JSON.parse(stdout) as Report;
-  expect(exitCode).toBe(report.Ready ? 0 : 2);
-  return report;
-}
-const summaryOf = ({ Findings }: Report): string[] =>
-  Findings.map(({ Severity, ID, Subjects }) => `${Severity} ${ID}: ${Subjects.join("; ")}`);
-
-const ROLLCALL = { rollcall: "1.0.0" };
+import {
+  check,
+  config,
+  entry,
+  meta,
+  ok,
+  read,
+  record,
+  recorded,
+  reportOf,
+  ROLLCALL,
+  SNAPSHOT,
+  snapshotWith,
+  summaryOf,
+  type Row,
+} from "./testkit.ts";
 
 test("prints the steps for a cluster that can move, and sends only reads", async () => {
   const { exitCode, stdout, requests } = await check({});
@@ -106,11 +32,18 @@ test("prints the steps for a cluster that can move, and sends only reads", async
       1. Check the configuration of each kind of agent:
          "rollcall migrate check /etc/consul.d".
       2. Save a backup: "consul snapshot save before.snap".
-      3. Replace s2, then s3, then s1: run "consul leave" there, move the folder
-         "raft" out of its data directory, and start "rollcall agent" with the same
-         arguments. Repeat this check before each server.
+      3. Replace s2, then s3, then s1: stop Consul with SIGTERM, and start
+         "rollcall agent" with the same arguments and data directory. It imports the
+         data. Repeat this check before each server.
       4. Replace the clients: stop Consul with SIGKILL, so that it does not leave,
          and start "rollcall agent" at once with the same arguments.
+
+    Not checked:
+      * The configuration of agents. Pass the files of each kind of agent.
+      * The memory of the servers, whose storage quota must exceed 1 MB. Run the
+        check on the smallest server, with its configuration.
+      * Differences that depend on clients, load or outages. docs/differences.md
+        lists them.
 
     Nothing blocks the move. The next server is s2.
     "
@@ -134,14 +67,14 @@ test("names the next server, the leader last, until the move is complete", async
   );
 });
 
-test("moves a single server with a snapshot", async () => {
+test("moves a single server in place", async () => {
   const { Ready, Steps } = await reportOf({
     left: ["s2", "s3"],
     tags: { s1: { expect: undefined, bootstrap: "1" } },
   });
   expect([Ready, Steps.join()]).toEqual([
     true,
-    expect.stringContaining("rollcall snapshot restore"),
+    expect.stringContaining("Requests fail until it has started"),
   ]);
 });
 
@@ -150,144 +83,41 @@ test("explains the way back to Consul 1.8", async () => {
   expect(Steps.join()).toContain('api_compatibility = "1.8"');
 });
 
-const unhealthy = { status: 429, body: JSON.stringify(recorded.healthWithFailedServer) };
-const config = (hcl: string): Changes => ({ args: ["/etc/a.hcl"], files: { "/etc/a.hcl": hcl } });
+test("accepts added access only for the named finding", async () => {
+  const intentions = { Kind: "service-intentions", Name: "vault" };
+  const snapshot = await snapshotWith(
+    entry({ ...intentions, Sources: [{ Name: "Web", Action: "allow" }] }),
+  );
+  const reports = [
+    await reportOf({ snapshot, args: ["-accept=wildcards"] }),
+    await reportOf({ snapshot, args: ["-accept=intention-case"] }),
+  ];
+  expect(reports.flatMap(summaryOf)).toEqual([
+    "blocker intention-case: web => vault (intention of Web)",
+    "difference intention-case: web => vault (intention of Web)",
+  ]);
+  expect(await check({ args: ["-accept=enterprise"] })).toMatchObject({
+    exitCode: 1,
+    stderr: "Not a finding about added access: enterprise\n",
+  });
+});
 
-const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[] = [
-  [{ health: unhealthy }, "wait servers-not-ready: s3"],
-  [{ peers: { s2: { Voter: false } } }, "wait servers-not-ready: s2"],
-  [{ peers: { s2: { ID: "old" } } }, "wait servers-not-ready: 127.0.0.12:8300; s2"],
-  [{ left: ["s2"] }, "wait servers-missing: 2 of 3 servers"],
-  [{ left: ["s2", "s3"] }, "wait servers-missing: 1 of 3 servers"],
-  [{ tags: { s1: { expect: "5" } } }, "wait servers-missing: 3 of 5 servers"],
-  [{ tags: { c1: { build: "1.7.4:" } } }, "blocker version: Consul 1.7.4"],
-  [{ tags: { c1: { build: "2.0.0:" } } }, "blocker version: Consul 2.0.0"],
-  [{ tags: { s1: { build: "1.16.4+ent:" }, s2: { ft_ns: "1" } } }, "blocker enterprise: s1; s2"],
-  [{ tags: { s1: { bootstrap: "1" } } }, "blocker bootstrap: s1"],
-  [{ tags: { "*": { build: "1.22.1:" } } }, "difference untested-version: Consul 1.22.1"],
-  [
-    { tags: { "*": { build: "1.15.2:" } } },
-    "difference untested-version: Consul 1.15.2",
-    "difference no-way-back: Consul 1.15.2",
-  ],
-  [{ tags: { s1: { build: "1.8.7:" }, s2: ROLLCALL } }, "difference way-back-to-1.8: s2"],
-  [{ datacenters: ["dc1", "dc2"] }, "difference datacenters: dc2"],
-  [config("server = true bootstrap_expect = 3")],
-  [config("server = true read_replica = true")],
-  [{ tags: { s2: { nonvoter: "1" } } }, "blocker read-replicas: s2"],
-  [
-    { tags: { s2: { ...ROLLCALL, read_replica: "1" } }, peers: { s2: { Voter: false } } },
-    "wait servers-missing: 2 of 3 servers",
-  ],
-  [
-    config('log_level = "loud"'),
-    expect.stringMatching(/^blocker config-errors: Invalid log level/) as string,
-  ],
-  [
-    config('experiments = ["v2"]'),
-    expect.stringMatching(/^difference config-warnings: config key "experiments"/) as string,
-  ],
-  [Buffer.concat([record(44, {}), record(64, {})]), "blocker unknown-records: Census; Unknown(64)"],
-  [record(2, { Key: true }), expect.stringMatching(/^blocker snapshot: /) as string],
-  [record(42, Uint8Array.of(0x1a, 0)), "blocker resources: 1 resource"],
-  [entry({ Kind: "inference-gateway", Name: "a" }), "blocker unknown-entries: inference-gateway a"],
-  [
-    entry({ Kind: "service-defaults", Name: "a", Later: 1n }),
-    "blocker mesh-settings: service-defaults a Later (a field of a later version of Consul)",
-  ],
-  [
-    entry({ Kind: "service-defaults", Name: "a", EnvoyExtensions: [{ Name: "builtin/lua" }] }),
-    "blocker mesh-settings: service-defaults a missing Script value",
-    "difference mesh-write: service-defaults a (EnvoyExtensions)",
-  ],
-  [
-    proxyOnClient({ Proxy: { Config: { envoy_local_cluster_json: "{}" } } }),
-    "difference envoy: 1 proxy",
-    "difference mesh-write: p on c1 (envoy_*_json)",
-  ],
-  [
-    Buffer.concat([
-      entry({ Kind: "proxy-defaults", Name: "global", Config: { envoy_tracing_json: "{}" } }),
-      entry({ Kind: "mesh", Name: "mesh", Peering: { PeerThroughMeshGateways: true } }),
-      proxyOnClient({ Kind: "mesh-gateway", Proxy: { Config: { envoy_tracing_json: "{}" } } }),
-    ]),
-    "difference envoy: 1 proxy",
-    "difference mesh-write: p on c1 (mesh-gateway)",
-  ],
-  [
-    entry({
-      Kind: "service-router",
-      Name: "a",
-      Routes: [{ Match: { HTTP: { PathRegex: "(" } } }],
-    }),
-    expect.stringMatching(/^blocker regular-expressions: service-router a: .*PathRegex/) as string,
-    "difference mesh-traffic: service-router a (paths)",
-  ],
-  [
-    entry({ Kind: "service-intentions", Name: "a", JWT: { Providers: [{ Name: "idp" }] } }),
-    "difference jwt: a",
-    "difference mesh-traffic: service-intentions a (JWT)",
-  ],
-  [
-    entry({
-      Kind: "service-intentions",
-      Name: "db",
-      Sources: [{ Name: "web", Permissions: [{ HTTP: { Header: [{ Contains: "ops" }] } }] }],
-    }),
-    "difference later-records: service-intentions db (Contains)",
-    "difference mesh-traffic: service-intentions db (paths)",
-  ],
-  [
-    record(23, { ID: "a", Name: "r", TemplatedPolicies: [{ TemplateName: "builtin/dns" }] }),
-    "difference later-records: role r (TemplatedPolicies)",
-  ],
-  [
-    entry({ Kind: "proxy-defaults", Name: "global", Mode: "transparent" }),
-    "difference mesh-traffic: proxy-defaults global (transparent proxies)",
-  ],
-  [
-    record(17, { SecretID: "s", Bound: "x", Empty: "" }),
-    "blocker unknown-restrictions: ACLToken: Bound",
-  ],
-  [
-    record(0, { Node: "n", Service: { ID: "a", Service: "a", Later: true } }),
-    "difference unknown-fields: Register: Later",
-  ],
-  [record(15, { Provider: "aws-pca" }), "blocker ca-provider: provider aws-pca"],
-  [
-    record(15, { Provider: "vault", Config: { auth_method: { type: "alicloud" } } }),
-    "blocker vault-login: alicloud",
-  ],
-  [
-    record(15, { Provider: "vault", Config: { AuthMethod: { Type: "jwt" } } }),
-    "difference vault-credentials: jwt",
-  ],
-  [record(27, { Name: "m", Type: "aws-iam" }), "blocker auth-methods: m (aws-iam)"],
-  [
-    record(19, { ID: "a", Name: "p", Rules: 'key "a" { policy = "all" }' }),
-    expect.stringMatching(/^blocker policies: p: /) as string,
-  ],
-  [record(3, { ID: "a", Node: "s2" }), "difference sessions: s2"],
-  [proxyOnClient({}), "difference envoy: 1 proxy"],
-  [proxyOnClient({ Kind: "api-gateway" }), "difference envoy: 1 proxy"],
-  [
-    proxyOnClient({ Proxy: { Upstreams: [{ DestinationPort: "x" }] } }),
-    "blocker mesh-settings: p on c1 (DestinationPort)",
-    "difference envoy: 1 proxy",
-  ],
-];
-
-test.each(CASES.map(([given, ...findings]) => ({ given, findings })))(
-  "reports $findings",
-  async ({ given, findings }) => {
-    const report = await reportOf(
-      given instanceof Uint8Array ? { snapshot: await snapshotWith(given) } : given,
-    );
-    expect(summaryOf(report)).toEqual(findings);
-    const isReady = !summaryOf(report).some((line) => /^(?:blocker|wait)/.test(line));
-    expect([report.Ready, report.NextServer !== ""]).toEqual([isReady, isReady]);
-  },
-);
+test("says which sources it has not read", async () => {
+  const tags = { "*": { build: "2.1.0:" } };
+  const sources = async (changes: Parameters<typeof reportOf>[0]) =>
+    (await reportOf(changes)).Unchecked.map(({ Text }) => /^[^.,]*/.exec(Text)?.[0]);
+  expect(await sources({})).toEqual(["The configuration of agents", "The memory of the servers"]);
+  expect(await sources(config(""))).toEqual(["The memory of the servers"]);
+  const server = config("server = true");
+  expect(await sources({ ...server, tags })).toEqual([]);
+  // The answers of Rollcall, and of an earlier version of Consul.
+  for (const gates of [ok([]), { status: 404, body: "" }])
+    expect(await sources({ ...server, tags, gates })).toEqual(["The feature gates"]);
+  const files = { ...server.files, "a.snap": SNAPSHOT.toString("latin1") };
+  expect(await sources({ files, args: ["-snapshot=a.snap", "/etc/a.hcl"] })).toEqual([
+    "The running cluster",
+  ]);
+});
 
 describe("a snapshot file", () => {
   const run = (bytes: Buffer): Promise<ScriptedResult> =>
@@ -307,7 +137,7 @@ describe("a snapshot file", () => {
   test("with a peering and an API gateway is not blocked", async () => {
     const { stdout } = await run(read("../../server/state/testdata/consul-1.16/peering.snap"));
     expect(stdout).toMatch(
-      /^The snapshot has 193 records\.\n\nGood to know:\n[^*]*\*[^*]* service-defaults billing \(EnvoyExtensions\)\n[^*]*\*[^*]*\(peers\)[^*]*\n\nSteps:.*Nothing blocks the move/s,
+      /^The snapshot has 193 records\.\n\nGood to know:.* service-defaults billing \(EnvoyExtensions\).*\[peer-intentions\].*Nothing blocks the move/s,
     );
   });
 

@@ -1,6 +1,6 @@
 /** `rollcall migrate check`: tells whether and how a datacenter can move from Consul. */
 import { validateStart } from "../../agent/index.ts";
-import { loadConfig } from "../../config/index.ts";
+import { loadConfig, type RuntimeConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags } from "../client-flags.ts";
@@ -12,7 +12,8 @@ import {
   type CommandContext,
 } from "../command.ts";
 import { flag } from "../flags.ts";
-import type { Facts } from "./findings.ts";
+import type { Facts } from "./facts.ts";
+import { isAcceptable } from "./findings.ts";
 import { downloadSnapshot, readCluster } from "./read-cluster.ts";
 import { createReport, formatReport } from "./report.ts";
 import { takeInventory } from "./snapshot-inventory.ts";
@@ -25,7 +26,8 @@ Usage: rollcall migrate check [options] [FILE_OR_DIRECTORY...]
   Reads a running datacenter or a snapshot, and changes nothing. Prints what
   blocks a move from Consul, what will differ, and the steps. During the move,
   it tells whether the next server may stop. The arguments are the configuration
-  files of one agent. With ACLs, use a management token.
+  files of one agent. With ACLs, the token needs acl = "write",
+  operator = "read" and node_prefix "" { policy = "read" }.
 
   Exits with 0 if nothing blocks, with 2 if something does or the servers are
   not ready, and with 1 after an error.
@@ -34,6 +36,12 @@ Usage: rollcall migrate check [options] [FILE_OR_DIRECTORY...]
       $ rollcall migrate check -snapshot=backup.snap`,
   flags: [
     ...clientFlags,
+    flag(
+      "list",
+      "accept",
+      "ID of a finding whose added access you want, so that it does not block. Can be given several times.",
+      { value: "ID" },
+    ),
     flag("text", "format", "Output format: pretty or json. Default: pretty."),
     flag("text", "snapshot", "Snapshot file to read instead of a running datacenter."),
   ],
@@ -41,10 +49,13 @@ Usage: rollcall migrate check [options] [FILE_OR_DIRECTORY...]
     const { flags, stdout } = context;
     const format = flags.text("format") || "pretty";
     if (format !== "pretty" && format !== "json") throw new Failure(`Unknown format: ${format}`);
+    const accepted = flags.list("accept");
+    const unknown = accepted.find((id) => !isAcceptable(id));
+    if (unknown !== undefined) throw new Failure(`Not a finding about added access: ${unknown}`);
     const state = await (flags.has("snapshot")
       ? prefixErrors("Error reading the snapshot", readFile(context))
       : prefixErrors("Error reading the cluster", readDatacenter(context)));
-    const report = createReport({ ...state, config: await checkConfig(context) });
+    const report = createReport({ ...state, config: await checkConfig(context) }, accepted);
     stdout(format === "json" ? `${JSON.stringify(report, undefined, 4)}\n` : formatReport(report));
     return report.Ready ? 0 : 2;
   },
@@ -68,15 +79,20 @@ const USUAL_FLAGS = { data_dir: "/nonexistent", bind_addr: "127.0.0.1" };
 
 async function checkConfig({ args, platform }: CommandContext): Promise<Facts["config"]> {
   if (args.length === 0) return undefined;
+  const { memoryLimitBytes } = platform.host;
+  let settings: RuntimeConfig | undefined;
   try {
     const argv = args.map((path) => `-config-dir=${path}`);
     const { config, warnings } = await loadConfig({ platform, argv, received: USUAL_FLAGS });
+    settings = config;
     await validateStart(platform, config);
     // The warnings about bootstrapping are Consul's too.
-    return { errors: [], warnings: warnings.filter((text) => !/^bootstrap/i.test(text)) };
+    const own = warnings.filter((text) => !/^bootstrap/i.test(text));
+    return { errors: [], warnings: own, settings, memoryLimitBytes };
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     const listed = [...error.message.matchAll(/^\t?\* (.+)$/gm)].map(([, text = ""]) => text);
-    return { errors: listed.length > 0 ? listed : [error.message], warnings: [] };
+    const errors = listed.length > 0 ? listed : [error.message];
+    return { errors, warnings: [], settings, memoryLimitBytes };
   }
 }

@@ -1,8 +1,9 @@
-/** Reads the agents of a datacenter and the state of its servers, with requests that Consul 1.8 to 1.22 and Rollcall answer. */
+/** Reads the agents of a datacenter and the state of its servers, with requests that Consul 1.8 to 2.1 and Rollcall answer. */
 import { refused, RollcallError } from "../../errors/index.ts";
 import {
   bool,
   int,
+  isAtLeast,
   jsonDecoder,
   list,
   map,
@@ -38,6 +39,8 @@ export interface Cluster {
   /** Alive and failed ones, by name. */
   readonly agents: readonly ClusterAgent[];
   readonly servers: readonly ClusterServer[];
+  /** The feature gates of Consul 2.1 that are enabled. Undefined if the agent that was asked does not know them. */
+  readonly enabledGates: readonly string[] | undefined;
 }
 
 const IGNORE = { unknown: "ignore" } as const;
@@ -51,6 +54,8 @@ const decodeHealth = jsonDecoder(
   struct("Health", { Servers: list(struct("Server", { ID: text(), Healthy: bool() })) }),
   IGNORE,
 );
+const GATE = { Name: text(), DesiredEnabled: bool(), EffectiveEnabled: bool() };
+const decodeGates = jsonDecoder(list(struct("FeatureGate", GATE)), IGNORE);
 const decodeNames = jsonDecoder(list(text()), IGNORE);
 
 /** Serf's numbers. */
@@ -126,12 +131,23 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
     }));
   const datacenter = agents[0]?.tags["dc"] ?? "";
   const datacenters = decodeNames(await api.fetch("GET", "/v1/catalog/datacenters")) ?? [];
+  const hasGates = agents.some(({ isServer, version }) => isServer && isAtLeast(version, "2.1.0"));
   return {
+    enabledGates: hasGates ? await readEnabledGates(api) : [],
     datacenter,
     otherDatacenters: datacenters.filter((name) => name !== datacenter),
     agents,
     servers: [...inRaft, ...joining].toSorted(byName),
   };
+}
+
+/** Consul 2.1 lists its disabled gates too. Rollcall lists none, and earlier versions lack the endpoint. */
+async function readEnabledGates(api: ApiClient): Promise<Cluster["enabledGates"]> {
+  const { status, body } = await api.send({ method: "GET", path: "/v1/operator/features" });
+  if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);
+  const gates = status === 200 ? (decodeGates(body) ?? []) : [];
+  if (gates.length === 0) return undefined;
+  return gates.flatMap((one) => (one.DesiredEnabled || one.EffectiveEnabled ? one.Name : []));
 }
 
 export const isReadReplica = ({ tags }: ClusterAgent): boolean =>

@@ -1,13 +1,7 @@
 /** The result of `migrate check`: progress, findings, and the remaining steps. Pure. */
 import { formatTable } from "../table.ts";
-import {
-  findingsOf,
-  isSingleServer,
-  runsConsul18,
-  type Facts,
-  type Finding,
-  type Severity,
-} from "./findings.ts";
+import { isSingleServer, runsConsul18, type Facts } from "./facts.ts";
+import { runDetectors, type Finding, type Severity, type Unchecked } from "./findings.ts";
 import type { Cluster, ClusterAgent } from "./read-cluster.ts";
 
 /** The output of `-format=json`. Without a cluster, the datacenter and the agents are empty. */
@@ -22,6 +16,8 @@ export interface Report {
   /** The number of records in the snapshot. */
   readonly Records: number;
   readonly Findings: readonly Finding[];
+  /** The sources that the check could not read. */
+  readonly Unchecked: readonly Unchecked[];
   readonly Steps: readonly string[];
 }
 
@@ -38,9 +34,9 @@ function programOf(agent: ClusterAgent | undefined): string {
   return agent.isRollcall ? ROLLCALL : `Consul ${agent.version}`;
 }
 
-export function createReport(facts: Facts): Report {
+export function createReport(facts: Facts, accepted: readonly string[]): Report {
   const { cluster, snapshot } = facts;
-  const Findings = findingsOf(facts);
+  const { Findings, Unchecked } = runDetectors(facts, accepted);
   const Ready = Findings.every(({ Severity }) => Severity === "difference");
   const isBlocked = Findings.some(({ Severity }) => Severity === "blocker");
   return {
@@ -55,6 +51,7 @@ export function createReport(facts: Facts): Report {
     NextServer: (Ready && cluster !== undefined ? remainingServers(cluster)[0] : undefined) ?? "",
     Records: [...snapshot.counts.values()].reduce((sum, count) => sum + count, 0),
     Findings,
+    Unchecked,
     Steps: isBlocked ? [] : stepsOf(facts),
   };
 }
@@ -66,8 +63,8 @@ const remainingServers = ({ servers }: Cluster): readonly string[] =>
     .toSorted((a, b) => Number(a.role === "leader") - Number(b.role === "leader"))
     .map(({ name }) => name);
 
-const REPLACE_SERVER =
-  'move the folder "raft" out of its data directory, and start "rollcall agent" with the same arguments';
+const REPLACE =
+  'stop Consul with SIGTERM, and start "rollcall agent" with the same arguments and data directory';
 
 function stepsOf(facts: Facts): readonly string[] {
   const { cluster, config } = facts;
@@ -89,11 +86,11 @@ function stepsOf(facts: Facts): readonly string[] {
     [!hasStarted || (isSingle && hasServers), 'Save a backup: "consul snapshot save before.snap".'],
     [
       hasServers && isSingle,
-      `Stop ${servers?.[0] ?? "the server"}, ${REPLACE_SERVER}. Then run "rollcall snapshot restore before.snap"; with ACLs and no initial management token, use that of "rollcall acl bootstrap". Later writes are lost; to avoid that, add two servers first.`,
+      `Replace ${servers?.[0] ?? "the server"}: ${REPLACE}. It imports the data. Requests fail until it has started.`,
     ],
     [
       hasServers && !isSingle,
-      `Replace ${servers?.join(", then ") ?? "the servers, one at a time"}: run "consul leave" there, ${REPLACE_SERVER}. Repeat this check before each server.`,
+      `Replace ${servers?.join(", then ") ?? "the servers, one at a time"}: ${REPLACE}. It imports the data. Repeat this check before each server.`,
     ],
     [
       remaining?.some(({ isServer }) => !isServer) !== false,
@@ -108,6 +105,8 @@ const TITLES: Readonly<Record<Severity, string>> = {
   wait: "Not ready for the next server",
   difference: "Good to know",
 };
+const UNDETECTABLE =
+  "Differences that depend on clients, load or outages. docs/differences.md lists them.";
 const SHOWN_SUBJECTS = 10;
 const COLUMNS = 80;
 
@@ -121,6 +120,8 @@ export function formatReport(report: Report): string {
   if (Steps.length > 0) {
     sections.push(["Steps:", ...Steps.map((step, at) => wrap(`  ${at + 1}. `, step))].join("\n"));
   }
+  const unchecked = [...report.Unchecked.map(({ Text }) => Text), UNDETECTABLE];
+  sections.push(["Not checked:", ...unchecked.map((text) => wrap("  * ", text))].join("\n"));
   return `${[...sections, conclusionOf(report)].join("\n\n")}\n`;
 }
 
@@ -135,13 +136,13 @@ function formatProgress({ Datacenter, Servers, Clients, Records }: Report): stri
   return `${head}\n${formatTable(rows).replaceAll(/^/gm, "  ")}`;
 }
 
-function formatFinding({ Text, Subjects }: Finding): readonly string[] {
+function formatFinding({ ID, Text, Subjects }: Finding): readonly string[] {
   const more = Subjects.length - SHOWN_SUBJECTS;
   const shown = [
     ...Subjects.slice(0, SHOWN_SUBJECTS),
     ...(more > 0 ? [`and ${more} more, which -format=json lists`] : []),
   ];
-  return [wrap("  * ", Text), ...shown.map((subject) => wrap("      ", subject))];
+  return [wrap("  * ", `${Text} [${ID}]`), ...shown.map((subject) => wrap("      ", subject))];
 }
 
 function conclusionOf({ Ready, NextServer, Findings, Steps }: Report): string {

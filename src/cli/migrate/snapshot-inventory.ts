@@ -11,7 +11,6 @@ import {
   CaRoot,
   CONFIG_ENTRY_REQUEST,
   DirEntry,
-  entryOfRecord,
   isConfigEntryKind,
   msgpackCodec,
   oncePer,
@@ -20,51 +19,54 @@ import {
   reportingUnknownFields,
   Session,
   unknownFieldsOf,
-  type ConfigEntry,
   type NodeService,
   type OpaqueRecord,
   type Static,
   type TSchema,
 } from "../../model/index.ts";
-import { MsgpackReader } from "../../msgpack/index.ts";
+import { any, codecOf as codecOfType, MsgpackReader } from "../../msgpack/index.ts";
 import { decodeArchive, readArchive } from "../../server/snapshot/index.ts";
 import {
   decodeSnapshot,
   entriesAfterConsul116,
   keysWithTtl,
-  ReadView,
   recordsWithTemplatedPolicies,
   snapshotRecords,
+  Store,
+  type ReadView,
   type SnapshotRecord,
 } from "../../server/state/index.ts";
 import { versionIn } from "./read-cluster.ts";
 
 export class SnapshotInventory {
-  /** Numbers of records, by Consul's name of their type. */
+  /** As a server loads it, without the records of unknown types. Empty if that fails. */
+  state: ReadView = new Store().view();
+  /** The estimated memory of the state, which counts for the storage quota. */
+  sizeBytes = 0;
+  /** Numbers and sizes of records, by Consul's name of their type. */
   readonly counts = new Map<string, number>();
-  readonly unknownTypes = new Set<string>();
+  readonly bytes = new Map<string, number>();
+  /** By the number of the type, with the names of the fields. */
+  readonly unknownTypes = new Map<number, { count: number; readonly fields: Set<string> }>();
   /** The kind and name of entries whose kind is unknown. */
   readonly unknownEntries: string[] = [];
   /** Unknown fields that have a value, as `ACLToken: Name`. Config entries know their own. */
   readonly unknownFields = new Set<string>();
   /** Errors of the decoder, except those for unknown types. */
   readonly faults = new Set<string>();
-  readonly entries: ConfigEntry[] = [];
   /** Proxies and gateways, without those of peers. */
   readonly proxies: { readonly node: string; readonly service: NodeService }[] = [];
-  /** The names of the other services, without those of peers. */
-  readonly serviceNames = new Set<string>();
   /** Whether the agent of a node is alive. A node without an agent has no entry. */
   readonly agents = new Map<string, boolean>();
   /** The versions of Consul that the servers report. */
   readonly serverVersions = new Set<string>();
   readonly serverNames = new Set<string>();
-  readonly sessionNodes = new Set<string>();
-  readonly policies: AclPolicy[] = [];
-  readonly authMethods: AclAuthMethod[] = [];
+
   /** The records for which a leader refuses a server of Consul 1.16. */
-  laterRecords: readonly string[] = [];
-  ca: Pick<CaConfiguration, "Provider" | "Config"> = { Provider: "consul", Config: null };
+  get laterRecords(): readonly string[] {
+    const finders = [entriesAfterConsul116, recordsWithTemplatedPolicies, keysWithTtl];
+    return finders.flatMap((find) => find(this.state));
+  }
 }
 
 /** @throws {RollcallError} if the archive is incomplete or a checksum is wrong */
@@ -82,12 +84,13 @@ export async function takeInventory(archive: Uint8Array): Promise<SnapshotInvent
   // The archive's buffer can change after a write.
   const write = async (slice: Uint8Array): Promise<void> => records.push(Uint8Array.from(slice));
   await readArchive([archive], { write }).then(records.end).catch(addFault);
-  // A server does the same.
-  if (inventory.unknownTypes.size > 0) return inventory;
   try {
-    const view = new ReadView((await decodeArchive([archive], decodeSnapshot)).content.tables);
-    const finders = [entriesAfterConsul116, recordsWithTemplatedPolicies, keysWithTtl];
-    inventory.laterRecords = finders.flatMap((find) => find(view));
+    const store = new Store();
+    const decode = (slices: AsyncIterable<Uint8Array>) =>
+      decodeSnapshot(slices, { skipsType: () => true });
+    store.restore((await decodeArchive([archive], decode)).content);
+    inventory.state = store.view();
+    inventory.sizeBytes = store.sizeBytes;
   } catch (error) {
     addFault(error);
   }
@@ -103,12 +106,17 @@ const OTHER_SCHEMAS: Readonly<Record<string, TSchema>> = {
   ACLToken: AclToken,
   ACLRole: AclRole,
   ACLBindingRule: AclBindingRule,
+  ACLPolicy: AclPolicy,
+  ACLAuthMethod: AclAuthMethod,
+  ConnectCAConfig: CaConfiguration,
+  Session,
 };
 const codecOf = oncePer((schema: TSchema) => msgpackCodec(reportingUnknownFields(schema)));
 
 function addRecord(inventory: SnapshotInventory, record: SnapshotRecord): void {
   const { type } = record;
   inventory.counts.set(type, (inventory.counts.get(type) ?? 0) + 1);
+  inventory.bytes.set(type, (inventory.bytes.get(type) ?? 0) + record.sizeBytes);
   // Valid records can have any number of elements.
   const from = new MsgpackReader(record.body, 0, Infinity);
   const read = <T extends TSchema>(schema: T): Static<T> => {
@@ -117,26 +125,32 @@ function addRecord(inventory: SnapshotInventory, record: SnapshotRecord): void {
     return value;
   };
   const other = OTHER_SCHEMAS[type];
-  if (!record.isKnown) inventory.unknownTypes.add(type);
+  if (!record.isKnown) addUnknownRecord(inventory, record.code, from);
   else if (other !== undefined) read(other);
   else if (type === "Register") addRegistration(inventory, read(RegisterRequest));
-  else if (type === "Session") inventory.sessionNodes.add(read(Session).Node);
-  else if (type === "ACLPolicy") inventory.policies.push(read(AclPolicy));
-  else if (type === "ACLAuthMethod") inventory.authMethods.push(read(AclAuthMethod));
-  else if (type === "ConnectCAConfig") inventory.ca = read(CaConfiguration);
   else if (type === "ConfigEntry") {
     const entry = CONFIG_ENTRY_REQUEST.read(from)["Entry"] as OpaqueRecord &
       Record<"Kind" | "Name", string>;
-    if (isConfigEntryKind(entry.Kind)) inventory.entries.push(entryOfRecord(entry));
-    else inventory.unknownEntries.push(`${entry.Kind} ${entry.Name}`);
+    if (!isConfigEntryKind(entry.Kind))
+      inventory.unknownEntries.push(`${entry.Kind} ${entry.Name}`);
   }
+}
+
+function addUnknownRecord(inventory: SnapshotInventory, code: number, from: MsgpackReader): void {
+  const known = inventory.unknownTypes.get(code) ?? { count: 0, fields: new Set() };
+  inventory.unknownTypes.set(code, known);
+  known.count += 1;
+  const value = codecOfType(any).read(from);
+  const isStruct = typeof value === "object" && value !== null && !("length" in value);
+  // The keys of a map can be data. Fields of Go's structs start with a capital.
+  for (const name of isStruct ? Object.keys(value) : [])
+    if (/^[A-Z][A-Za-z\d]{0,63}$/.test(name)) known.fields.add(name);
 }
 
 function addRegistration(inventory: SnapshotInventory, request: RegisterRequest): void {
   const { Node: node, Service: service, Check, PeerName } = request;
   if (PeerName) return;
   if (service !== null && service.Kind !== "") inventory.proxies.push({ node, service });
-  if (service?.Kind === "") inventory.serviceNames.add(service.Service);
   if (service?.ID === "consul") inventory.serverNames.add(node);
   const version = service?.ID === "consul" ? service.Meta?.["version"] : undefined;
   if (version !== undefined) inventory.serverVersions.add(versionIn(version));

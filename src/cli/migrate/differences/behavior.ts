@@ -1,0 +1,322 @@
+/** The differences in the HTTP API, in DNS, for names in two spellings, and in agents. */
+import { parseIp } from "../../../go/index.ts";
+import type { ServiceRecord } from "../../../server/state/index.ts";
+import { ofConfig, type Facts } from "../facts.ts";
+import { BY_LATER_WRITES, BY_OUTAGES, BY_REQUESTS, EVERYWHERE, type Rows } from "./row.ts";
+
+/** Names the services whose instances match. */
+const services =
+  (matches: (instances: readonly ServiceRecord[], facts: Facts) => boolean) =>
+  (facts: Facts): string[] => {
+    const { state } = facts.snapshot;
+    return state.serviceNames().filter((name) => matches(state.instances(name), facts));
+  };
+
+export function hasHostName({ Node, Service }: ServiceRecord, { snapshot }: Facts): boolean {
+  const address = Service.Address || snapshot.state.node(Node)?.Address || "";
+  return address !== "" && parseIp(address) === undefined;
+}
+
+const portNamesOf = ({ Service }: ServiceRecord): string =>
+  (Service.Ports ?? [])
+    .map(({ Name }) => Name)
+    .toSorted()
+    .join();
+
+const CONNECTIONS_PER_AGENT = 4;
+
+/** Names the addresses with more agents than the limit of connections allows. */
+const crowdedAddresses = ofConfig(({ server, limits }, { snapshot }) => {
+  const counts = new Map<string, number>();
+  for (const name of server && limits.rpcMaxConnsPerClient > 0 ? snapshot.agents.keys() : []) {
+    const address = snapshot.state.node(name)?.Address ?? "";
+    counts.set(address, (counts.get(address) ?? 0) + 1);
+  }
+  return [...counts].flatMap(([address, count]) =>
+    CONNECTIONS_PER_AGENT * count > limits.rpcMaxConnsPerClient
+      ? `${count} agents at ${address}`
+      : [],
+  );
+});
+
+export const HTTP_API: Rows = {
+  "service-list-wakes": {
+    subject: "Blocking queries of `/v1/catalog/services`",
+    consul: "return at every change of a service",
+    rollcall: "return when a name, kind or tag changes",
+    reason: "The result has not changed otherwise",
+    noDetector: BY_REQUESTS,
+  },
+  "removed-node": {
+    subject: "A blocking query on a node that is removed",
+    consul: "returns after its wait time",
+    rollcall: "returns immediately",
+    reason: "The result has changed",
+    noDetector: BY_REQUESTS,
+  },
+  "catalog-index": {
+    subject: "`X-Consul-Index` of the catalog, also between the servers of a mixed cluster",
+    consul: "rises for lists of nodes when a service changes",
+    rollcall:
+      "rises for the old name of a renamed instance, and for lists of checks when an unchanged check is written",
+    reason: "An index must rise when its result changes",
+    noDetector: BY_REQUESTS,
+  },
+  "connect-tag": {
+    subject: "`?tag` for `/v1/health/connect`",
+    consul: "applies only to blocking and cached queries",
+    rollcall: "applies to all queries",
+    reason: "A parameter that selects records must apply",
+    noDetector: BY_REQUESTS,
+  },
+  "acquire-text": {
+    subject: "`?acquire=` with a session ID that is not a UUID",
+    consul: "1.8 has an error text of its own",
+    rollcall: "has the text of Consul 1.16 in all modes",
+    reason: "Clients do not depend on this text",
+    noDetector: BY_REQUESTS,
+  },
+  "follower-reads": {
+    subject: "Default and consistent reads",
+    consul: "are answered by the leader",
+    rollcall:
+      "are answered by [each server](servers.md#consistency-of-reads), with the same guarantees",
+    reason: "Reads scale with the servers",
+    noDetector: "Clients get the same results",
+  },
+  "stale-reads": {
+    subject: "`?stale` reads from a server that restarted without a quorum",
+    consul: "fail after 7 s",
+    rollcall: "return the state from before the leader was lost",
+    reason: "Discovery continues in an outage",
+    noDetector: BY_OUTAGES,
+  },
+  "first-join": {
+    subject: "Requests to a client agent during its first join",
+    consul: "fail with `No known Consul servers`",
+    rollcall: "wait for the join, at most for `rpc_hold_timeout`",
+    reason: "Programs start together with their agent",
+    noDetector: BY_REQUESTS,
+  },
+  "ports-and-port": {
+    subject: "Registration of a service with `Ports` and `Port`",
+    consul: "refused",
+    rollcall: "accepted if `Port` is the default port, as in responses",
+    reason: "A response can be written back",
+    noDetector: BY_REQUESTS,
+  },
+  "lock-delay": {
+    subject: "A transaction that ends a session and then acquires its lock",
+    consul: "acquires the lock at once",
+    rollcall: "refused, because of the lock delay",
+    reason: "The old holder may still run",
+    noDetector: BY_REQUESTS,
+  },
+  "blocked-keys": {
+    subject: "`http_config.block_endpoints` with a key, such as `/v1/kv/secret`",
+    consul: "blocks reads of this key",
+    rollcall: "also blocks lists of keys, transactions, watches and snapshots that contain it",
+    reason: "The setting is a restriction",
+    difference: [
+      "These entries of http_config.block_endpoints also block lists of keys, transactions, watches and snapshots.",
+      ofConfig(({ http }) => http.blockEndpoints.filter((path) => path.startsWith("/v1/kv"))),
+    ],
+  },
+  "web-pages": {
+    subject: "Requests from web pages, and other host names for a loopback address",
+    consul: "accepted",
+    rollcall: "[refused](#requests-from-web-pages), except for those that `http_config` allows",
+    reason: "A malicious page can use the browser of an operator",
+    noDetector: BY_REQUESTS,
+  },
+};
+
+export const DNS: Rows = {
+  "empty-names": {
+    subject:
+      "DNS queries for `service.consul`, `dc1.consul` and other names without records, but with names below them",
+    consul: "NXDOMAIN",
+    rollcall: "NOERROR without records",
+    reason: "After NXDOMAIN, resolvers may deny all names below (RFC 8020)",
+    noDetector: BY_REQUESTS,
+  },
+  "host-names": {
+    subject: "A and AAAA queries for an address that is a host name",
+    consul: "the CNAME, with addresses of the other type too; recursors are asked only for A",
+    rollcall: "the CNAME, with addresses of the requested type",
+    reason: "An answer must fit its question",
+    difference: [
+      "These services have host names as addresses. DNS returns only addresses of the requested type for them.",
+      services((instances, facts) => instances.some((one) => hasHostName(one, facts))),
+    ],
+  },
+  "alt-domain": {
+    subject: "DNS replies that later versions have changed",
+    consul:
+      "unknown addresses cause SERVFAIL without recursors; names are in `domain` after a question in `alt_domain`",
+    rollcall: "as in Consul 1.22: NXDOMAIN; names are in the domain of the question",
+    reason: "Later versions have corrected them",
+    difference: [
+      "Answers to questions in this domain have names in the same domain.",
+      ofConfig(({ dnsAltDomain }) => (dnsAltDomain === "" ? [] : [`alt_domain ${dnsAltDomain}`])),
+    ],
+  },
+  "srv-host-names": {
+    subject: "SRV queries for a service whose instances have names as addresses",
+    consul: "also return the addresses of all these names",
+    rollcall: "return the addresses of at most 32 names",
+    reason: "Each name needs a query to a recursor",
+    difference: [
+      "SRV answers for these services have the addresses of only 32 host names.",
+      services(
+        (instances, facts) => instances.filter((one) => hasHostName(one, facts)).length > 32,
+      ),
+    ],
+  },
+  "named-ports": {
+    subject: "DNS queries for a named port, such as `web.service.admin.port.consul`",
+    consul: "NXDOMAIN if any instance does not have the port",
+    rollcall: "return the instances that have it",
+    reason: "A rollout of a new port must not hide the service",
+    difference: [
+      "The instances of these services have different named ports. DNS returns those that have the requested one.",
+      services((instances) => new Set(instances.map(portNamesOf)).size > 1),
+    ],
+  },
+  "dns-sample": {
+    subject: "Instances from which DNS selects its answers",
+    consul: "all",
+    rollcall: "16,384 random ones on each agent, until the service changes",
+    reason: "It limits the memory of each agent",
+    difference: [
+      "Each agent selects its DNS answers from 16,384 instances of these services.",
+      services(({ length }) => length > 16_384),
+    ],
+  },
+};
+
+export const SPELLINGS: Rows = {
+  "chain-spelling": {
+    subject: "A config entry that breaks a discovery chain which spells its name in another way",
+    consul: "is stored, and later entries of other services are refused",
+    rollcall: "is refused",
+    reason: "The error must name the entry that causes it",
+    noDetector: BY_LATER_WRITES,
+  },
+  "check-spelling": {
+    subject: "An instance whose check spells its ID in another way",
+    consul: "cannot be deregistered",
+    rollcall: "is deregistered",
+    reason: "A deregistration must work",
+    noDetector: BY_LATER_WRITES,
+  },
+  "node-spelling": {
+    subject: "The node of a check or coordinate",
+    consul: "has the spelling of the write",
+    rollcall: "has the spelling of the node",
+    reason: "A node has one name",
+    noDetector: BY_LATER_WRITES,
+  },
+  "gateway-spelling": {
+    subject: "A terminating gateway whose name changes only in case",
+    consul:
+      "is stored. If its services stay the same, servers can later assign different virtual IPs, also among Consul's own",
+    rollcall: "is refused",
+    reason: "Servers must stay equal",
+    noDetector: BY_LATER_WRITES,
+  },
+  "renamed-node": {
+    subject: "A node with an ID whose name changes only in case",
+    consul: "in 1.8, loses its services, and then differs from a Rollcall server",
+    rollcall: "keeps them, as in 1.16",
+    reason: "Later versions have corrected it",
+    noDetector: BY_LATER_WRITES,
+  },
+};
+
+export const AGENTS: Rows = {
+  "check-redirects": {
+    subject: "Redirects of HTTP checks",
+    consul: "followed",
+    rollcall:
+      "not from another host to a loopback address, not to the port of the agent's API, and to another host only with GET and HEAD",
+    reason: "A checked service must not lead the agent to its own API",
+    noDetector: "Only the checked service knows whether it redirects",
+  },
+  systemd: {
+    subject: "systemd units with `Type=notify`",
+    consul: "ready after the first join",
+    rollcall:
+      "ready when the ports are open; [needs Perl, Python or `NotifyAccess=all`](installing.md#systemd-without-a-package)",
+    reason: "A start without servers must not time out",
+    noDetector: "The check does not read units",
+  },
+  "lost-servers": {
+    subject: "A client that has lost all servers",
+    consul: "retries their old addresses",
+    rollcall: "also resolves `retry_join` again, and finds servers with new addresses",
+    reason: "Servers in containers change their addresses",
+    noDetector: BY_OUTAGES,
+  },
+  "lone-server": {
+    subject: "A server with `bootstrap_expect` whose `retry_join` reaches only itself",
+    consul: "stops joining",
+    rollcall: "keeps joining until it knows another server",
+    reason: "Otherwise the cluster can fail to form",
+    noDetector: "It concerns only new clusters",
+  },
+  "unknown-provider": {
+    subject: "`retry_join` with an unknown provider or argument",
+    consul: "logged at each attempt, or ignored",
+    rollcall: "the agent does not start",
+    reason: "An agent must not join the wrong machines",
+    detectedBy: "config-errors",
+  },
+  "cloud-providers": {
+    subject: "[`retry_join` with `provider=…`](cloud-auto-join.md)",
+    consul:
+      "also aliyun, linode, packet, scaleway, softlayer, tencentcloud, triton and vsphere; the log contains the arguments with their credentials",
+    rollcall: "also Hetzner Cloud; the log contains no arguments",
+    reason: "Not implemented. Logs must not have secrets",
+    detectedBy: "config-errors",
+  },
+  validate: {
+    subject: "`validate`",
+    consul: "accepts some checks, watches and values with which the agent does not start",
+    rollcall: "refuses them",
+    reason: "It must predict the start",
+    detectedBy: "config-errors",
+  },
+  "rpc-connections": {
+    subject: "RPC connections of an agent to one server",
+    consul: "1",
+    rollcall:
+      "up to 4, for lists of keys and many blocking queries. Raise `limits.rpc_max_conns_per_client` if many agents share an address",
+    reason: "A large reply must not delay others",
+    difference: [
+      "An agent opens up to 4 connections to a server. Raise limits.rpc_max_conns_per_client for these addresses.",
+      crowdedAddresses,
+    ],
+  },
+  metrics: {
+    subject: "Metrics",
+    consul: "also those of Go and BoltDB",
+    rollcall: "[those of this list](metrics.md)",
+    reason: "They describe the program",
+    noDetector: "The check does not know your dashboards and alerts",
+  },
+  "web-ui": {
+    subject: "Web UI",
+    consul: "its own",
+    rollcall: "[another one](web-ui.md), at the same address",
+    reason: "It uses only the public API",
+    noDetector: EVERYWHERE,
+  },
+  trace: {
+    subject: "`/debug/pprof/trace`",
+    consul: "for `go tool trace`",
+    rollcall: "for Chrome's developer tools ([profiles](monitoring.md#profiles))",
+    reason: "It describes the program",
+    noDetector: BY_REQUESTS,
+  },
+};

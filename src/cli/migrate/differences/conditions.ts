@@ -1,0 +1,118 @@
+/** The conditions of a move: the versions, the configuration, and the state of the servers. */
+import { isAtLeast } from "../../../model/index.ts";
+import {
+  agents,
+  expectedServers,
+  isSingleServer,
+  NO_CONFIG,
+  ofCluster,
+  runsConsul18,
+  versionsBetween,
+  votingServers,
+} from "../facts.ts";
+import { isReadReplica } from "../read-cluster.ts";
+import type { Detection, Rows } from "./row.ts";
+
+export const CONDITIONS: Rows<Detection> = {
+  version: {
+    blocker: [
+      "Rollcall works only beside Consul 1.8 to 2.1.",
+      (facts) => [...versionsBetween(facts, "0.0.0", "1.8.0"), ...versionsBetween(facts, "2.2.0")],
+    ],
+  },
+  "untested-version": {
+    difference: [
+      "Only Consul 1.8 and 1.16 were tested. Try the move on a copy of the cluster first.",
+      (facts) => [
+        ...versionsBetween(facts, "1.9.0", "1.16.0"),
+        ...versionsBetween(facts, "1.17.0", "2.2.0"),
+      ],
+    ],
+  },
+  "no-way-back": {
+    difference: [
+      "Rollcall writes the records of Consul 1.16. To keep a way back, upgrade to Consul 1.16 first.",
+      (facts) => versionsBetween(facts, "1.9.0", "1.16.0"),
+    ],
+  },
+  "later-records": {
+    difference: [
+      "Consul 1.16 would lose these parts, so a Rollcall leader adds no such server. Remove them before you go back to it.",
+      ({ snapshot }) => snapshot.laterRecords,
+    ],
+  },
+  "way-back-to-1.8": {
+    difference: [
+      'These servers lack api_compatibility = "1.8". When no server has it or runs Consul 1.8, there is no way back to that version.',
+      agents(
+        ({ isServer, isRollcall, version }, facts) =>
+          isServer && isRollcall && isAtLeast(version, "1.9.0") && runsConsul18(facts),
+      ),
+    ],
+  },
+  "config-errors": {
+    blocker: [
+      "An agent does not start with this configuration.",
+      ({ config }) => config?.errors ?? [NO_CONFIG],
+    ],
+  },
+  "config-warnings": {
+    difference: ["An agent logs these warnings.", ({ config }) => config?.warnings ?? [NO_CONFIG]],
+  },
+  snapshot: {
+    blocker: [
+      "Rollcall cannot load this state, so the other findings are incomplete. Please report it.",
+      ({ snapshot }) => snapshot.faults,
+    ],
+  },
+  "read-replicas": {
+    blocker: [
+      "Consul lets these servers vote despite read_replica. Rollcall would not. Restart them without it, and add read replicas after the move.",
+      agents((agent) => !agent.isRollcall && isReadReplica(agent)),
+    ],
+  },
+  bootstrap: {
+    difference: [
+      "These servers form a new cluster if they ever start without their data, as on the way back. Remove bootstrap or bootstrap_expect = 1.",
+      agents(
+        ({ tags }, { cluster }) =>
+          tags["bootstrap"] === "1" && cluster !== undefined && votingServers(cluster).length > 1,
+      ),
+    ],
+  },
+  "servers-not-ready": {
+    wait: [
+      "These servers are not healthy voters with all data.",
+      ofCluster((cluster) =>
+        votingServers(cluster)
+          .filter(({ role, isHealthy }) => !isHealthy || role === "nonvoter")
+          .map(({ name }) => name),
+      ),
+    ],
+  },
+  "servers-missing": {
+    wait: [
+      "A server is missing. A move without an outage needs three, and at least as many as bootstrap_expect.",
+      ofCluster((cluster) => {
+        const wanted = isSingleServer(cluster) ? 1 : Math.max(3, expectedServers(cluster));
+        const { length } = votingServers(cluster);
+        return length < wanted ? [`${length} of ${wanted} servers`] : [];
+      }),
+    ],
+  },
+  sessions: {
+    difference: [
+      "The sessions of these servers end, and release their locks, if gossip marks the server as failed during its restart.",
+      agents(
+        ({ name, isServer, isRollcall }, { snapshot }) =>
+          isServer && !isRollcall && snapshot.state.sessionsOfNode(name).length > 0,
+      ),
+    ],
+  },
+  datacenters: {
+    difference: [
+      "Other datacenters move separately, in any order. Check each of them before the first moves.",
+      ofCluster(({ otherDatacenters }) => otherDatacenters),
+    ],
+  },
+};

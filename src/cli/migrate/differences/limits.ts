@@ -1,0 +1,281 @@
+/** The detectors of the limits in limits/limits.ts. A limit without a row here does not compile. */
+import { policiesOfToken } from "../../../acl/index.ts";
+import { compileChain } from "../../../connect/config-entries/index.ts";
+import { hasTooManyRules } from "../../../connect/xds/index.ts";
+import { RollcallError } from "../../../errors/index.ts";
+import {
+  checkRequest,
+  LimitError,
+  LIMITS,
+  stringifyFreeForm,
+  type LimitName,
+} from "../../../limits/index.ts";
+import {
+  DATA_SHARE,
+  isNearlyFull,
+  oncePer,
+  QUOTA_TAG,
+  quotaOf,
+  type StorageUsage,
+} from "../../../model/index.ts";
+import { compileQuery, isTemplate, type ReadView } from "../../../server/state/index.ts";
+import { all, entries, entriesOf, proxies, type Facts, type Find, type Unread } from "../facts.ts";
+import { transparentProxies, withConfig } from "../mesh-settings.ts";
+import { BY_LOAD, BY_REQUESTS, type Detection } from "./row.ts";
+
+/** Returns the limit that the work exceeds. Other rows report other errors. */
+function exceededLimit(work: () => unknown): LimitName | undefined {
+  try {
+    work();
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof RollcallError)) throw error;
+    return error instanceof LimitError ? error.limit : undefined;
+  }
+}
+
+/** A name can be the reason why its record is listed. */
+const shorten = (name: string): string => (name.length > 100 ? `${name.slice(0, 100)}…` : name);
+
+/** Returns the records that a client could not write again, each with the first limit that it exceeds. */
+const oversizedRecords = oncePer((state: ReadView) => {
+  const { acl, configEntries } = state;
+  const records = [
+    ...state.nodes().map((one) => [`node ${one.Node}`, one] as const),
+    ...state.services().map((one) => [`${one.Service.ID} on ${one.Node}`, one] as const),
+    ...state
+      .checksInState("any")
+      .map((one) => [`check ${one.CheckID} on ${one.Node}`, one] as const),
+    ...configEntries.stored().map((one) => [`${one.Kind} ${one.Name}`, one] as const),
+    ...state.preparedQueries().map((one) => [`prepared query ${one.Name}`, one] as const),
+    ...acl.tokens().map((one) => [`token ${one.AccessorID}`, one] as const),
+    ...acl.roles().map((one) => [`role ${one.Name}`, one] as const),
+    ...acl.authMethods().map((one) => [`auth method ${one.Name}`, one] as const),
+  ];
+  return records.flatMap(([name, record]) => {
+    const { length } = stringifyFreeForm(record);
+    const limit =
+      length > LIMITS.command_size.value
+        ? "command_size"
+        : exceededLimit(() => checkRequest(record, length, "write"));
+    return limit === undefined ? [] : [{ name: shorten(name), limit }];
+  });
+});
+
+const unwritable = (limit: LimitName): Detection => ({
+  blocker: [
+    `These records exceed the limit ${limit}, so nobody could write them again. Make them smaller.`,
+    ({ snapshot }) =>
+      oversizedRecords(snapshot.state).flatMap((one) => (one.limit === limit ? one.name : [])),
+  ],
+});
+
+const MB = 1e6;
+
+/** Returns the quotas of the servers that run Rollcall, and that of a server with the given configuration on this machine. */
+function* usages({ snapshot, cluster, config }: Facts): Iterable<[string, StorageUsage] | Unread> {
+  const SizeBytes = snapshot.sizeBytes;
+  const unknown = (cluster?.servers ?? []).filter(({ agent }) => !agent?.tags[QUOTA_TAG]);
+  for (const { name, agent } of cluster?.servers ?? []) {
+    const QuotaBytes = Number(agent?.tags[QUOTA_TAG]);
+    if (QuotaBytes > 0) yield [name, { SizeBytes, QuotaBytes }];
+  }
+  if (config?.settings?.server === true) {
+    const QuotaBytes = quotaOf(config.settings.limits.storageMaxBytes, config.memoryLimitBytes);
+    yield ["this configuration on this machine", { SizeBytes, QuotaBytes }];
+  } else if (cluster === undefined || unknown.length > 0) {
+    yield {
+      unread: `The memory of the servers, whose storage quota must exceed ${Math.ceil(SizeBytes / DATA_SHARE / MB)} MB. Run the check on the smallest server, with its configuration.`,
+    };
+  }
+}
+
+const isFull = ({ SizeBytes, QuotaBytes }: StorageUsage): boolean =>
+  SizeBytes >= DATA_SHARE * QuotaBytes;
+
+const quotas =
+  (matches: (usage: StorageUsage) => boolean): Find =>
+  (facts) =>
+    [...usages(facts)].flatMap<string | Unread>((one) => {
+      if (!Array.isArray(one)) return one;
+      const [name, usage] = one;
+      const [size, quota] = [usage.SizeBytes, usage.QuotaBytes].map((n) => (n / MB).toFixed(1));
+      return matches(usage) ? `${name}: ${size} of ${quota} MB` : [];
+    });
+
+const serviceCount = ({ snapshot }: Facts): number => snapshot.state.serviceNames("").length;
+
+/** The size of one cluster in a request of Envoy, roughly. */
+const CLUSTER_BYTES = 400;
+
+const countJsonValues = (config: Readonly<Record<string, unknown>>): number =>
+  Object.entries(config).reduce(
+    (sum, [key, value]) =>
+      sum +
+      (/^envoy_.*_json$/.test(key) && typeof value === "string"
+        ? value.split(/[,[{]/).length - 1
+        : 0),
+    0,
+  );
+
+export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
+  request_size: {
+    blocker: [
+      "The values of these keys exceed the limit request_size, so nobody could write them again. Make them smaller.",
+      ({ snapshot }) =>
+        snapshot.state
+          .keysUnder("")
+          .flatMap(({ Key, Value }) =>
+            (Value?.length ?? 0) > LIMITS.request_size.value ? Key : [],
+          ),
+    ],
+  },
+  command_size: unwritable("command_size"),
+  query_size: { noDetector: BY_REQUESTS },
+  request_values: unwritable("request_values"),
+  map_keys: unwritable("map_keys"),
+  name_length: {
+    ...unwritable("name_length"),
+    difference: [
+      "These keys exceed the limit name_length. They can be read and deleted, but not written.",
+      ({ snapshot }) =>
+        snapshot.state
+          .keysUnder("")
+          .flatMap(({ Key }) => (Key.length > LIMITS.name_length.value ? shorten(Key) : [])),
+    ],
+  },
+  txn_trees: { noDetector: BY_REQUESTS },
+  waiting_requests: { noDetector: BY_LOAD },
+  reply_size: {
+    difference: [
+      "All records of these types together exceed the limit reply_size. Clients must read them in parts.",
+      ({ snapshot }) =>
+        [...snapshot.bytes].flatMap(([type, size]) => (size > LIMITS.reply_size.value ? type : [])),
+    ],
+  },
+  filter_work: { noDetector: BY_REQUESTS },
+  acl_rules_size: {
+    blocker: [
+      "The policies of these tokens exceed the limit acl_rules_size, so their requests would fail. Use fewer or shorter policies.",
+      ({ snapshot: { state } }) => {
+        const datacenter = state.nodes()[0]?.Datacenter ?? "";
+        return state.acl
+          .tokens()
+          .filter((token) => exceededLimit(() => policiesOfToken(state.acl, token, datacenter)))
+          .map(({ AccessorID }) => `token ${AccessorID}`);
+      },
+    ],
+  },
+  query_template_size: {
+    blocker: [
+      "These templates of prepared queries exceed a limit, so their lookups would fail. Make them smaller.",
+      ({ snapshot }) =>
+        snapshot.state
+          .preparedQueries()
+          .filter((query) => isTemplate(query) && exceededLimit(() => compileQuery(query)))
+          .map(({ Name }) => `prepared query ${Name}`),
+    ],
+  },
+  storage: {
+    blocker: [
+      "The state fills the storage quota of these servers. As the leader, they would refuse writes. Delete data, add memory, or raise limits.storage_max_bytes.",
+      quotas(isFull),
+    ],
+    difference: [
+      "The state nearly fills the storage quota of these servers. At 90 %, the leader refuses new keys.",
+      quotas((usage) => isNearlyFull(usage) && !isFull(usage)),
+    ],
+  },
+  memory_requests: { noDetector: BY_LOAD },
+  memory_replies: { noDetector: BY_LOAD },
+  memory_mesh: {
+    noDetector: "It depends on the memory of each agent, which the cluster does not know",
+  },
+  memory_local: { noDetector: "An agent keeps all registrations that it has at the move" },
+  memory_raft: { noDetector: BY_LOAD },
+  open_files: { noDetector: BY_LOAD },
+  heap: { detectedBy: "storage" },
+  transparent_proxy_services: {
+    difference: [
+      "These transparent proxies stop following changes if intentions permit them more services than limits.transparent_proxy_max_services.",
+      (facts) => {
+        const configured = facts.config?.settings?.limits.transparentProxyMaxServices;
+        const limit = configured ?? LIMITS.transparent_proxy_services.value;
+        return serviceCount(facts) > limit ? transparentProxies(facts) : [];
+      },
+    ],
+  },
+  xds_request_size: {
+    difference: [
+      "These gateways stop following changes if they reach more than about 20,000 services.",
+      (facts) =>
+        serviceCount(facts) * CLUSTER_BYTES > LIMITS.xds_request_size.value
+          ? proxies(({ Kind }) => Kind !== "connect-proxy")(facts)
+          : [],
+    ],
+  },
+  peering_message_size: { noDetector: "Consul has the same limit" },
+  envoy_json_values: {
+    blocker: [
+      "The envoy_*_json settings of these records exceed the limit envoy_json_values, so they would be invalid. Make them smaller.",
+      all(
+        withConfig((config) => countJsonValues(config) > LIMITS.envoy_json_values.value),
+        proxies(
+          ({ Proxy }) =>
+            [Proxy, ...(Proxy.Upstreams ?? [])].reduce(
+              (sum, { Config }) => sum + countJsonValues(Config ?? {}),
+              0,
+            ) > LIMITS.envoy_json_values.value,
+        ),
+      ),
+    ],
+  },
+  intention_rules_size: {
+    blocker: [
+      "The intentions for these services exceed the limit intention_rules_size, so Envoy would deny some sources. Use fewer sources or permissions.",
+      (facts) =>
+        entries("service-intentions", ({ Name }) =>
+          hasTooManyRules({
+            intentions: facts.snapshot.state.intentions.match("destination", Name),
+          }),
+        )(facts),
+    ],
+  },
+  pending_certificates: { noDetector: BY_LOAD },
+  repeated_mesh_records: {
+    blocker: [
+      "The wildcards of these gateways repeat more services than the limit repeated_mesh_records. Name the services.",
+      (facts) => {
+        const count = serviceCount(facts);
+        return entries("ingress-gateway", ({ Listeners }) => {
+          const services = (Listeners ?? []).flatMap(({ Services }) => Services ?? []);
+          const { length } = services.filter(({ Name }) => Name === "*");
+          return length * count > LIMITS.repeated_mesh_records.value;
+        })(facts);
+      },
+    ],
+  },
+  merged_settings_size: {
+    difference: [
+      "The defaults, repeated for all proxies, exceed the limit merged_settings_size. Reads with ?merge-central-config can fail.",
+      (facts) =>
+        entries(
+          "proxy-defaults",
+          (entry) =>
+            stringifyFreeForm(entry).length * facts.snapshot.proxies.length >
+            LIMITS.merged_settings_size.value,
+        )(facts),
+    ],
+  },
+  discovery_chain_size: {
+    blocker: [
+      "The discovery chains of these services exceed the limit discovery_chain_size, so their callers would get no routes. Use fewer routes, subsets or splitters.",
+      (facts) =>
+        (["service-router", "service-splitter", "service-resolver"] as const)
+          .flatMap((kind) => entriesOf(facts, kind).map(({ Name }) => Name))
+          .filter((name) =>
+            exceededLimit(() => compileChain(facts.snapshot.state.configEntries.find, name)),
+          ),
+    ],
+  },
+};

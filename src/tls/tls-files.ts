@@ -2,7 +2,7 @@
  * Reads and checks the certificate files of one kind of connection, with Consul's error texts (Consul: tlsutil/config.go).
  * Errors are reported in Consul's order: certificate, authorities, version, `verify_outgoing`, `verify_incoming`.
  */
-import { createPrivateKey, X509Certificate } from "node:crypto";
+import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import type { TlsConfig, TlsSettings } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { parseTime } from "../go/index.ts";
@@ -208,15 +208,12 @@ function cipherList(names: readonly string[], version: TlsVersion): string {
 
 /** @throws {RollcallError} `config/invalid`, so that the agent does not start with a list that would fail each handshake */
 function groupList(curves: readonly string[]): string {
-  const ecdhCurve = [...new Set(curves)].join(":");
   try {
-    process.getBuiltinModule("node:tls").createSecureContext({ ecdhCurve });
+    if (curves.includes("X25519MLKEM768")) generateKeyPairSync("ml-kem-768");
   } catch {
-    throw invalid(
-      `tls_ecdh_curves: the OpenSSL of this Node lacks one of ${curves.join(", ")}. X25519MLKEM768 needs Node 24.5`,
-    );
+    throw invalid("tls_ecdh_curves: X25519MLKEM768 needs Node 24.7 or later");
   }
-  return ecdhCurve;
+  return [...new Set(curves)].join(":");
 }
 
 const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");

@@ -1,4 +1,5 @@
 /** Runs `migrate check` with the responses of a cluster of Consul 1.16.4 that has ACLs, three servers and a client. */
+// oxlint-disable-next-line no-restricted-imports -- reads recordings
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { expect } from "vitest";

@@ -295,7 +295,7 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
     config('http_config { block_endpoints = ["/v1/kv/a", "/v1/acl"] }'),
     "difference blocked-keys: /v1/kv/a",
   ],
-  [config('alt_domain = "alt"'), "difference alt-domain: alt_domain alt."],
+  [config('alt_domain = "alt"'), "difference alt-domain: alt_domain alt"],
   [
     times(33, (ID) => service("db", { ID, Address: `h${ID}.example` })),
     "difference host-names: db",

@@ -209,7 +209,8 @@ function cipherList(names: readonly string[], version: TlsVersion): string {
 /** @throws {RollcallError} `config/invalid`, so that the agent does not start with a list that would fail each handshake */
 function groupList(curves: readonly string[]): string {
   try {
-    if (curves.includes("X25519MLKEM768")) generateKeyPairSync("ml-kem-768");
+    // The types are those of the oldest supported Node.
+    if (curves.includes("X25519MLKEM768")) generateKeyPairSync("ml-kem-768" as "x25519");
   } catch {
     throw invalid("tls_ecdh_curves: X25519MLKEM768 needs Node 24.7 or later");
   }

@@ -195,6 +195,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   memory_raft: { noDetector: BY_LOAD },
   open_files: { noDetector: BY_LOAD },
   heap: { detectedBy: "storage" },
+  metric_labels: { noDetector: BY_REQUESTS },
   transparent_proxy_services: {
     difference: [
       "These transparent proxies stop following changes if intentions permit them more services than limits.transparent_proxy_max_services.",
@@ -242,6 +243,18 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
     ],
   },
   pending_certificates: { noDetector: BY_LOAD },
+  certificate_request_size: {
+    blocker: [
+      "The hosts of these gateways exceed the limit certificate_request_size, so they would get no certificate. Use wildcards, or several gateways.",
+      entries("ingress-gateway", ({ TLS, Listeners }) => {
+        const hosts = (Listeners ?? [])
+          .filter((listener) => TLS.Enabled || listener.TLS?.Enabled)
+          .flatMap(({ Services }) => (Services ?? []).flatMap(({ Hosts }) => Hosts ?? []));
+        // Each name has a tag and a length, and PEM adds a third.
+        return (hosts.join("..").length * 4) / 3 > LIMITS.certificate_request_size.value;
+      }),
+    ],
+  },
   repeated_mesh_records: {
     blocker: [
       "The wildcards of these gateways repeat more services than the limit repeated_mesh_records. Name the services.",

@@ -461,6 +461,22 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   // Limits.
   [
     {
+      limits: { certificate_request_size: 10 },
+      records: [
+        entry({
+          Kind: "ingress-gateway",
+          Name: "g",
+          TLS: { Enabled: true },
+          Listeners: [
+            { Port: 1n, Protocol: "http", Services: [{ Name: "db", Hosts: ["db.example"] }] },
+          ],
+        }),
+      ],
+    },
+    "blocker certificate_request_size: ingress-gateway g",
+  ],
+  [
+    {
       tags: { s2: { ...ROLLCALL, quota: "1000000" }, s3: { ...ROLLCALL, quota: "1200000" } },
       records: [record(2, { Key: "a", Value: new Uint8Array(1e6) })],
     },

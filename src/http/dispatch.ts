@@ -233,7 +233,7 @@ export class Dispatcher {
       }
       settings.browserRequests.checkWrite(method, headers);
     }
-    refuseOtherScopes(request, method, operation);
+    refuseOtherScopes(request, operation);
     const { counter, permission } = operation;
     if (typeof permission === "function" && this.#context.permissions !== undefined) {
       return requirePermission(request, permission)

@@ -21,51 +21,14 @@ const SELECTORS: readonly Selector[] = [
   { scope: "samenessGroup", parameter: "sameness-group" },
 ];
 
-/**
- * Where the records of an operation are. A selector is refused only if Consul refuses it, or if it names other records.
- *
- * - `cluster`: in no scope, or named by an ID that is unique in all scopes. Selectors have no effect.
- * - `partition`: in a partition, but in no namespace, such as nodes. Namespaces have no effect.
- * - `namespace`: in a namespace. Selectors must include the local records: `default` or `*`.
- * - `strict`: in a namespace, and Consul's community edition refuses each selector, even `default`.
- */
-type RecordScope = "cluster" | "partition" | "namespace" | "strict";
-
-const paths = (...patterns: string[]) => new RegExp(`^\\w+ /(v1/)?(${patterns.join("|")})`);
-
-/** The first row that matches `METHOD path` applies. All other operations are `strict`. */
-const PATH_SCOPES: readonly (readonly [RecordScope, RegExp])[] = [
-  ["namespace", paths("coordinate/update|internal/acl|operator/usage|query|txn")],
-  ["namespace", /^PUT \/v1\/connect\/intentions\/[0-9a-f]+-/],
-  [
-    "partition",
-    paths(
-      "agent/(force-leave|join|members)|catalog/nodes|coordinate/node|event|peering",
-      "internal/ui/(catalog-overview|metrics-proxy)|operator/raft/transfer-leader",
-    ),
-  ],
-  [
-    "cluster",
-    paths(
-      "acl/(bootstrap|logout|replication|token/self)|(catalog|coordinate)/datacenters",
-      "agent/(connect/ca/roots|host|leave|maintenance|metrics|monitor|ready|reload|self|token|version)",
-      "connect/ca|connect/intentions/[0-9a-f]+-|debug|internal/federation-state|operator|snapshot|status",
-    ),
-  ],
-];
-
 /** @throws {RollcallError} `request/bad` if the request selects a scope, and the operation has no parameter for it */
-export function refuseOtherScopes(
-  request: HttpRequest,
-  method: string,
-  operation: Operation,
-): void {
+export function refuseOtherScopes(request: HttpRequest, operation: Operation): void {
   for (const { scope, parameter, header: named, path = request.path } of SELECTORS) {
-    if (named !== undefined && isRefused(method, request, scope, request.header(named.key))) {
+    if (named !== undefined && isRefused(operation, scope, request.header(named.key))) {
       throw invalid(`header: "${named.name}"`, scope);
     }
     if (
-      isRefused(method, request, scope, request.query.get(parameter)) &&
+      isRefused(operation, scope, request.query.get(parameter)) &&
       path === request.path &&
       !(parameter in operation.query)
     ) {
@@ -74,10 +37,8 @@ export function refuseOtherScopes(
   }
 }
 
-function isRefused(method: string, { path }: HttpRequest, scope: Scope, value: string): boolean {
+function isRefused({ scope: records = "strict" }: Operation, scope: Scope, value: string): boolean {
   if (value === "") return false;
-  const records =
-    PATH_SCOPES.find(([, pattern]) => pattern.test(`${method} ${path}`))?.[0] ?? "strict";
   if (records === "strict") return true;
   if (records === "cluster" || (records === "partition" && scope === "namespace")) return false;
   return !isLocalScope(scope, value === "*" ? "default" : value);

@@ -54,10 +54,22 @@ export interface RequestBodyDoc {
   readonly contentType?: string;
 }
 
+/**
+ * Where the records of an operation are. A selector is refused only if Consul refuses it, or if it names other records.
+ *
+ * - `cluster`: in no scope, or named by an ID that is unique in all scopes. Selectors have no effect.
+ * - `partition`: in a partition, but in no namespace, such as nodes. Namespaces have no effect.
+ * - `namespace`: in a namespace. Selectors must include the local records: `default` or `*`.
+ * - `strict`: in a namespace, and Consul's community edition refuses each selector, even `default`.
+ */
+type RecordScope = "cluster" | "partition" | "namespace" | "strict";
+
 export interface Operation {
   readonly summary: string;
   readonly description?: string;
   readonly permission: Permission;
+  /** Default: the `scope` of the route, or `strict`. */
+  readonly scope?: RecordScope;
   readonly query: Parameters;
   readonly requestBody?: RequestBodyDoc;
   /** The headers of blocking queries in the response; default: none. */
@@ -94,11 +106,16 @@ export const EMPTY_SUCCESS = { 200: { description: "Success; the body is empty" 
 export function defineRoute(
   path: string,
   tag: string,
-  operations: Readonly<Partial<Record<Method, Operation>>>,
+  {
+    scope = "strict",
+    ...operations
+  }: Readonly<Partial<Record<Method, Operation>>> & Pick<Operation, "scope">,
   otherMethods?: OtherMethods,
 ): Route {
   const colon = path.indexOf(":");
-  const methods = new Map(Object.entries(operations));
+  const methods = new Map(
+    Object.entries(operations).map(([method, one]) => [method, { scope, ...one }]),
+  );
   const name = path.slice(1).replace(/:.*/, "_").replaceAll("/", ".");
   const label = path.slice(1).replace(/:.*/, "").replaceAll("/", "_");
   const timerOf = (method: string) => ({

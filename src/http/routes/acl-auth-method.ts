@@ -200,6 +200,7 @@ export const aclAuthMethodRoutes = [
     }),
   }),
   defineRoute("/v1/acl/logout", ACL_TAG, {
+    scope: "cluster",
     POST: aclOperation({
       summary: "Delete the token of the request, which a login created",
       permission: "by-server",

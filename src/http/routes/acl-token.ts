@@ -170,6 +170,7 @@ export const aclTokenRoutes = [
     }),
   }),
   defineRoute("/v1/acl/token/self", ACL_TAG, {
+    scope: "cluster",
     GET: aclQuery({
       summary: "Get the token of the request",
       permission: "by-server",

@@ -202,6 +202,7 @@ const ACL_READ: Permission = () => ({ resource: "acl", name: "", access: "read" 
 
 export const aclRoutes = [
   defineRoute("/v1/acl/bootstrap", ACL_TAG, {
+    scope: "cluster",
     PUT: aclOperation({
       summary: "Create the first token with all permissions",
       permission: "none",
@@ -211,6 +212,7 @@ export const aclRoutes = [
     }),
   }),
   defineRoute("/v1/acl/replication", ACL_TAG, {
+    scope: "cluster",
     GET: aclOperation({
       summary: "Get the state of ACL replication from the primary datacenter",
       permission: "none",
@@ -286,6 +288,7 @@ export const aclRoutes = [
   defineRoute("/v1/acl/destroy/:secret", ACL_TAG, removed("PUT")),
   defineRoute("/v1/acl/clone/:secret", ACL_TAG, removed("PUT")),
   defineRoute("/v1/internal/acl/authorize", ACL_TAG, {
+    scope: "namespace",
     POST: aclOperation({
       summary: "Get which of these requests the token allows",
       permission: "by-server",

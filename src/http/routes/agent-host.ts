@@ -75,6 +75,7 @@ function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
 
 export const agentHostRoutes = [
   defineRoute("/v1/agent/host", "Agent", {
+    scope: "cluster",
     GET: {
       summary: "Get information about the machine of this agent",
       permission: operator("read"),

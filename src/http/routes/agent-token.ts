@@ -41,6 +41,7 @@ async function setToken(request: HttpRequest): Promise<HttpResponse> {
 
 export const agentTokenRoutes = [
   defineRoute("/v1/agent/token/:slot", "Agent", {
+    scope: "cluster",
     PUT: {
       summary: "Replace a token that the agent itself uses",
       description: `Slots: ${[...SLOTS.keys()].filter((name) => !name.startsWith("acl_")).join(", ")}.`,

@@ -180,6 +180,7 @@ const TAG = "Agent";
 
 export const agentRoutes = [
   defineRoute("/v1/agent/self", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get the configuration, member record and statistics of this agent",
       permission: ownNode("agent", "read"),
@@ -192,6 +193,7 @@ export const agentRoutes = [
   }),
   /** In Consul since version 1.14. */
   defineRoute("/v1/agent/version", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get the version of this agent",
       permission: "none",
@@ -205,6 +207,7 @@ export const agentRoutes = [
   }),
   /** Consul does not have it. */
   defineRoute("/v1/agent/ready", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Check whether this agent should get requests",
       description: "For readiness probes and load balancers.",
@@ -218,6 +221,7 @@ export const agentRoutes = [
     },
   }),
   defineRoute("/v1/agent/members", TAG, {
+    scope: "partition",
     GET: {
       summary: "List the members of the cluster, as seen by this agent",
       permission: "by-handler",
@@ -235,6 +239,7 @@ export const agentRoutes = [
     },
   }),
   defineRoute("/v1/agent/reload", TAG, {
+    scope: "cluster",
     PUT: {
       summary: "Reload the configuration",
       permission: ownNode("agent", "write"),
@@ -244,6 +249,7 @@ export const agentRoutes = [
     },
   }),
   defineRoute("/v1/agent/leave", TAG, {
+    scope: "cluster",
     PUT: {
       summary: "Leave the cluster and stop the agent",
       permission: ownNode("agent", "write"),
@@ -253,6 +259,7 @@ export const agentRoutes = [
     },
   }),
   defineRoute("/v1/agent/maintenance", TAG, {
+    scope: "cluster",
     PUT: {
       summary: "Enable or disable maintenance mode of this agent's node",
       permission: ownNode("node", "write"),
@@ -262,6 +269,7 @@ export const agentRoutes = [
     },
   }),
   defineRoute("/v1/agent/join/:address", TAG, {
+    scope: "partition",
     PUT: {
       summary: "Join the cluster of the agent at an address",
       permission: ownNode("agent", "write"),
@@ -274,6 +282,7 @@ export const agentRoutes = [
     },
   }),
   defineRoute("/v1/agent/force-leave/:node", TAG, {
+    scope: "partition",
     PUT: {
       summary: "Force a failed member into the left state",
       permission: operator("write"),
@@ -287,6 +296,7 @@ export const agentRoutes = [
     },
   }),
   defineRoute("/v1/agent/monitor", "Agent", {
+    scope: "cluster",
     GET: {
       summary: "Stream the log of this agent",
       permission: ownNode("agent", "read"),

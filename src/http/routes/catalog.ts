@@ -234,6 +234,7 @@ export const catalogRoutes = [
     },
   }),
   defineRoute("/v1/catalog/datacenters", TAG, {
+    scope: "cluster",
     GET: {
       summary: "List the known datacenters",
       permission: "none",
@@ -244,6 +245,7 @@ export const catalogRoutes = [
     },
   }),
   defineRoute("/v1/catalog/nodes", TAG, {
+    scope: "partition",
     GET: {
       summary: "List all nodes",
       permission: "by-server",

@@ -124,6 +124,7 @@ const PEM: Parameters = {
 
 export const connectCaRoutes = [
   defineRoute("/v1/connect/ca/roots", TAG, {
+    scope: "cluster",
     GET: {
       summary: "List the root certificates that services trust",
       permission: "none",
@@ -136,6 +137,7 @@ export const connectCaRoutes = [
     },
   }),
   defineRoute("/v1/connect/ca/configuration", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get the configuration of the certificate authority",
       description:
@@ -156,6 +158,7 @@ export const connectCaRoutes = [
     },
   }),
   defineRoute("/v1/agent/connect/ca/roots", TAG, {
+    scope: "cluster",
     GET: {
       summary: "List the root certificates, from the agent's cache",
       permission: "none",

@@ -88,6 +88,7 @@ const SEGMENT: Parameters = {
 
 export const coordinateRoutes = [
   defineRoute("/v1/coordinate/datacenters", TAG, {
+    scope: "cluster",
     GET: unlessDisabled({
       summary: "List the WAN coordinates of the servers in all datacenters",
       permission: "none",
@@ -97,6 +98,7 @@ export const coordinateRoutes = [
     }),
   }),
   defineRoute("/v1/coordinate/nodes", TAG, {
+    scope: "partition",
     GET: unlessDisabled({
       summary: "List the coordinates of all nodes",
       permission: "by-server",
@@ -107,6 +109,7 @@ export const coordinateRoutes = [
     }),
   }),
   defineRoute("/v1/coordinate/node/:node", TAG, {
+    scope: "partition",
     GET: unlessDisabled({
       summary: "List the coordinates of a node, one for each network segment",
       permission: "by-server",
@@ -120,6 +123,7 @@ export const coordinateRoutes = [
     }),
   }),
   defineRoute("/v1/coordinate/update", TAG, {
+    scope: "namespace",
     PUT: unlessDisabled({
       summary: "Update the coordinate of a node",
       description: "Updates are written in batches, after some seconds.",

@@ -85,6 +85,7 @@ const TAG = "Events";
 
 export const eventRoutes = [
   defineRoute("/v1/event/fire/:name", TAG, {
+    scope: "partition",
     PUT: {
       summary: "Fire a user event",
       description: "The event is limited to 512 bytes, including its name and filters.",
@@ -104,6 +105,7 @@ export const eventRoutes = [
     },
   }),
   defineRoute("/v1/event/list", TAG, {
+    scope: "partition",
     GET: {
       summary: "List the latest user events that this agent received",
       description:

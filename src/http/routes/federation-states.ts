@@ -40,6 +40,7 @@ const READ = { permission: "by-server", query: READ_PARAMETERS, responseHeaders:
 
 export const federationStateRoutes = [
   defineRoute("/v1/internal/federation-states", TAG, {
+    scope: "cluster",
     GET: {
       ...READ,
       summary: "List what each datacenter has reported for WAN federation through mesh gateways",
@@ -48,6 +49,7 @@ export const federationStateRoutes = [
     },
   }),
   defineRoute("/v1/internal/federation-states/mesh-gateways", TAG, {
+    scope: "cluster",
     GET: {
       ...READ,
       summary: "List the mesh gateways that the datacenters have reported",
@@ -56,6 +58,7 @@ export const federationStateRoutes = [
     },
   }),
   defineRoute("/v1/internal/federation-state/:datacenter", TAG, {
+    scope: "cluster",
     GET: {
       ...READ,
       summary: "Get what a datacenter has reported",

@@ -291,6 +291,7 @@ export const intentionRoutes = [
     },
   }),
   defineRoute("/v1/connect/intentions/:intention", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get an intention",
       permission: "by-server",
@@ -303,6 +304,7 @@ export const intentionRoutes = [
       handle: getIntention,
     },
     PUT: {
+      scope: "namespace",
       summary: "Change an intention",
       permission: "by-server",
       query: DC_PARAMETERS,

@@ -153,6 +153,7 @@ function changeOperation(operation: KeyringRequest["operation"], summary: string
 
 export const keyringRoutes = [
   defineRoute("/v1/operator/keyring", "Keyring", {
+    scope: "cluster",
     GET: {
       summary: "List the gossip encryption keys",
       permission: "by-server",

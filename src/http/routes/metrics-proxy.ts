@@ -68,6 +68,7 @@ export const metricsProxyRoute = defineRoute(
   "/v1/internal/ui/metrics-proxy/:path",
   "Web interface",
   {
+    scope: "partition",
     GET: {
       summary: "Forward a request to the metrics backend of `ui_config.metrics_proxy`",
       description:

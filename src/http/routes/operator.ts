@@ -306,6 +306,7 @@ const transfer: Operation = {
 
 export const operatorRoutes = [
   defineRoute("/v1/operator/raft/configuration", TAG, {
+    scope: "cluster",
     GET: {
       summary: "List the servers in the Raft configuration",
       permission: "by-server",
@@ -314,8 +315,13 @@ export const operatorRoutes = [
       handle: getRaftConfiguration,
     },
   }),
-  defineRoute("/v1/operator/raft/transfer-leader", TAG, { PUT: transfer, POST: transfer }),
+  defineRoute("/v1/operator/raft/transfer-leader", TAG, {
+    scope: "partition",
+    PUT: transfer,
+    POST: transfer,
+  }),
   defineRoute("/v1/operator/raft/peer", TAG, {
+    scope: "cluster",
     DELETE: {
       summary: "Remove a server from the Raft configuration",
       permission: "by-server",
@@ -332,6 +338,7 @@ export const operatorRoutes = [
     },
   }),
   defineRoute("/v1/operator/autopilot/configuration", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get the Autopilot configuration",
       permission: "by-server",
@@ -352,6 +359,7 @@ export const operatorRoutes = [
     },
   }),
   defineRoute("/v1/operator/replication", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get the status of the replication of keys, config entries and intentions",
       permission: "by-server",
@@ -366,6 +374,7 @@ export const operatorRoutes = [
     },
   }),
   defineRoute("/v1/operator/verify", TAG, {
+    scope: "cluster",
     PUT: {
       summary: "Compare the state of all servers, and repair those that differ from a majority",
       permission: "by-server",
@@ -375,6 +384,7 @@ export const operatorRoutes = [
     },
   }),
   defineRoute("/v1/operator/backup", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get the age of the newest backup, and the last error",
       permission: "by-server",
@@ -384,6 +394,7 @@ export const operatorRoutes = [
     },
   }),
   defineRoute("/v1/operator/storage", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get the size of the state, and the storage quota",
       description: "Both are 0 if the leader runs Consul.",
@@ -406,6 +417,7 @@ export const operatorRoutes = [
   }),
   /** In Consul since version 1.9. */
   defineRoute("/v1/operator/autopilot/state", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get the state of the servers as Autopilot knows it",
       permission: "by-server",
@@ -415,6 +427,7 @@ export const operatorRoutes = [
     },
   }),
   defineRoute("/v1/operator/autopilot/health", TAG, {
+    scope: "cluster",
     GET: {
       summary: "Get the health of the servers",
       permission: "by-server",

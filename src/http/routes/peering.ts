@@ -119,6 +119,7 @@ const OF_LEADER =
 
 export const peeringRoutes = [
   defineRoute("/v1/peerings", TAG, {
+    scope: "partition",
     GET: {
       ...READ,
       summary: "List the peerings",
@@ -128,6 +129,7 @@ export const peeringRoutes = [
     },
   }),
   defineRoute("/v1/peering/:name", TAG, {
+    scope: "partition",
     GET: {
       ...READ,
       summary: "Get a peering",
@@ -147,6 +149,7 @@ export const peeringRoutes = [
     },
   }),
   defineRoute("/v1/peering/token", TAG, {
+    scope: "partition",
     POST: {
       ...WRITE,
       summary: "Create the token with which another cluster establishes a peering",
@@ -156,6 +159,7 @@ export const peeringRoutes = [
     },
   }),
   defineRoute("/v1/peering/establish", TAG, {
+    scope: "partition",
     POST: {
       ...WRITE,
       summary: "Establish a peering with the token of another cluster",

@@ -182,6 +182,7 @@ const TAG = "Prepared Queries";
 
 export const queryRoutes = [
   defineRoute("/v1/query", TAG, {
+    scope: "namespace",
     GET: {
       summary: "List all prepared queries",
       permission: "by-server",
@@ -203,6 +204,7 @@ export const queryRoutes = [
     "/v1/query/:query",
     TAG,
     {
+      scope: "namespace",
       GET: {
         summary: "Get a prepared query; with the suffix /execute or /explain, run or render it",
         description:

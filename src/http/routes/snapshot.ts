@@ -75,6 +75,7 @@ const PARAMETERS: Parameters = {
 
 export const snapshotRoutes = [
   defineRoute("/v1/snapshot", "Snapshot", {
+    scope: "cluster",
     GET: {
       summary: "Save a snapshot of the state of the servers",
       permission: "by-server",

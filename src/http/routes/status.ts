@@ -22,6 +22,7 @@ async function listPeers(request: HttpRequest): Promise<HttpResponse> {
 
 export const statusRoutes = [
   defineRoute("/v1/status/leader", "Status", {
+    scope: "cluster",
     GET: {
       summary: "Get the address of the Raft leader",
       permission: "none",
@@ -31,6 +32,7 @@ export const statusRoutes = [
     },
   }),
   defineRoute("/v1/status/peers", "Status", {
+    scope: "cluster",
     GET: {
       summary: "List the addresses of the Raft peers",
       permission: "none",

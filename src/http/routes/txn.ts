@@ -174,6 +174,7 @@ function checkOp(op: NonNullable<ApiTxnOp["Check"]>): NonNullable<TxnOp["Check"]
 
 export const txnRoutes = [
   defineRoute("/v1/txn", "Transactions", {
+    scope: "namespace",
     PUT: {
       summary: "Read and write keys, nodes, services and checks in one transaction",
       description:

@@ -187,6 +187,7 @@ export const uiRoutes = [
     },
   }),
   defineRoute("/v1/internal/ui/catalog-overview", TAG, {
+    scope: "partition",
     GET: {
       summary: "Count the healthy and unhealthy nodes, service instances and checks",
       permission: "by-server",

@@ -165,7 +165,7 @@ test("every operation of Consul refuses only the selectors that Consul refuses, 
           header: (key: string) => (key === name.toLowerCase() ? value : ""),
         };
         try {
-          refuseOtherScopes(request as HttpRequest, method, operation);
+          refuseOtherScopes(request as HttpRequest, operation);
           return false;
         } catch {
           return true;

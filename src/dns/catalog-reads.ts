@@ -3,6 +3,7 @@ import type { DnsConfig, RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import {
   DEFAULT_QUERY,
+  METHODS,
   toPeer,
   type AgentCache,
   type CacheControl,
@@ -115,15 +116,6 @@ function queryOptions(dns: DnsConfig, datacenter: string): QueryOptions {
   };
 }
 
-const CACHED: ReadonlySet<MethodName> = new Set<MethodName>([
-  "Health.ServiceNodes",
-  "Health.ConnectNodes",
-  "Health.IngressNodes",
-  "Catalog.NodeServices",
-  "Catalog.VirtualIPForService",
-  "PreparedQuery.Execute",
-]);
-
 /** Reads the results of lookups from the agent cache, if `dns_config.use_cache` is set. */
 export function cachingDelegate(
   delegate: Delegate,
@@ -133,7 +125,7 @@ export function cachingDelegate(
   return {
     call(method, args, options) {
       const { useCache, cacheMaxAgeMs } = config();
-      if (!useCache || !CACHED.has(method)) return delegate.call(method, args, options);
+      if (!useCache || !METHODS[method].isCachedForDns) return delegate.call(method, args, options);
       return cache.read(method, args, controlOf(method, cacheMaxAgeMs)).then(({ reply }) => reply);
     },
   };
@@ -141,8 +133,6 @@ export function cachingDelegate(
 
 function controlOf(method: MethodName, maxAgeMs: number): CacheControl {
   if (maxAgeMs > 0) return { maxAgeMs, staleIfErrorMs: 0 };
-  // No blocking query refreshes these. Consul returns the first result of a prepared query for as long as clients ask for it.
-  const isRefreshed =
-    method !== "PreparedQuery.Execute" && method !== "Catalog.VirtualIPForService";
-  return { maxAgeMs: isRefreshed ? Infinity : 0, staleIfErrorMs: Infinity };
+  // Only blocking queries refresh results. Consul returns the first result of a prepared query for as long as clients ask for it.
+  return { maxAgeMs: METHODS[method].canBlock ? Infinity : 0, staleIfErrorMs: Infinity };
 }

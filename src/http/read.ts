@@ -2,13 +2,14 @@
 import { RollcallError } from "../errors/index.ts";
 import { MILLISECOND } from "../go/index.ts";
 import { bool, int, text } from "../model/index.ts";
-import type {
-  Answer,
-  Delegate,
-  MethodName,
-  Methods,
-  QueryMeta,
-  QueryOptions,
+import {
+  METHODS,
+  type Answer,
+  type Delegate,
+  type MethodName,
+  type Methods,
+  type QueryMeta,
+  type QueryOptions,
 } from "../rpc/index.ts";
 import { cacheHeaders, parseCacheControl } from "./cache-control.ts";
 import { blockingTimeoutMs, tokenOf } from "./query-options.ts";
@@ -130,9 +131,6 @@ export async function read<M extends ReadName>(
   }
 }
 
-/** Reads whose results can be so large that they are aborted when the client disconnects. */
-const LARGE_READS: ReadonlySet<ReadName> = new Set<ReadName>(["KVS.List", "KVS.ListKeys"]);
-
 /** Calls a read method. Aborts blocking queries and large reads when the client disconnects: others take too little time. */
 export function sendRead<M extends ReadName>(
   request: HttpRequest,
@@ -141,7 +139,7 @@ export function sendRead<M extends ReadName>(
 ): Promise<Methods[M]["reply"]> {
   const { delegate }: { readonly delegate: Delegate } = request.context;
   if (args.MinQueryIndex > 0) return delegate.call(method, args, { signal: request.signal });
-  return LARGE_READS.has(method)
+  return METHODS[method].replySize !== undefined
     ? delegate.call(method, args, { signal: request.disconnectSignal })
     : delegate.call(method, args);
 }

@@ -20,7 +20,7 @@ import {
 } from "../platform/index.ts";
 import { LastReply } from "./last-reply.ts";
 import type { Answer, QueryOptions } from "./methods/query.ts";
-import type { Delegate, MethodName, Methods } from "./methods/table.ts";
+import { METHODS, type Delegate, type MethodName, type Methods } from "./methods/table.ts";
 
 /** An entry without its result, and its blocking query. */
 const ENTRY_BYTES = 8192;
@@ -28,12 +28,6 @@ const ENTRY_BYTES = 8192;
 const IDLE_MAX_MS = 3 * 24 * 3600 * 1000;
 /** A caller that accepts the cached result if the servers fail waits this long for them. Failures take longer than DNS clients wait. */
 const FALLBACK_MS = 500;
-
-const CANNOT_BLOCK: ReadonlySet<MethodName> = new Set<MethodName>([
-  "PreparedQuery.Execute",
-  "Catalog.ListDatacenters",
-  "Catalog.VirtualIPForService",
-]);
 
 export interface CacheControl {
   /** Maximum age of a cached result; Infinity for no limit. */
@@ -121,7 +115,7 @@ export class AgentCache implements Disposable {
     signal: AbortSignal,
   ): Promise<CacheResult<Methods[M]["reply"]>> {
     const first = await this.read(method, args, control);
-    if (CANNOT_BLOCK.has(method) || indexOf(first.reply) > args.MinQueryIndex) return first;
+    if (!METHODS[method].canBlock || indexOf(first.reply) > args.MinQueryIndex) return first;
     const last = this.#entries.get(queryOf(method, args).key)?.last as Followed | undefined;
     // The result is too large for the cache.
     if (last === undefined) {
@@ -168,8 +162,7 @@ export class AgentCache implements Disposable {
     const { enabled, tokenTtlMs } = this.#options.config().acl;
     const { reply, ageMs } = last;
     const isYoung = last.isCurrent || (maxAgeMs > 0 && ageMs <= maxAgeMs);
-    // A prepared query can have a token of its own, which may have been deleted since.
-    const needsCheck = enabled && method === "PreparedQuery.Execute" && ageMs > tokenTtlMs;
+    const needsCheck = enabled && METHODS[method].usesStoredToken && ageMs > tokenTtlMs;
     if (isYoung && !needsCheck) return { reply, ageMs };
     if (!isYoung && ageMs >= staleIfErrorMs) return fetch();
     try {
@@ -224,7 +217,7 @@ export class AgentCache implements Disposable {
     this.#delete(this.#entries.get(query.key));
     this.#entries.set(query.key, entry);
     this.#measure(entry, reply);
-    if (!CANNOT_BLOCK.has(query.method)) this.#refresh(entry);
+    if (METHODS[query.method].canBlock) this.#refresh(entry);
   }
 
   #refresh(entry: Entry): void {

@@ -33,10 +33,18 @@ export {
   changesPermissions,
   consulNameOf,
   isRepeatable,
+  METHODS,
   priorityOf,
   routingOf,
 } from "./methods/table.ts";
-export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";
+export type {
+  RpcHandlers,
+  Delegate,
+  MethodName,
+  Methods,
+  RemoteMethodName,
+  RemoteMethods,
+} from "./methods/table.ts";
 export { AclClient, type AclClientOptions } from "./acl-client.ts";
 export {
   agentRateLimited,
@@ -90,3 +98,4 @@ export { requestRestore, requestSnapshot, serveSnapshot } from "./snapshot-strea
 export type { SavedSnapshot, SnapshotOptions, Snapshots } from "./snapshot-stream.ts";
 export type { ReplicaHooks } from "./methods/server-hooks.ts";
 export { legacyServerError } from "./legacy-errors.ts";
+export type { Rate } from "./methods/traits.ts";

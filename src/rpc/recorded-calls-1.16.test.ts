@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { CheckServiceNode, usageOf, zeroValue, type ServerWithMeta } from "../model/index.ts";
 import { MsgpackReader, MsgpackWriter } from "../msgpack/index.ts";
 import { UNKNOWN_HEALTH } from "./methods/operator.ts";
-import { decodeCall, isKnownMethod, serverCodecOf } from "./methods/server-codecs.ts";
+import { decodeCall, findServerCodec, serverCodecOf } from "./methods/server-codecs.ts";
 import type { RpcHandlers } from "./methods/table.ts";
 import { UNSUPPORTED_METHODS } from "./methods/unsupported.ts";
 import { decodeToJson, encodeAny } from "./testkit.ts";
@@ -17,7 +17,7 @@ const METHODS = Object.entries(
 
 test("a server knows all methods of Consul", () => {
   expect(METHODS.length).toBeGreaterThan(110);
-  expect(METHODS.map(([name]) => name).filter((name) => !isKnownMethod(name))).toEqual([]);
+  expect(METHODS.map(([name]) => name).filter((name) => !findServerCodec(name))).toEqual([]);
 });
 
 /** Returns the paths of the values in `all` that `part` lacks. */
@@ -52,7 +52,7 @@ const SKIPPED_FIELDS = [
 
 test("the codecs keep each field of Consul's arguments and replies", () => {
   const lost = METHODS.flatMap(([name, recorded]) => {
-    if (recorded === null || name in UNSUPPORTED_METHODS || !isKnownMethod(name)) return [];
+    if (recorded === null || name in UNSUPPORTED_METHODS || !findServerCodec(name)) return [];
     return (["args", "reply"] as const).flatMap((side, at) => {
       const codec = serverCodecOf(name)[side];
       const bytes = Buffer.from(recorded[at] ?? "", "base64");

@@ -5,7 +5,7 @@ import { KEEPALIVE_TIMEOUT, notSent, outcomeOf } from "./call-failure.ts";
 import { ClientConnection, type CallOptions } from "./client-connection.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
 import { isConsul, type RemoteServer } from "./known-server.ts";
-import type { RemoteMethodName, RemoteMethods } from "./methods/table.ts";
+import { METHODS, type RemoteMethodName, type RemoteMethods } from "./methods/table.ts";
 import type { DialServer, RpcTls } from "./rpc-tls.ts";
 
 export interface RpcPoolOptions {
@@ -27,11 +27,6 @@ export interface RpcPoolOptions {
   readonly blocking?: { readonly maxQueryTimeMs: number; readonly rpcHoldTimeoutMs: number };
 }
 
-/**
- * These have connections of their own. Their replies can have hundreds of megabytes, behind which those of other calls would
- * wait.
- */
-const BULK_METHODS: ReadonlySet<RemoteMethodName> = new Set(["KVS.List"]);
 /** With this number of calls on a connection, further blocking queries use another one. Otherwise, they could take all streams that the server allows, and writes would fail. */
 const SHARED_CALLS_MAX = 32;
 /** If there are more, the least recently used connection is closed. */
@@ -143,7 +138,7 @@ export class RpcPool implements AsyncDisposable {
 
   #connection(server: RemoteServer, method: RemoteMethodName, args: unknown): ClientConnection {
     if (this.#isClosed) throw notSent("rpc: connection pool is closed");
-    let key = this.#keyOf(server, BULK_METHODS.has(method));
+    let key = this.#keyOf(server, METHODS[method].replySize === "bulk");
     let pooled = this.#connections.get(key);
     const { MinQueryIndex = 0 } = args as { readonly MinQueryIndex?: number };
     if (MinQueryIndex > 0 && (pooled?.connection.callCount ?? 0) >= SHARED_CALLS_MAX) {

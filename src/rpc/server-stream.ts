@@ -17,13 +17,13 @@ import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import { NO_REPLY } from "./methods/method.ts";
 import {
   decodeCall,
-  isKnownMethod,
+  findServerCodec,
   serverCodecOf,
   type DecodedCall,
   type MethodScope,
   type WriteReply,
 } from "./methods/server-codecs.ts";
-import { priorityOf, type RpcHandlers } from "./methods/table.ts";
+import type { RpcHandlers } from "./methods/table.ts";
 import { SMALL_REPLY_BYTES, type ReplyQueue } from "./reply-queue.ts";
 import {
   rpcMessageArena,
@@ -179,7 +179,8 @@ export class ServerStream implements StreamEvents {
     };
     const { scheduler, from } = this.#options;
     const method = this.#nextHeader()?.ServiceMethod ?? "";
-    this.#startJob = { priority: priorityOf(method), kind: method, client: from, run };
+    const priority = findServerCodec(method)?.priority ?? "normal";
+    this.#startJob = { priority, kind: method, client: from, run };
     scheduler.add(this.#startJob);
   }
 
@@ -187,7 +188,7 @@ export class ServerStream implements StreamEvents {
   #nextHeader(): RpcRequestHeader | undefined {
     try {
       const header = this.#reader.peekHeader(USUAL_HEADER_BYTES);
-      return isKnownMethod(header?.ServiceMethod ?? "") ? header : undefined;
+      return findServerCodec(header?.ServiceMethod ?? "") === undefined ? undefined : header;
     } catch {
       // `#takeRequest` reports the error.
       return undefined;
@@ -243,7 +244,7 @@ export class ServerStream implements StreamEvents {
     let decoded: DecodedCall;
     try {
       const codec = serverCodecOf(header.ServiceMethod, scope);
-      const refusal = handlers.refusalOf?.(header.ServiceMethod, this.#options.from);
+      const refusal = handlers.refusalOf?.(header.ServiceMethod, codec.rate, from);
       decoded = refusal === undefined ? decodeCall(codec, body) : () => Promise.reject(refusal);
     } catch (error) {
       this.#options.limitLog.report(error, this.#options.from);

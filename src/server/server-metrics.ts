@@ -3,26 +3,12 @@
  * `raft.commitTime` includes the time until the command is applied to this server's store.
  */
 import { timeCall, type Clock, type Labels, type Meter } from "../platform/index.ts";
-import type { Delegate, MethodName } from "../rpc/index.ts";
+import { METHODS, type Delegate } from "../rpc/index.ts";
 import type { ApplyResult, Store } from "./state/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { RaftStorage } from "./raft-storage.ts";
 import type { Command, OpaqueRecord } from "../model/index.ts";
 import { isHeartbeat, type Peer, type StateMachine, type Transport } from "../raft/index.ts";
-
-/** Calls whose duration the server that handles them measures, with the metric's name. */
-const TIMED: Partial<Readonly<Record<MethodName, string>>> = {
-  "Catalog.Register": "catalog.register",
-  "Catalog.Deregister": "catalog.deregister",
-  "KVS.Apply": "kvs.apply",
-  "PreparedQuery.Apply": "prepared-query.apply",
-  "PreparedQuery.Execute": "prepared-query.execute",
-  "PreparedQuery.Explain": "prepared-query.explain",
-  "Session.Apply": "session.apply",
-  "Session.Renew": "session.renew",
-  "Txn.Apply": "txn.apply",
-  "Txn.Read": "txn.read",
-};
 
 /** Precision of the age of the oldest log entry. */
 const APPEND_MARK_MS = 10_000;
@@ -182,7 +168,7 @@ export class ServerMetrics {
     const { clock, meter } = this.#timing;
     return {
       call: (method, args, options) => {
-        const name = TIMED[method];
+        const name = METHODS[method].timer;
         const reply =
           name === undefined
             ? delegate.call(method, args, options)

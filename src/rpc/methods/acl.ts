@@ -46,6 +46,7 @@ import {
   type ReplyCodec,
 } from "./method.ts";
 import { toQuery, type Answer, type QueryOptions } from "./query.ts";
+import { BLOCKING_READ, DELETE, READ, WRITE } from "./traits.ts";
 
 export interface TokenQuery extends QueryOptions {
   readonly TokenID: string;
@@ -172,11 +173,15 @@ export const ACL = {
   /** Creates the first management token. `BootstrapSecret` may be its secret; "": a random one. */
   "ACL.BootstrapTokens": method<WriteArgs & { readonly BootstrapSecret: string }, AclToken>({
     routing: "leader",
+    rate: "read",
     args: writeArgs("ACLInitialTokenBootstrapRequest", { BootstrapSecret: extension(text()) }),
     reply: tokenReply,
   }),
 
   "ACL.TokenRead": query<TokenQuery, TokenAnswer>({
+    ...BLOCKING_READ,
+    // Agents resolve the tokens of deletes with it.
+    isVital: true,
     args: convertedQueryArgs(
       { Expanded: extension(bool()), TokenID: text(), TokenIDType: text<"secret" | "accessor">() },
       {
@@ -224,6 +229,7 @@ export const ACL = {
     ),
   }),
   "ACL.TokenList": query<TokenListQuery, { readonly Tokens: readonly AclTokenListStub[] }>({
+    ...BLOCKING_READ,
     args: convertedQueryArgs(TOKEN_LIST_FIELDS, {
       toWire: (args: TokenListQuery) => tokenListFields(args),
       fromWire: (wire) => ({ ...toQuery(wire), ...tokenListFields(wire) }),
@@ -243,6 +249,7 @@ export const ACL = {
     QueryOptions & { readonly AccessorIDs: readonly string[] | null },
     TokenBatch
   >({
+    ...BLOCKING_READ,
     args: queryArgs({ AccessorIDs: list(text()) }),
     reply: answer(
       { Redacted: bool(), Removed: bool(), Tokens: list(AclToken) },
@@ -254,7 +261,8 @@ export const ACL = {
   }),
   /** Creates or updates a token. `Create`: the given accessor must be unused. */
   "ACL.TokenSet": method<TokenWrite, AclToken>({
-    routing: "leader",
+    ...WRITE,
+    changesPermissions: ({ Create }) => !Create,
     args: TOKEN_WRITE_ARGS,
     reply: {
       ...tokenReply,
@@ -265,62 +273,77 @@ export const ACL = {
   /** Creates a token with the permissions of the one with this accessor. */
   "ACL.TokenClone": method<TokenWrite, AclToken>({
     routing: "leader",
+    rate: "read",
     args: TOKEN_WRITE_ARGS,
     reply: tokenReply,
   }),
   /** `TokenID` is the accessor. Returns it. */
   "ACL.TokenDelete": method<WriteArgs & { readonly TokenID: string }, string>({
-    routing: "leader",
+    ...DELETE,
     args: writeArgs("ACLTokenDeleteRequest", { TokenID: text() }),
     reply: TEXT_REPLY,
   }),
 
   "ACL.PolicyRead": query<PolicyQuery, { readonly Policy: AclPolicy | null }>({
+    ...BLOCKING_READ,
     args: queryArgs({ PolicyID: text(), PolicyName: text() }),
     reply: recordAnswer("Policy", AclPolicy),
   }),
   "ACL.PolicyList": query<QueryOptions, { readonly Policies: readonly AclPolicyListStub[] }>({
+    ...BLOCKING_READ,
     args: queryArgs({}),
     reply: listAnswer("Policies", AclPolicyListStub),
   }),
-  "ACL.PolicyBatchRead": query<PolicyIds, Policies>({ args: POLICY_IDS, reply: POLICIES }),
+  "ACL.PolicyBatchRead": query<PolicyIds, Policies>({
+    ...BLOCKING_READ,
+    args: POLICY_IDS,
+    reply: POLICIES,
+  }),
   /** Returns policies of the caller's token, for an agent that authorizes the caller's request. */
   "ACL.PolicyResolve": query<PolicyIds, Policies>({
+    ...READ,
+    isVital: true,
     args: POLICY_IDS,
     reply: listAnswer("Policies", AclPolicy, { index: 0 }),
   }),
   /** Creates a policy if `ID` is empty. */
   "ACL.PolicySet": method<WriteArgs & { readonly Policy: AclPolicy }, AclPolicy>({
-    routing: "leader",
+    ...WRITE,
+    changesPermissions: () => true,
     args: writeArgs("ACLPolicySetRequest", { Policy: AclPolicy }),
     reply: unconvertedReply(msgpackCodec(AclPolicy)),
   }),
   /** Returns the name of the deleted policy. */
   "ACL.PolicyDelete": method<WriteArgs & { readonly PolicyID: string }, string>({
-    routing: "leader",
+    ...DELETE,
     isIdempotent: true,
     args: writeArgs("ACLPolicyDeleteRequest", { PolicyID: text() }),
     reply: TEXT_REPLY,
   }),
 
   "ACL.RoleRead": query<RoleQuery, { readonly Role: AclRole | null }>({
+    ...BLOCKING_READ,
     args: queryArgs({ RoleID: text(), RoleName: text() }),
     reply: recordAnswer("Role", AclRole),
   }),
   /** `Policy`: only roles with this policy ID. */
   "ACL.RoleList": query<QueryOptions & { readonly Policy: string }, Roles>({
+    ...BLOCKING_READ,
     args: queryArgs({ Policy: text() }),
     reply: ROLES,
   }),
-  "ACL.RoleBatchRead": query<RoleIds, Roles>({ args: ROLE_IDS, reply: ROLES }),
+  "ACL.RoleBatchRead": query<RoleIds, Roles>({ ...BLOCKING_READ, args: ROLE_IDS, reply: ROLES }),
   /** Returns roles of the caller's token, like `ACL.PolicyResolve`. */
   "ACL.RoleResolve": query<RoleIds, Roles>({
+    ...READ,
+    isVital: true,
     args: ROLE_IDS,
     reply: listAnswer("Roles", AclRole, { index: 0 }),
   }),
   /** Creates a role if `ID` is empty. */
   "ACL.RoleSet": method<WriteArgs & { readonly Role: AclRole }, AclRole>({
-    routing: "leader",
+    ...WRITE,
+    changesPermissions: () => true,
     args: writeArgs("ACLRoleSetRequest", { Role: AclRole }),
     reply: {
       codec: msgpackCodec(AclRole),
@@ -330,7 +353,7 @@ export const ACL = {
   }),
   /** Returns the name of the deleted role. */
   "ACL.RoleDelete": method<WriteArgs & { readonly RoleID: string }, string>({
-    routing: "leader",
+    ...DELETE,
     isIdempotent: true,
     args: writeArgs("ACLRoleDeleteRequest", { RoleID: text() }),
     reply: TEXT_REPLY,
@@ -340,6 +363,7 @@ export const ACL = {
     QueryOptions & { readonly BindingRuleID: string },
     { readonly BindingRule: AclBindingRule | null }
   >({
+    ...BLOCKING_READ,
     args: queryArgs({ BindingRuleID: text() }),
     reply: recordAnswer("BindingRule", AclBindingRule),
   }),
@@ -348,6 +372,7 @@ export const ACL = {
     QueryOptions & { readonly AuthMethod: string },
     { readonly BindingRules: readonly AclBindingRule[] }
   >({
+    ...BLOCKING_READ,
     args: queryArgs({ AuthMethod: text() }),
     reply: listAnswer("BindingRules", AclBindingRule),
   }),
@@ -356,12 +381,12 @@ export const ACL = {
     WriteArgs & { readonly BindingRule: AclBindingRule },
     AclBindingRule
   >({
-    routing: "leader",
+    ...WRITE,
     args: writeArgs("ACLBindingRuleSetRequest", { BindingRule: AclBindingRule }),
     reply: unconvertedReply(msgpackCodec(AclBindingRule)),
   }),
   "ACL.BindingRuleDelete": method<WriteArgs & { readonly BindingRuleID: string }, boolean>({
-    routing: "leader",
+    ...DELETE,
     isIdempotent: true,
     args: writeArgs("ACLBindingRuleDeleteRequest", { BindingRuleID: text() }),
     reply: DONE,
@@ -371,47 +396,53 @@ export const ACL = {
     QueryOptions & { readonly AuthMethodName: string },
     { readonly AuthMethod: AclAuthMethod | null }
   >({
+    ...BLOCKING_READ,
     args: queryArgs({ AuthMethodName: text() }),
     reply: recordAnswer("AuthMethod", AclAuthMethod),
   }),
   "ACL.AuthMethodList": query<
     QueryOptions,
     { readonly AuthMethods: readonly AclAuthMethodListStub[] }
-  >({ args: queryArgs({}), reply: listAnswer("AuthMethods", AclAuthMethodListStub) }),
+  >({
+    ...BLOCKING_READ,
+    args: queryArgs({}),
+    reply: listAnswer("AuthMethods", AclAuthMethodListStub),
+  }),
   "ACL.AuthMethodSet": method<WriteArgs & { readonly AuthMethod: AclAuthMethod }, AclAuthMethod>({
-    routing: "leader",
+    ...WRITE,
     args: writeArgs("ACLAuthMethodSetRequest", { AuthMethod: AclAuthMethod }),
     reply: unconvertedReply(msgpackCodec(AclAuthMethod)),
   }),
   /** Also deletes the binding rules of the auth method, and the tokens of its logins. */
   "ACL.AuthMethodDelete": method<WriteArgs & { readonly AuthMethodName: string }, boolean>({
-    routing: "leader",
+    ...DELETE,
     args: writeArgs("ACLAuthMethodDeleteRequest", { AuthMethodName: text() }),
     reply: DONE,
   }),
 
   /** Creates a token for the bearer of an identity that an auth method trusts. */
   "ACL.Login": method<WriteArgs & { readonly Auth: AclLoginParams | null }, AclToken>({
-    routing: "leader",
+    ...WRITE,
     args: writeArgs("ACLLoginRequest", { Auth: pointer(AclLoginParams) }),
     reply: tokenReply,
   }),
   /** Returns the page of the identity provider where a login with the browser starts. Consul's open version lacks this method. */
   "ACL.OIDCAuthURL": method<WriteArgs & { readonly Auth: AclOidcAuthUrlParams }, string>({
     routing: "leader",
+    rate: "read",
     isIdempotent: true,
     args: writeArgs("ACLOIDCAuthURLRequest", { Auth: AclOidcAuthUrlParams }),
     reply: TEXT_REPLY,
   }),
   /** Completes a login with the browser: creates a token. */
   "ACL.OIDCCallback": method<WriteArgs & { readonly Auth: AclOidcCallbackParams }, AclToken>({
-    routing: "leader",
+    ...WRITE,
     args: writeArgs("ACLOIDCCallbackRequest", { Auth: AclOidcCallbackParams }),
     reply: tokenReply,
   }),
   /** Deletes the caller's token if a login created it. */
   "ACL.Logout": method<WriteArgs, boolean>({
-    routing: "leader",
+    ...WRITE,
     args: writeArgs("ACLLogoutRequest", {}),
     reply: DONE,
   }),
@@ -420,13 +451,14 @@ export const ACL = {
     QueryOptions & { readonly Requests: readonly AclAuthorizationRequest[] | null },
     readonly AclAuthorizationResponse[]
   >({
-    routing: "by-consistency",
+    ...READ,
     args: queryArgs({ Requests: list(AclAuthorizationRequest) }),
     reply: listReply(AclAuthorizationResponse),
   }),
   /** Records what a token uses, on all servers of the datacenter. Consul does not have this method. */
   "ACL.Record": method<AclRecordQuery, AclRecording>({
     routing: "any-server",
+    rate: "read",
     args: writeArgs("ACLRecordRequest", {
       AccessorID: text(),
       DurationMs: int(),
@@ -436,6 +468,7 @@ export const ACL = {
   }),
   "ACL.ReplicationStatus": method<{ readonly Datacenter: string }, AclReplicationStatus>({
     routing: "leader",
+    rate: "read",
     isIdempotent: true,
     args: DATACENTER_ARGS,
     reply: unconvertedReply(msgpackCodec(AclReplicationStatus)),
@@ -445,9 +478,10 @@ export const ACL = {
   "ACL.Get": query<
     QueryOptions & { readonly ACL: string },
     { readonly ACLs: readonly LegacyAcl[] }
-  >({ args: queryArgs({ ACL: text() }), reply: listAnswer("ACLs", LegacyAcl) }),
+  >({ ...BLOCKING_READ, args: queryArgs({ ACL: text() }), reply: listAnswer("ACLs", LegacyAcl) }),
   /** Returns the legacy tokens, and the management tokens. */
   "ACL.List": query<QueryOptions, { readonly ACLs: readonly LegacyAcl[] }>({
+    ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: listAnswer("ACLs", LegacyAcl),
   }),

@@ -2,6 +2,7 @@
 import { refused } from "../../errors/index.ts";
 import { AgentChange, AgentTask, msgpackCodec, struct, text } from "../../model/index.ts";
 import { method, NO_REPLY, requestArgs, unconvertedReply } from "./method.ts";
+import { WRITE } from "./traits.ts";
 
 export interface AgentTaskRequest extends AgentChange {
   readonly Datacenter: string;
@@ -33,7 +34,7 @@ const Report = struct(
 export const AGENT_TASK = {
   /** Returns when the agent has made the change. */
   "AgentTask.Request": method<AgentTaskRequest, void>({
-    routing: "leader",
+    ...WRITE,
     args: requestArgs(Request),
     reply: NO_REPLY,
     fallback: async () => {
@@ -42,6 +43,7 @@ export const AGENT_TASK = {
   }),
   "AgentTask.Next": method<AgentTaskReport, AgentTask>({
     routing: "leader",
+    rate: "read",
     isIdempotent: true,
     args: requestArgs(Report),
     reply: unconvertedReply(msgpackCodec(AgentTask)),

@@ -51,6 +51,7 @@ import {
   type Values,
   type WireQuery,
 } from "./query.ts";
+import { CATALOG_READ, DELETE, READ, WRITE } from "./traits.ts";
 
 export interface NodeMetaQuery extends PeerQuery {
   readonly NodeMetaFilters: Readonly<Record<string, string>>;
@@ -165,7 +166,10 @@ const SERVICE_NODES = recordsAnswer("ServiceNodes", ServiceNode);
 
 export const CATALOG = {
   "Catalog.Register": method<RegisterRequest, void>({
-    routing: "leader",
+    ...WRITE,
+    // Agents report failed checks with it.
+    isVital: true,
+    timer: "catalog.register",
     args: {
       ...requestArgs(RegisterRequest),
       fromWire: (wire: RegisterRequest) => {
@@ -176,7 +180,8 @@ export const CATALOG = {
     reply: NO_REPLY,
   }),
   "Catalog.Deregister": method<DeregisterRequest, void>({
-    routing: "leader",
+    ...DELETE,
+    timer: "catalog.deregister",
     args: {
       ...requestArgs(DeregisterRequest),
       fromWire: (wire: DeregisterRequest) => {
@@ -188,6 +193,7 @@ export const CATALOG = {
   }),
   "Catalog.ListDatacenters": method<{ readonly Datacenter?: string }, readonly string[]>({
     routing: "any-server",
+    rate: "read",
     args: {
       codec: msgpackCodec(struct("DatacentersRequest", DATACENTERS_REQUEST)),
       toWire: () => fromQuery(DEFAULT_QUERY, ""),
@@ -196,6 +202,7 @@ export const CATALOG = {
     reply: listReply(text()),
   }),
   "Catalog.ListNodes": query<NodeMetaQuery, { readonly Nodes: readonly Node[] }>({
+    ...CATALOG_READ,
     args: NODE_META_ARGS,
     reply: recordsAnswer("Nodes", Node),
   }),
@@ -204,6 +211,7 @@ export const CATALOG = {
     NodeMetaQuery,
     { readonly Services: Readonly<Record<string, readonly string[]>> }
   >({
+    ...CATALOG_READ,
     args: NODE_META_ARGS,
     reply: answer(
       { Services: map(list(text())) },
@@ -215,6 +223,7 @@ export const CATALOG = {
   }),
   /** The instances through which the service is reached over the mesh. */
   "Catalog.ConnectNodes": query<ServiceQuery, ServiceNodes>({
+    ...CATALOG_READ,
     wireName: "Catalog.ServiceNodes",
     args: {
       ...SERVICE_ARGS,
@@ -223,6 +232,7 @@ export const CATALOG = {
     reply: SERVICE_NODES,
   }),
   "Catalog.ServiceNodes": query<ServiceQuery, ServiceNodes>({
+    ...CATALOG_READ,
     args: SERVICE_ARGS,
     reply: SERVICE_NODES,
     targetFor: ({ Connect }: WireServiceQuery) =>
@@ -232,6 +242,7 @@ export const CATALOG = {
     QueryOptions & { readonly ServiceName: string },
     { readonly Services: readonly GatewayService[] | null }
   >({
+    ...CATALOG_READ,
     args: queryArgs({ ServiceName: text() }),
     reply: answer(
       { Services: list(GatewayService) },
@@ -240,13 +251,17 @@ export const CATALOG = {
   }),
   /** Returns "" for a service without one. */
   "Catalog.VirtualIPForService": method<PeerQuery & { readonly ServiceName: string }, string>({
-    routing: "by-consistency",
+    ...READ,
+    readsImports: true,
+    isCachedForDns: true,
     args: peerQueryArgs({ ServiceName: text() }),
     reply: TEXT_REPLY,
     // Servers of Consul 1.8 assign none.
     fallback: () => Promise.resolve(""),
   }),
   "Catalog.NodeServices": query<NodeQuery, { readonly NodeServices: NodeServices | null }>({
+    ...CATALOG_READ,
+    isCachedForDns: true,
     args: peerQueryArgs({ Node: text() }),
     reply: answer(
       { NodeServices: pointer(NodeServices) },
@@ -262,6 +277,7 @@ export const CATALOG = {
     NodeQuery & Pick<ServiceQuery, "MergeCentralConfig">,
     { readonly NodeServices: NodeServiceList }
   >({
+    ...CATALOG_READ,
     args: convertedQueryArgs(
       { ...PEER_QUERY, Node: text(), MergeCentralConfig: SERVICE_QUERY.MergeCentralConfig },
       {

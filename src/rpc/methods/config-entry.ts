@@ -57,6 +57,7 @@ import {
   type QueryOptions,
   type WireMeta,
 } from "./query.ts";
+import { BLOCKING_READ, DELETE, WRITE } from "./traits.ts";
 
 /** With `-cas`: only if the entry still has the `ModifyIndex` of `Entry`, or if there is none with 0. */
 export interface ConfigEntryWrite<Op extends string> {
@@ -71,7 +72,7 @@ type WireWrite = Required<Omit<ConfigEntryWrite<string>, "hasNewestFields">>;
 
 const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
 
-const WRITE: Codec<WireWrite> = {
+const WRITE_CODEC: Codec<WireWrite> = {
   zero: { Datacenter: "", Entry: null as never, Op: "", Token: "" },
   read: (from) => {
     const { Datacenter, Entry, Op, Token } = CONFIG_ENTRY_REQUEST.read(from);
@@ -80,10 +81,10 @@ const WRITE: Codec<WireWrite> = {
   },
   write: (into, { Datacenter, Entry, Op, Token }) =>
     CONFIG_ENTRY_REQUEST.write(into, { Datacenter, Entry: recordOfEntry(Entry), Op, Token }),
-  decode: (encoded) => WRITE.read(new MsgpackReader(encoded)),
+  decode: (encoded) => WRITE_CODEC.read(new MsgpackReader(encoded)),
   encode: (args) => {
     const into = new MsgpackWriter();
-    WRITE.write(into, args);
+    WRITE_CODEC.write(into, args);
     return into.finish();
   },
 };
@@ -92,7 +93,7 @@ const WRITE: Codec<WireWrite> = {
 const writeArgs = <Op extends string>(
   ...ops: readonly [Op, ...Op[]]
 ): ArgsCodec<ConfigEntryWrite<Op>, WireWrite> => ({
-  codec: WRITE,
+  codec: WRITE_CODEC,
   toWire: ({ Datacenter, Entry, Op, Token = "" }, own) => ({
     Datacenter: datacenterOr(Datacenter, own),
     Entry,
@@ -208,12 +209,13 @@ export interface DiscoveryChainQuery extends QueryOptions {
 /** Older agents of Rollcall send `delete-cas` here. Consul would write the entry. */
 type EntryUpsert = ConfigEntryWrite<"upsert" | "upsert-cas" | "delete-cas">;
 const apply = method<EntryUpsert, boolean>({
-  routing: "leader",
+  ...WRITE,
   args: writeArgs("upsert", "upsert-cas", "delete-cas"),
   reply: unconvertedReply(msgpackCodec(bool())),
 });
 
 const get = query<EntryQuery, OneEntry>({
+  ...BLOCKING_READ,
   args: queryArgs({ Kind: text(), Name: text() }),
   reply: rawAnswer<OneEntry, OneEntry & WireMeta>(
     ENTRY,
@@ -267,7 +269,7 @@ export const CONFIG_ENTRY = {
     ConfigEntryWrite<"delete" | "delete-cas">,
     { readonly Deleted: boolean | null }
   >({
-    routing: "leader",
+    ...DELETE,
     args: writeArgs("delete", "delete-cas"),
     reply: unconvertedReply(
       msgpackCodec(struct("ConfigEntryDeleteResponse", { Deleted: extension(nullableBool()) })),
@@ -275,6 +277,7 @@ export const CONFIG_ENTRY = {
   }),
   "ConfigEntry.Get": get,
   "ConfigEntry.List": query<EntryQuery, EntriesOfKind>({
+    ...BLOCKING_READ,
     args: queryArgs({ Kind: text(), Name: text() }),
     reply: rawAnswer<EntriesOfKind, EntriesOfKind & WireMeta>(
       ENTRIES,
@@ -289,6 +292,7 @@ export const CONFIG_ENTRY = {
     },
     AllEntries
   >({
+    ...BLOCKING_READ,
     args: queryArgs({ Kinds: extension(list(text())) }),
     reply: rawAnswer<AllEntries, AllEntries & WireMeta>(
       ALL_ENTRIES,
@@ -297,10 +301,13 @@ export const CONFIG_ENTRY = {
     ),
   }),
   "ConfigEntry.ResolveServiceConfig": query<ServiceConfigQuery, ServiceConfig>({
+    ...BLOCKING_READ,
     args: SERVICE_CONFIG_ARGS,
     reply: SERVICE_CONFIG_REPLY,
   }),
   "DiscoveryChain.Get": query<DiscoveryChainQuery, { readonly Chain: DiscoveryChain | null }>({
+    ...BLOCKING_READ,
+    reads: "ca",
     args: queryArgs({
       EvaluateInDatacenter: text(),
       EvaluateInNamespace: text(),

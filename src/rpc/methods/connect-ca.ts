@@ -24,6 +24,7 @@ import {
 } from "./method.ts";
 import type { QueryOptions } from "./query.ts";
 import type { SignArgs } from "./server-hooks.ts";
+import { BLOCKING_READ, READ, WRITE } from "./traits.ts";
 
 export interface CaConfigurationArgs extends DatacenterArgs {
   readonly Config: CaConfiguration | null;
@@ -44,6 +45,8 @@ const NIL_REPLY: ReplyCodec<void> = {
 
 export const CONNECT_CA = {
   "ConnectCA.Roots": query({
+    ...BLOCKING_READ,
+    reads: "ca",
     args: PLAIN_QUERY_ARGS,
     reply: answer(
       { ActiveRootID: text(), Roots: list(CaRoot), TrustDomain: text() },
@@ -55,26 +58,27 @@ export const CONNECT_CA = {
   }),
   /** Signs the certificate of a service or a client agent. */
   "ConnectCA.Sign": method<SignArgs, IssuedCertificate>({
-    routing: "leader",
+    ...WRITE,
     isIdempotent: true,
     args: SIGN_ARGS,
     reply: unconvertedReply(msgpackCodec(IssuedCertificate)),
   }),
   /** Signs the authority of a secondary datacenter. */
   "ConnectCA.SignIntermediate": method<SignArgs, string>({
-    routing: "leader",
+    ...WRITE,
     isIdempotent: true,
     args: SIGN_ARGS,
     reply: TEXT_REPLY,
   }),
   /** Private keys are replaced by a placeholder. */
   "ConnectCA.ConfigurationGet": method<QueryOptions, CaConfiguration>({
-    routing: "by-consistency",
+    ...READ,
+    reads: "ca",
     args: PLAIN_QUERY_ARGS,
     reply: unconvertedReply(msgpackCodec(CaConfiguration)),
   }),
   "ConnectCA.ConfigurationSet": method<CaConfigurationArgs, void>({
-    routing: "leader",
+    ...WRITE,
     args: {
       ...CONFIGURATION_ARGS,
       toWire: ({ Config, ...args }, own) =>

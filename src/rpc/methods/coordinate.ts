@@ -21,6 +21,7 @@ import {
 } from "./method.ts";
 import type { NodeQuery, QueryOptions } from "./query.ts";
 import type { DatacenterMap } from "./server-hooks.ts";
+import { BLOCKING_READ, WRITE } from "./traits.ts";
 
 export interface CoordinateUpdate {
   readonly Datacenter: string;
@@ -48,17 +49,19 @@ const COORDINATES = listAnswer("Coordinates", NodeCoordinate);
 export const COORDINATE = {
   /** Written after some seconds, together with others. */
   "Coordinate.Update": method<CoordinateUpdate, void>({
-    routing: "leader",
+    ...WRITE,
     isIdempotent: true,
     args: requestArgs(UpdateRequest),
     reply: NO_REPLY,
   }),
   "Coordinate.ListNodes": query<QueryOptions, Coordinates>({
+    ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: COORDINATES,
   }),
   /** One coordinate per segment of the node; none for an unknown node. */
   "Coordinate.Node": query<NodeQuery, Coordinates>({
+    ...BLOCKING_READ,
     args: queryArgs({ Node: text() }),
     reply: COORDINATES,
   }),
@@ -66,6 +69,7 @@ export const COORDINATE = {
     Readonly<Record<string, never>>,
     readonly DatacenterMap[]
   >({
+    rate: "read",
     args: NO_ARGS,
     reply: listReply(DatacenterMap),
     handle: (hooks) => hooks.datacenterMaps(),

@@ -9,6 +9,7 @@ import { serverCodec } from "./unsupported.ts";
 export const DERIVED_METHODS: Readonly<Record<string, ServerCodec>> = {
   // Only gateways call it.
   "Catalog.ServiceList": serverCodec({
+    rate: "read",
     args: msgpackCodec(struct("DCSpecificRequest", { ...QUERY_OPTIONS, ...PEER_QUERY })),
     reply: answerCodec({ Services: list(struct("ServiceName", { Name: text() })) }),
     respond: async (server, wire, signal) => {
@@ -26,6 +27,8 @@ export const DERIVED_METHODS: Readonly<Record<string, ServerCodec>> = {
   }),
   // Our method has no `Global`: Rollcall agents ask each datacenter, because servers of Consul 1.8 need a fallback.
   "Operator.Usage": serverCodec({
+    rate: "read",
+    priority: "liveness",
     args: msgpackCodec(struct("OperatorUsageRequest", { ...QUERY_OPTIONS, Global: bool() })),
     reply: USAGE_REPLY.codec,
     respond: async (server, wire, signal) => {

@@ -21,12 +21,13 @@ import {
   unconvertedReply,
 } from "./method.ts";
 import { datacenterOr, toQuery, type QueryOptions } from "./query.ts";
+import { BLOCKING_READ, WRITE } from "./traits.ts";
 
 type GatewaysByDatacenter = Readonly<Record<string, readonly CheckServiceNode[] | null>>;
 
 export const FEDERATION_STATE = {
   "FederationState.Apply": method<FederationStateRequest, boolean>({
-    routing: "leader",
+    ...WRITE,
     args: requestArgs(FederationStateRequest),
     reply: unconvertedReply(msgpackCodec(bool())),
   }),
@@ -35,6 +36,7 @@ export const FEDERATION_STATE = {
     QueryOptions & { readonly Name: string },
     { readonly State: FederationState | null }
   >({
+    ...BLOCKING_READ,
     args: convertedQueryArgs(
       { Datacenter: text(), TargetDatacenter: text() },
       {
@@ -55,6 +57,7 @@ export const FEDERATION_STATE = {
     ),
   }),
   "FederationState.List": query<QueryOptions, { readonly States: readonly FederationState[] }>({
+    ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: listAnswer("States", FederationState),
   }),
@@ -63,6 +66,7 @@ export const FEDERATION_STATE = {
     QueryOptions,
     { readonly DatacenterNodes: GatewaysByDatacenter }
   >({
+    ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: answer(
       { DatacenterNodes: map(list(CheckServiceNode)) },

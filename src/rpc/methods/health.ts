@@ -29,6 +29,7 @@ import {
 } from "./catalog.ts";
 import { answer, convertedQueryArgs, query } from "./method.ts";
 import { type NodeQuery, type Values, type WireQuery } from "./query.ts";
+import { CATALOG_READ } from "./traits.ts";
 
 export interface HealthServiceQuery extends ServiceQuery {
   /** "any" returns all instances; "not-critical" is the rule of DNS; "passing" is `?passing`. */
@@ -170,6 +171,8 @@ const CHECKS = recordsAnswer("HealthChecks", HealthCheck);
 
 export const HEALTH = {
   "Health.ServiceNodes": query<HealthServiceQuery, Instances>({
+    ...CATALOG_READ,
+    isCachedForDns: true,
     args: instanceArgs("service"),
     reply: INSTANCES,
     targetFor: methodOf,
@@ -178,22 +181,32 @@ export const HEALTH = {
   }),
   /** The instances through which the service is reached over the mesh. */
   "Health.ConnectNodes": query<HealthServiceQuery, Instances>({
+    ...CATALOG_READ,
+    isCachedForDns: true,
     wireName: "Health.ServiceNodes",
     args: instanceArgs("connect"),
     reply: INSTANCES,
   }),
   /** The ingress gateways that lead to the service. */
   "Health.IngressNodes": query<HealthServiceQuery, Instances>({
+    ...CATALOG_READ,
+    isCachedForDns: true,
     wireName: "Health.ServiceNodes",
     args: instanceArgs("ingress"),
     reply: INSTANCES,
   }),
   "Health.NodeChecks": query<NodeQuery, Checks>({
+    ...CATALOG_READ,
     args: peerQueryArgs({ Node: text() }),
     reply: CHECKS,
   }),
-  "Health.ServiceChecks": query<ServiceQuery, Checks>({ args: SERVICE_ARGS, reply: CHECKS }),
+  "Health.ServiceChecks": query<ServiceQuery, Checks>({
+    ...CATALOG_READ,
+    args: SERVICE_ARGS,
+    reply: CHECKS,
+  }),
   "Health.ChecksInState": query<NodeMetaQuery & { readonly State: string }, Checks>({
+    ...CATALOG_READ,
     args: convertedQueryArgs(
       { ...NODE_META_QUERY, State: text() },
       {

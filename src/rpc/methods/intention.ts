@@ -36,6 +36,7 @@ import {
   type DatacenterArgs,
 } from "./method.ts";
 import { datacenterOr, emptyNodeFields, NODE_QUERY, toQuery, type QueryOptions } from "./query.ts";
+import { BLOCKING_READ, READ, WRITE } from "./traits.ts";
 
 type Op = "create" | "update" | "upsert" | "delete";
 const ApplyRequest = struct("IntentionRequest", {
@@ -238,20 +239,23 @@ type Matches = { readonly Matches: readonly (readonly Intention[])[] };
 
 export const INTENTION = {
   "Intention.Apply": method<ApplyArgs, string>({
-    routing: "leader",
+    ...WRITE,
     args: applyArgs,
     reply: TEXT_REPLY,
   }),
   "Intention.Get": query<IntentionGet, Intentions>({
+    ...BLOCKING_READ,
     args: getArgs,
     reply: intentionsAnswer((value) => value),
   }),
   "Intention.List": query<IntentionList, Intentions>({
+    ...BLOCKING_READ,
     args: listArgs,
     reply: intentionsAnswer(listFor),
   }),
   /** For each name the intentions that can apply, highest precedence first. Those of a destination include the sources of peers. */
   "Intention.Match": query<IntentionMatch, Matches>({
+    ...BLOCKING_READ,
     args: matchArgs,
     reply: answer(
       { Matches: list(RECEIVED) },
@@ -268,7 +272,7 @@ export const INTENTION = {
     ),
   }),
   "Intention.Check": method<IntentionCheck, { readonly Allowed: boolean }>({
-    routing: "by-consistency",
+    ...READ,
     args: checkArgs,
     reply: unconvertedReply(
       msgpackCodec(struct("IntentionQueryCheckResponse", { Allowed: bool() })),

@@ -56,6 +56,7 @@ import {
   type Values,
 } from "./query.ts";
 import type { EventFire, KeyringRequest, KeyringResponse } from "./server-hooks.ts";
+import { BLOCKING_READ, CATALOG_READ } from "./traits.ts";
 
 export interface NodeDump {
   readonly Dump: readonly NodeInfo[];
@@ -123,17 +124,24 @@ const KEYRING_REPLY: ReplyCodec<
   fromWire: ({ Responses }) => Responses ?? [],
 };
 
-const nodeDump = query<QueryOptions, NodeDump>({ args: PLAIN_QUERY_ARGS, reply: NODE_DUMP });
+const nodeDump = query<QueryOptions, NodeDump>({
+  ...BLOCKING_READ,
+  args: PLAIN_QUERY_ARGS,
+  reply: NODE_DUMP,
+});
 
 export const INTERNAL = {
   "Internal.AssignManualServiceVIPs": method<ManualVirtualIps, ManualVirtualIpsResult>({
     routing: "leader",
+    rate: "read",
     args: requestArgs(ManualVirtualIps),
     reply: unconvertedReply(msgpackCodec(ManualVirtualIpsResult)),
   }),
   "Internal.NodeDump": nodeDump,
   /** Consul does not have this method. Without it, the client reads all records, and has no times. */
   "Internal.CatalogSummary": query<QueryOptions, CatalogSummary>({
+    ...BLOCKING_READ,
+    reads: "leader",
     args: PLAIN_QUERY_ARGS,
     reply: answer(CATALOG_SUMMARY, { toWire: (value) => value, fromWire: (wire) => wire }),
     fallback: async (call, args) => {
@@ -143,6 +151,7 @@ export const INTERNAL = {
   }),
   /** Consul has this method since version 1.11. */
   "Internal.CatalogOverview": query<QueryOptions, CatalogOverview>({
+    ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: answer(CATALOG_OVERVIEW, { toWire: (value) => value, fromWire: (wire) => wire }),
     fallback: async (call, args) => {
@@ -152,11 +161,13 @@ export const INTERNAL = {
   }),
   /** `Dump` has 0 or 1 element. */
   "Internal.NodeInfo": query<NodeQuery, NodeDump>({
+    ...CATALOG_READ,
     args: peerQueryArgs({ Node: text() }),
     reply: NODE_DUMP,
   }),
   /** Every instance of every service. */
   "Internal.ServiceDump": query<PeerQuery, ServiceDump>({
+    ...CATALOG_READ,
     args: convertedQueryArgs(SERVICE_DUMP_QUERY, {
       toWire: (args, own) => ({
         ...fromPeer(args),
@@ -189,6 +200,9 @@ export const INTERNAL = {
   }),
   /** The changes after the index `After`. Consul does not have this method. */
   "Internal.RecentChanges": query<QueryOptions & { readonly After: number }, RecentChanges>({
+    ...BLOCKING_READ,
+    reads: "leader",
+    echoesIndex: true,
     args: queryArgs({ After: int() }),
     reply: answer(RECENT_CHANGES, { toWire: (value) => value, fromWire: (wire) => wire }),
     fallback: async () => ({
@@ -197,11 +211,13 @@ export const INTERNAL = {
     }),
   }),
   "Internal.EventFire": serverMethod<EventFire, void>({
+    rate: "write",
     args: queryArgs({ Name: text(), Payload: bytes() }),
     reply: { codec: answerCodec({}), toWire: () => NO_META, fromWire: () => undefined },
     handle: (hooks, event, signal) => hooks.fireEvent(event, signal),
   }),
   "Internal.KeyringOperation": serverMethod<KeyringRequest, readonly KeyringResponse[]>({
+    rate: "read",
     args: queryArgs({
       Operation: text<KeyringRequest["Operation"]>(),
       Key: text(),

@@ -25,6 +25,7 @@ import {
   unconvertedReply,
 } from "./method.ts";
 import { toQuery, type QueryOptions } from "./query.ts";
+import { BLOCKING_READ, WRITE } from "./traits.ts";
 
 export interface KeyQuery extends QueryOptions {
   readonly Key: string;
@@ -84,7 +85,8 @@ const ExpiringRequest = struct(
 const CONDITIONAL: ReadonlySet<string> = new Set(["cas", "delete-cas", "lock", "unlock"]);
 
 const apply = method<KvsRequest, boolean>({
-  routing: "leader",
+  ...WRITE,
+  timer: "kvs.apply",
   args: requestArgs(KvsRequest),
   reply: conditionReply(({ Op }: KvsRequest) => CONDITIONAL.has(Op)),
 });
@@ -94,7 +96,7 @@ export const KV = {
   "KVS.Apply": apply,
   /** Acquires a lock. Waits for it for up to `WaitMs`, in the order of the requests. Leaders that run Consul do not wait. */
   "KVS.Acquire": method<Static<typeof LockRequest>, LockReply>({
-    routing: "leader",
+    ...WRITE,
     args: requestArgs(LockRequest),
     reply: unconvertedReply(msgpackCodec(LockReply)),
     fallback: async (call, { Datacenter, DirEnt, Token }) => {
@@ -105,7 +107,7 @@ export const KV = {
   }),
   /** A write that takes effect only while the session that got `Fence` holds the lock. Returns false otherwise. */
   "KVS.ApplyFenced": method<Static<typeof FencedRequest>, boolean>({
-    routing: "leader",
+    ...WRITE,
     args: requestArgs(FencedRequest),
     reply: unconvertedReply(msgpackCodec(bool())),
     fallback: () => {
@@ -115,7 +117,7 @@ export const KV = {
   }),
   /** Writes a key that the servers delete after `TtlMs`. Returns false if the condition of the operation was not met. */
   "KVS.ApplyExpiring": method<Static<typeof ExpiringRequest>, boolean>({
-    routing: "leader",
+    ...WRITE,
     args: requestArgs(ExpiringRequest),
     reply: unconvertedReply(msgpackCodec(bool())),
     fallback: () => {
@@ -125,10 +127,13 @@ export const KV = {
   }),
   /** `Entries` has 0 or 1 element. */
   "KVS.Get": query<KeyQuery, Entries>({
+    ...BLOCKING_READ,
     args: queryArgs({ Key: text() }),
     reply: listAnswer("Entries", DirEntry),
   }),
   "KVS.List": query<KeyTreeQuery, ChangedEntries>({
+    ...BLOCKING_READ,
+    replySize: "bulk",
     args: convertedQueryArgs(
       { Key: text(), Since: extension(int()), ...PAGE },
       {
@@ -149,6 +154,8 @@ export const KV = {
   }),
   /** The last versions of a key, latest first. Consul does not have this method. */
   "KVS.Versions": query<KeyQuery, { readonly Versions: readonly KeyVersion[] }>({
+    ...BLOCKING_READ,
+    reads: "leader",
     args: queryArgs({ Key: text() }),
     reply: listAnswer("Versions", KeyVersion),
     fallback: () =>
@@ -157,6 +164,8 @@ export const KV = {
       ),
   }),
   "KVS.ListKeys": query<KeyListQuery, { readonly Keys: readonly string[] }>({
+    ...BLOCKING_READ,
+    replySize: "large",
     args: convertedQueryArgs(
       { Prefix: text(), Seperator: text(), Search: extension(text()), ...PAGE },
       {

@@ -25,6 +25,7 @@ import {
   type CallSameServer,
 } from "./method.ts";
 import type { QueryOptions } from "./query.ts";
+import { BLOCKING_READ } from "./traits.ts";
 
 type NameQuery = QueryOptions & { readonly ServiceName: string };
 const NAME_ARGS = queryArgs({ ServiceName: text() });
@@ -39,6 +40,7 @@ async function noServices(call: CallSameServer, args: QueryOptions) {
 }
 
 const upstreams = query<NameQuery, { readonly Services: readonly Static<typeof ServiceName>[] }>({
+  ...BLOCKING_READ,
   args: NAME_ARGS,
   reply: listAnswer("Services", ServiceName),
   fallback: noServices,
@@ -72,12 +74,14 @@ export const MESH_TOPOLOGY = {
     QueryOptions,
     { readonly Services: readonly Static<typeof ImportedService>[] }
   >({
+    ...BLOCKING_READ,
     args: queryArgs({}),
     reply: listAnswer("Services", ImportedService),
     fallback: noServices,
   }),
   /** The services that each peer reaches through mesh gateways. */
   "Internal.ExportedPeeredServices": query<QueryOptions, NamesByPeer>({
+    ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: answer(
       { Services: map(list(ServiceName)) },
@@ -93,6 +97,7 @@ export const MESH_TOPOLOGY = {
     NameQuery & { readonly ServiceKind: string },
     { readonly Nodes: readonly CheckServiceNode[] }
   >({
+    ...BLOCKING_READ,
     args: queryArgs({ ServiceName: text(), ServiceKind: text() }),
     reply: listAnswer("Nodes", CheckServiceNode),
   }),
@@ -100,6 +105,7 @@ export const MESH_TOPOLOGY = {
     NameQuery,
     { readonly Dump: readonly Static<typeof GatewayInstance>[] }
   >({
+    ...BLOCKING_READ,
     args: NAME_ARGS,
     reply: listAnswer("Dump", GatewayInstance),
   }),

@@ -1,5 +1,5 @@
 /**
- * The definition of an RPC method: its types, the servers that may respond, and its encoding in Consul's structs.
+ * The definition of an RPC method: its types, its traits, and its encoding in Consul's structs.
  *
  * Each resource has a file with its methods; `table.ts` collects them and derives the types of `Delegate.call`. The
  * handlers are in `server/endpoints/`, under the same names.
@@ -35,11 +35,7 @@ import {
   type WireQuery,
 } from "./query.ts";
 import type { ServerHooks } from "./server-hooks.ts";
-
-/**
- * The servers that may respond: only the leader, every server, or, for queries, as `QueryOptions.Consistency` says.
- */
-export type Routing = "leader" | "any-server" | "by-consistency";
+import type { CallTraits, MethodTraits } from "./traits.ts";
 
 /** The encoding of a method. `A` and `R` are its arguments and its reply. */
 export interface Encoding<A, R> {
@@ -50,22 +46,17 @@ export interface Encoding<A, R> {
 }
 
 /** A method of `Delegate`. */
-export interface Method<A, R> extends Encoding<A, R> {
-  readonly routing: Routing;
-  /** Whether its reply is an `Answer`, whose index a caller can wait for. */
-  readonly isQuery?: true;
-  /**
-   * Whether a call to the leader may be repeated when its outcome is unknown. Calls to other servers always may. Do not set it for a write
-   * to a name that clients choose: its repetition could undo the write of another client.
-   */
-  readonly isIdempotent?: boolean;
-  /** Returns the method that handles a request, where one method of Consul corresponds to two of ours. */
-  targetFor?(wire: unknown): string;
-  /** Returns whether the caller is Rollcall, whose decoder needs no fields with zero values. */
-  omitsZerosFor?(wire: unknown): boolean;
-  /** Calls older methods instead, on a server that does not have this one. */
-  readonly fallback?: Fallback<A, R>;
-}
+export type Method<A, R> = Encoding<A, R> &
+  MethodTraits<A> & {
+    /** Whether its reply is an `Answer`, whose index a caller can wait for. */
+    readonly isQuery?: true;
+    /** Returns the method that handles a request, where one method of Consul corresponds to two of ours. */
+    targetFor?(wire: unknown): string;
+    /** Returns whether the caller is Rollcall, whose decoder needs no fields with zero values. */
+    omitsZerosFor?(wire: unknown): boolean;
+    /** Calls older methods instead, on a server that does not have this one. */
+    readonly fallback?: Fallback<A, R>;
+  };
 export type Fallback<A, R> = (call: CallSameServer, args: A, server: SameServer) => Promise<R>;
 export interface SameServer {
   readonly datacenter: string;
@@ -85,7 +76,7 @@ export interface GrpcReply {
 export type CallSameServer = <A, R>(name: string, encoding: Encoding<A, R>, args: A) => Promise<R>;
 
 /** A method that servers call on each other, and that is handled outside of the state store. */
-export interface ServerMethod<A, R> extends Encoding<A, R> {
+export interface ServerMethod<A, R> extends Encoding<A, R>, CallTraits {
   handle(hooks: ServerHooks, args: A, signal: AbortSignal): Promise<R> | R;
 }
 
@@ -121,8 +112,8 @@ export const method = <A, R>(definition: Method<A, R>): Method<A, R> => definiti
 
 /** Defines a query. Its handler is in `server/endpoints/`. */
 export const query = <A extends QueryOptions, V extends object>(
-  definition: Omit<Method<A, Answer<V>>, "routing">,
-): Method<A, Answer<V>> => ({ routing: "by-consistency", isQuery: true, ...definition });
+  definition: Method<A, Answer<V>> & { readonly routing: "by-consistency" },
+): Method<A, Answer<V>> => ({ isQuery: true, ...definition });
 
 export const serverMethod = <A, R>(definition: ServerMethod<A, R>): ServerMethod<A, R> =>
   definition;

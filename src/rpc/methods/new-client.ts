@@ -26,6 +26,7 @@ const NO_BYTES = new Uint8Array(0);
 export const NEW_CLIENT = {
   /** Signs the certificate of a client agent. The token needs `node:write` for the node in the request. */
   "AutoEncrypt.Sign": serverMethod<SignArgs, SignedResponse>({
+    rate: "write",
     args: SIGN_ARGS,
     reply: unconvertedReply(msgpackCodec(SignedResponse)),
     handle: (hooks, args, signal) => hooks.signClientAgent(args, signal),
@@ -33,6 +34,7 @@ export const NEW_CLIENT = {
   /** Returns the configuration of a client agent, with a certificate and a token. A JWT proves the identity of the agent. */
   "AutoConfig.InitialConfiguration": method<AutoConfigArgs, AutoConfigResponse>({
     routing: "leader",
+    rate: "read",
     args: {
       codec: MESSAGE,
       toWire: ({ Request }) => AutoConfigRequest.encode(Request),

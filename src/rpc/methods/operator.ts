@@ -67,6 +67,7 @@ import {
   type WireAnswer,
 } from "./method.ts";
 import { toMeta, type Answer, type QueryOptions } from "./query.ts";
+import { ABOUT_CLUSTER, BLOCKING_READ, READ } from "./traits.ts";
 
 export interface RaftPeer extends DatacenterArgs {
   readonly ID: string;
@@ -248,6 +249,7 @@ const TRANSFER_REQUEST = proto.messageType({ ID: proto.text(1) });
 export const OPERATOR = {
   /** Returns the configured servers and their health. Consul does not have this method. */
   "Operator.Servers": method<DatacenterArgs, readonly ServerWithMeta[]>({
+    ...ABOUT_CLUSTER,
     routing: "leader",
     isIdempotent: true,
     args: DATACENTER_ARGS,
@@ -267,6 +269,8 @@ export const OPERATOR = {
   }),
   /** Consul has this method since version 1.14. */
   "Operator.Usage": query<QueryOptions, { readonly Usage: ServiceUsage }>({
+    ...BLOCKING_READ,
+    priority: "liveness",
     args: PLAIN_QUERY_ARGS,
     reply: USAGE_REPLY,
     fallback: async (call, args) => {
@@ -281,6 +285,7 @@ export const OPERATOR = {
   }),
   /** Consul does not have this method. */
   "Operator.Replications": method<DatacenterArgs, readonly KvReplicationState[]>({
+    ...ABOUT_CLUSTER,
     routing: "leader",
     isIdempotent: true,
     args: DATACENTER_ARGS,
@@ -288,6 +293,7 @@ export const OPERATOR = {
   }),
   /** Consul does not have this method. */
   "Operator.Backups": method<DatacenterArgs, BackupStatus>({
+    ...ABOUT_CLUSTER,
     routing: "leader",
     isIdempotent: true,
     args: DATACENTER_ARGS,
@@ -296,6 +302,7 @@ export const OPERATOR = {
   }),
   /** Consul does not have this method. */
   "Operator.Storage": method<DatacenterArgs, StorageUsage>({
+    ...ABOUT_CLUSTER,
     routing: "leader",
     isIdempotent: true,
     args: DATACENTER_ARGS,
@@ -304,7 +311,10 @@ export const OPERATOR = {
   }),
   /** A leader that runs Rollcall handles it, otherwise any server. Consul does not have this method. */
   "Operator.Verify": method<DatacenterArgs, Verification>({
+    ...ABOUT_CLUSTER,
     routing: "any-server",
+    // A verification can end the leadership of its own server, and a second one would not find that difference again.
+    isPinned: true,
     args: DATACENTER_ARGS,
     reply: unconvertedReply(msgpackCodec(Verification)),
     fallback: () =>
@@ -313,12 +323,15 @@ export const OPERATOR = {
       ),
   }),
   "Operator.RaftGetConfiguration": method<QueryOptions, RaftMembers>({
-    routing: "by-consistency",
+    ...READ,
+    ...ABOUT_CLUSTER,
+    reads: "leader",
     args: PLAIN_QUERY_ARGS,
     reply: RAFT_CONFIGURATION,
   }),
   /** If `ID` is empty, the server with the most complete log becomes leader. Consul has a gRPC method instead, since version 1.15. */
   "Operator.RaftTransferLeader": method<DatacenterArgs & { readonly ID: string }, void>({
+    ...ABOUT_CLUSTER,
     routing: "leader",
     args: requestArgs(
       messageStruct(
@@ -339,19 +352,22 @@ export const OPERATOR = {
   }),
   /** One of `ID` and `Address` is empty. */
   "Operator.RaftRemovePeer": method<RaftPeer, void>({
+    ...ABOUT_CLUSTER,
+    routing: "leader",
     wireName: ({ ID }) =>
       ID === "" ? "Operator.RaftRemovePeerByAddress" : "Operator.RaftRemovePeerByID",
-    routing: "leader",
     args: REMOVE_PEER_ARGS,
     reply: NO_REPLY,
   }),
   "Operator.AutopilotGetConfiguration": method<QueryOptions, AutopilotConfig>({
-    routing: "by-consistency",
+    ...READ,
+    ...ABOUT_CLUSTER,
     args: PLAIN_QUERY_ARGS,
     reply: unconvertedReply(msgpackCodec(AutopilotConfig)),
   }),
   /** Returns false if `CAS` is set and the configuration has changed. */
   "Operator.AutopilotSetConfiguration": method<AutopilotRequest, boolean>({
+    ...ABOUT_CLUSTER,
     routing: "leader",
     args: requestArgs(AutopilotRequest),
     reply: conditionReply(({ CAS }: AutopilotRequest) => CAS),

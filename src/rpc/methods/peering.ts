@@ -34,6 +34,7 @@ import {
 } from "./method.ts";
 import { PREPARED_QUERY } from "./prepared-query.ts";
 import type { Answer, Fields, QueryOptions, Values } from "./query.ts";
+import { BLOCKING_READ, WRITE } from "./traits.ts";
 
 const { integer, message, messages, messageType, textMap, texts } = proto;
 
@@ -79,7 +80,7 @@ function peeringWrite<F extends Fields, Request extends object, Response extends
   const schema = struct("PeeringRequest", { Datacenter: text(), ...fields }, { Token: text() });
   return {
     grpc,
-    routing: "leader",
+    ...WRITE,
     args: requestArgs(schema) as never,
     reply: {
       codec: msgpackCodec(bytes()),
@@ -92,6 +93,7 @@ function peeringWrite<F extends Fields, Request extends object, Response extends
 }
 
 function peeringQuery<F extends Fields, Request extends object, Response extends object>(
+  reads: "store" | "leader",
   fields: F,
   grpc: GrpcCounterpart<Request, Response>,
 ): Method<QueryOptions & Values<F>, Answer<Response>> & { readonly grpc: typeof grpc } {
@@ -114,6 +116,8 @@ function peeringQuery<F extends Fields, Request extends object, Response extends
     return { value: response.decode(reply), meta };
   };
   const method = query<QueryOptions & Values<F>, Response>({
+    ...BLOCKING_READ,
+    reads,
     args: queryArgs(fields),
     reply: answer(
       { Message: bytes() },
@@ -165,10 +169,13 @@ export const PEERING = {
     },
   ),
   /** Marks a peering for deletion. */
-  "Peering.Delete": peeringWrite(
-    { Name: text() },
-    { path: pathOf("PeeringDelete"), request: NAME, scope: partitionIn(2), response: EMPTY },
-  ),
+  "Peering.Delete": {
+    ...peeringWrite(
+      { Name: text() },
+      { path: pathOf("PeeringDelete"), request: NAME, scope: partitionIn(2), response: EMPTY },
+    ),
+    isVital: true as const,
+  },
   /** Gives a peer the secret of its stream, once for the secret of each token. */
   "Peering.ExchangeSecret": peeringWrite(
     { PeerID: text(), EstablishmentSecret: text() },
@@ -181,6 +188,7 @@ export const PEERING = {
   ),
   /** Only the leader knows the state of a stream. Its changes do not end a blocking query. */
   "Peering.Read": peeringQuery(
+    "leader",
     { Name: text() },
     {
       path: pathOf("PeeringRead"),
@@ -190,6 +198,7 @@ export const PEERING = {
     },
   ),
   "Peering.List": peeringQuery(
+    "leader",
     {},
     {
       path: pathOf("PeeringList"),
@@ -200,6 +209,7 @@ export const PEERING = {
     },
   ),
   "Peering.TrustBundleRead": peeringQuery(
+    "store",
     { Name: text() },
     {
       path: pathOf("TrustBundleRead"),
@@ -211,6 +221,7 @@ export const PEERING = {
   ),
   /** The bundles of the peers that can reach a service; with the `Kind` of mesh gateways, those of all peers. */
   "Peering.TrustBundleListByService": peeringQuery(
+    "store",
     { ServiceName: text(), Kind: text() },
     {
       path: pathOf("TrustBundleListByService"),
@@ -221,11 +232,13 @@ export const PEERING = {
     },
   ),
   "Peering.ExportedServices": query({
+    ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: listAnswer("Services", ResolvedExportedService),
     fallback: onlyRollcall,
   }),
   "Peering.ImportedServices": query({
+    ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: listAnswer("Services", ImportedService),
     fallback: onlyRollcall,
@@ -234,6 +247,7 @@ export const PEERING = {
     QueryOptions & { readonly PeerName: string },
     { readonly Services: readonly { readonly Name: string }[] }
   >({
+    ...BLOCKING_READ,
     args: queryArgs({ PeerName: text() }),
     reply: listAnswer("Services", ServiceName),
   }),

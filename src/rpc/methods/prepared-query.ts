@@ -29,6 +29,7 @@ import {
   toQuery,
   type QueryOptions,
 } from "./query.ts";
+import { BLOCKING_READ, READ, WRITE } from "./traits.ts";
 
 export interface PreparedQueryExecution extends QueryOptions {
   readonly QueryIDOrName: string;
@@ -94,12 +95,14 @@ const RESULT = answer(
 export const PREPARED_QUERY = {
   /** Returns the query's ID. On create, the given ID must be empty. */
   "PreparedQuery.Apply": method<PreparedQueryRequest, string>({
-    routing: "leader",
+    ...WRITE,
+    timer: "prepared-query.apply",
     args: requestArgs(PreparedQueryRequest),
     reply: TEXT_REPLY,
   }),
   /** `Queries` has 0 or 1 element; instead of 0, a remote server throws `request/not-found`. */
   "PreparedQuery.Get": query<QueryOptions & { readonly QueryID: string }, PreparedQueries>({
+    ...BLOCKING_READ,
     args: queryArgs({ QueryID: text() }),
     reply: answer(
       { Queries: list(PreparedQuery) },
@@ -113,11 +116,16 @@ export const PREPARED_QUERY = {
     ),
   }),
   "PreparedQuery.List": query<QueryOptions, PreparedQueries>({
+    ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: listAnswer("Queries", PreparedQuery),
   }),
   /** Does not block. Throws `request/not-found`. */
   "PreparedQuery.Execute": query<PreparedQueryExecution, PreparedQueryResult>({
+    ...READ,
+    isCachedForDns: true,
+    usesStoredToken: true,
+    timer: "prepared-query.execute",
     args: convertedQueryArgs(EXECUTE, {
       toWire: ({ QueryIDOrName, Limit, Connect, Source, Agent }, Datacenter) => ({
         QueryIDOrName,
@@ -144,6 +152,7 @@ export const PREPARED_QUERY = {
   }),
   /** Only servers call it. Does not block. */
   "PreparedQuery.ExecuteRemote": query<PreparedQueryRemoteExecution, PreparedQueryResult>({
+    ...READ,
     args: queryArgs({ Connect: bool(), Limit: int(), Query: PreparedQuery }),
     reply: RESULT,
   }),
@@ -152,6 +161,8 @@ export const PREPARED_QUERY = {
     QueryOptions & { readonly QueryIDOrName: string },
     { readonly Query: PreparedQuery }
   >({
+    ...READ,
+    timer: "prepared-query.explain",
     args: convertedQueryArgs(EXECUTE, {
       toWire: ({ QueryIDOrName }, Datacenter) => ({
         QueryIDOrName,

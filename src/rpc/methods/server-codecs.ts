@@ -16,12 +16,15 @@ type Definition = Encoding<unknown, unknown> &
 
 function serverCodec(name: string, definition: Definition): ServerCodec {
   const { args, reply } = definition;
+  const { rate, priority } = METHODS[(definition.target ?? name) as MethodName];
   return {
+    rate,
+    priority,
     args: args.codec,
     reply: reply.codec,
     toWire: reply.toWire?.bind(reply),
     omitsZerosFor: definition.omitsZerosFor?.bind(definition),
-    kind: definition.isQuery === true && name !== "Txn.Read" ? "query" : "write",
+    kind: definition.isQuery && !definition.hasLargeArgs ? "query" : "write",
     respond: (server, wire, signal) => {
       const given = args.fromWire(wire);
       if (definition.handle !== undefined) return definition.handle(server.hooks, given, signal);
@@ -102,4 +105,4 @@ export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall
   };
 }
 
-export const isKnownMethod = (name: string): boolean => SERVER_CODECS.has(name);
+export const findServerCodec = (name: string): ServerCodec | undefined => SERVER_CODECS.get(name);

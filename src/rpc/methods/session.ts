@@ -21,6 +21,7 @@ import {
   type QueryOptions,
   type Values,
 } from "./query.ts";
+import { BLOCKING_READ, WRITE } from "./traits.ts";
 
 export interface SessionQuery extends QueryOptions {
   readonly SessionID: string;
@@ -66,12 +67,18 @@ const RENEWAL_REPLY: ReplyCodec<RenewedSessions, unknown, WireAnswer<typeof SESS
 export const SESSION = {
   /** Returns the ID of the created or destroyed session. On create, `Session.ID` is ignored. */
   "Session.Apply": method<SessionRequest, string>({
-    routing: "leader",
+    ...WRITE,
+    timer: "session.apply",
     args: requestArgs(SessionRequest),
     reply: TEXT_REPLY,
   }),
-  "Session.Get": query<SessionQuery, Sessions>({ args: ID_ARGS, reply: SESSIONS }),
+  "Session.Get": query<SessionQuery, Sessions>({
+    ...BLOCKING_READ,
+    args: ID_ARGS,
+    reply: SESSIONS,
+  }),
   "Session.List": query<QueryOptions, Sessions>({
+    ...BLOCKING_READ,
     args: convertedQueryArgs(ID_FIELDS, {
       toWire: () => ({ Session: "", SessionID: "" }),
       fromWire: toQuery,
@@ -79,12 +86,15 @@ export const SESSION = {
     reply: SESSIONS,
   }),
   "Session.NodeSessions": query<NodeQuery, Sessions>({
+    ...BLOCKING_READ,
     args: queryArgs({ Node: text() }),
     reply: SESSIONS,
   }),
   /** Restarts the session's TTL. Returns no session if it is unknown. */
   "Session.Renew": method<SessionRenewal, RenewedSessions>({
-    routing: "leader",
+    ...WRITE,
+    priority: "liveness",
+    timer: "session.renew",
     isIdempotent: true,
     args: RENEWAL_ARGS,
     reply: RENEWAL_REPLY,

@@ -25,6 +25,7 @@ import {
   type ServerMethod,
 } from "./method.ts";
 import type { RaftStats, ReadIndexArgs, ReplicaHooks } from "./server-hooks.ts";
+import { ABOUT_CLUSTER } from "./traits.ts";
 
 type NoArgs = Readonly<Record<string, never>>;
 
@@ -37,21 +38,25 @@ const READ_INDEX_ARGS: ArgsCodec<ReadIndexArgs, ReadIndexArgs> = {
 export const STATUS = {
   /** The leader's RPC address; empty without a leader. */
   "Status.Leader": method<DatacenterArgs, string>({
+    ...ABOUT_CLUSTER,
     routing: "any-server",
     args: DATACENTER_ARGS,
     reply: TEXT_REPLY,
   }),
   "Status.Peers": method<DatacenterArgs, readonly string[]>({
+    ...ABOUT_CLUSTER,
     routing: "any-server",
     args: DATACENTER_ARGS,
     reply: listReply(text()),
   }),
   "Status.Ping": serverMethod<NoArgs, void>({
+    ...ABOUT_CLUSTER,
     args: NO_ARGS,
     reply: NO_REPLY,
     handle: () => {},
   }),
   "Status.RaftStats": serverMethod<NoArgs, RaftStats>({
+    ...ABOUT_CLUSTER,
     args: NO_ARGS,
     reply: unconvertedReply(
       msgpackCodec(
@@ -68,6 +73,7 @@ export const STATUS = {
   }),
   /** Consul does not have this method. Like `Status.RaftStats` it needs no token: the reply is only an index. */
   "Status.ReadIndex": serverMethod<ReadIndexArgs, number>({
+    ...ABOUT_CLUSTER,
     args: READ_INDEX_ARGS,
     reply: unconvertedReply(msgpackCodec(int())),
     handle: (hooks, request) => hooks.readIndex(request),
@@ -85,6 +91,7 @@ const replicaMethod = <R>(
   hookOf: (hooks: ReplicaHooks) => (request: ReplicaRequest) => Promise<R> | R,
 ): ServerMethod<ReplicaRequest, R> =>
   serverMethod({
+    rate: "exempt",
     args: REPLICA_ARGS,
     reply,
     handle: (hooks, request) => hookOf(hooks.replica())(request),

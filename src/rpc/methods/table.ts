@@ -13,13 +13,7 @@ import { INTENTION } from "./intention.ts";
 import { INTERNAL } from "./internal.ts";
 import { KV } from "./kv.ts";
 import { MESH_TOPOLOGY } from "./mesh-topology.ts";
-import {
-  wireNameOf,
-  type Encoding,
-  type Method,
-  type Routing,
-  type ServerMethod,
-} from "./method.ts";
+import { wireNameOf, type Encoding, type Method, type ServerMethod } from "./method.ts";
 import { NEW_CLIENT } from "./new-client.ts";
 import { OPERATOR } from "./operator.ts";
 import { PEERING } from "./peering.ts";
@@ -27,6 +21,7 @@ import { PREPARED_QUERY } from "./prepared-query.ts";
 import type { ServerHooks } from "./server-hooks.ts";
 import { SESSION } from "./session.ts";
 import { REPLICA, STATUS } from "./status.ts";
+import type { CallTraits, Rate, Routing } from "./traits.ts";
 import { TXN } from "./txn.ts";
 
 const DEFINITIONS = {
@@ -90,20 +85,14 @@ export function isRepeatable(method: MethodName): boolean {
   return routing !== "leader" || isIdempotent;
 }
 
-/**
- * Whether a call may be ended, and sent to another server. The methods that servers call on each other are for one server.
- * A verification can end the leadership of its own server, and a second one would not find that difference again.
- */
-export const isMovable = (method: RemoteMethodName): boolean =>
-  "routing" in METHODS[method] &&
-  method !== "Operator.Verify" &&
-  isRepeatable(method as MethodName);
-
-/** Whether a call can change the permissions of an existing token. A server replies to it after it has applied the change itself. */
-export function changesPermissions(method: MethodName, args: object): boolean {
-  if (method === "ACL.TokenSet") return "Create" in args && !args.Create;
-  return method === "ACL.PolicySet" || method === "ACL.RoleSet";
+/** Whether a call may be ended, and sent to another server. The methods that servers call on each other are for one server. */
+export function isMovable(method: RemoteMethodName): boolean {
+  const definition = METHODS[method];
+  return "routing" in definition && !definition.isPinned && isRepeatable(method as MethodName);
 }
+
+export const changesPermissions = (method: MethodName, args: object): boolean =>
+  METHODS[method].changesPermissions?.(args as never) === true;
 
 /** Calls methods: on a server locally or on the leader, on a client agent over the network. */
 export interface Delegate {
@@ -124,11 +113,11 @@ export interface RpcHandlers {
   readonly call: Delegate["call"];
   readonly hooks: ServerHooks;
   /** Returns the error for a call beyond the rate limit. @param from the IP address of the caller */
-  readonly refusalOf?: (name: string, from: string) => Error | undefined;
+  readonly refusalOf?: (name: string, rate: Rate, from: string) => Error | undefined;
 }
 
 /** Decodes a request, and encodes the response. `A` and `R` are Consul's structs. */
-export interface ServerCodec<A = unknown, R = unknown> {
+export interface ServerCodec<A = unknown, R = unknown> extends CallTraits {
   readonly args: Codec<A>;
   readonly reply: Codec<R>;
   /** Selects the limit of a request. Default: that of a write. */
@@ -141,5 +130,4 @@ export interface ServerCodec<A = unknown, R = unknown> {
 }
 
 /** Returns the priority of a call that must wait. */
-export const priorityOf = (method: string): Priority =>
-  /^(?:Status\.|Operator\.|Session\.Renew$)/.test(method) ? "liveness" : "normal";
+export const priorityOf = (method: MethodName): Priority => METHODS[method].priority ?? "normal";

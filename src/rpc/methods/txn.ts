@@ -18,6 +18,7 @@ import {
   unconvertedReply,
 } from "./method.ts";
 import { toQuery, type QueryOptions } from "./query.ts";
+import { READ, WRITE } from "./traits.ts";
 
 export interface Transaction {
   readonly Datacenter: string;
@@ -36,7 +37,8 @@ function localOps(ops: TxnRequest["Ops"]): readonly TxnOp[] {
 export const TXN = {
   /** The response lists an error for each operation that failed; then nothing was written. */
   "Txn.Apply": method<Transaction, TxnResponse>({
-    routing: "leader",
+    ...WRITE,
+    timer: "txn.apply",
     args: {
       ...requestArgs(TxnRequest),
       fromWire: (wire: TxnRequest) => ({ ...wire, Ops: localOps(wire.Ops) }),
@@ -45,6 +47,9 @@ export const TXN = {
   }),
   /** For operations that only read. Does not block. */
   "Txn.Read": query<QueryOptions & { readonly Ops: readonly TxnOp[] }, TxnResponse>({
+    ...READ,
+    hasLargeArgs: true,
+    timer: "txn.read",
     args: convertedQueryArgs(
       { Ops: list(TxnOp) },
       {

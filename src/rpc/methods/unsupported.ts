@@ -3,6 +3,7 @@ import { RollcallError } from "../../errors/index.ts";
 import { any, msgpackCodec } from "../../model/index.ts";
 import { NO_REPLY } from "./method.ts";
 import type { ServerCodec } from "./table.ts";
+import type { Rate } from "./traits.ts";
 
 /** Removes the types of a method's arguments and reply, so that one table can contain all methods. */
 export const serverCodec = <A, R>(codec: ServerCodec<A, R>): ServerCodec => codec;
@@ -10,11 +11,16 @@ export const serverCodec = <A, R>(codec: ServerCodec<A, R>): ServerCodec => code
 const ANY_ARGS = msgpackCodec(any());
 
 /** Returns methods that refuse every call with this error. */
-const refusedMethods = (error: string, names: readonly string[]): Record<string, ServerCodec> =>
+const refusedMethods = (
+  error: string,
+  names: readonly string[],
+  rate: Rate,
+): Record<string, ServerCodec> =>
   Object.fromEntries(
     names.map((name) => [
       name,
       {
+        rate,
         args: ANY_ARGS,
         reply: NO_REPLY.codec,
         respond: () => {
@@ -26,11 +32,13 @@ const refusedMethods = (error: string, names: readonly string[]): Record<string,
 
 export const UNSUPPORTED_METHODS: Readonly<Record<string, ServerCodec>> = {
   // Legacy tokens can only be read.
-  ...refusedMethods("ACL support disabled", ["ACL.Apply", "ACL.Bootstrap"]),
-  ...refusedMethods("ACL not found", ["ACL.GetPolicy"]),
+  ...refusedMethods("ACL support disabled", ["ACL.Apply"], "write"),
+  ...refusedMethods("ACL support disabled", ["ACL.Bootstrap"], "read"),
+  ...refusedMethods("ACL not found", ["ACL.GetPolicy"], "read"),
 
   ...refusedMethods(
     "Rollcall servers do not provide this view of Consul's UI; use the UI of a Rollcall agent",
     ["Internal.GatewayIntentions", "Internal.ServiceTopology"],
+    "read",
   ),
 };

@@ -4,15 +4,14 @@ import { checkRequest, heapFull, LimitLog, type MemoryBudget } from "../../limit
 import type { Logger, Meter, Scheduler } from "../../platform/index.ts";
 import { requireOwnState, type DataplaneContext } from "./dataplane-context.ts";
 import { dataplaneRoutes } from "./routes.ts";
+import type { RequestLimits } from "../routing/request-limits.ts";
 
 interface DataplaneOptions extends DataplaneContext {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly meter: Meter;
   readonly memory: MemoryBudget;
-  readonly requestLimits: {
-    run<T>(name: string, call: () => Promise<T>, from: string): Promise<T>;
-  };
+  readonly requestLimits: Pick<RequestLimits, "run">;
 }
 
 export function dataplaneServices(options: DataplaneOptions): readonly GrpcService[] {
@@ -32,6 +31,10 @@ const withLimits = (route: Route, options: DataplaneOptions): Route => ({
     requireOwnState(options);
     // Before the request is decoded: the port accepts the much larger ones of Envoy.
     checkRequest(undefined, request.length, "query");
-    return requestLimits.run(route.path, () => route.handle(request, call, signal), call.from);
+    return requestLimits.run(
+      { name: route.path, rate: "read" },
+      () => route.handle(request, call, signal),
+      call.from,
+    );
   },
 });

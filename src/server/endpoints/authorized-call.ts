@@ -10,7 +10,13 @@ import {
   type AccessRule,
   type ReplyFilter,
 } from "../access/index.ts";
-import type { HealthServiceQuery, MethodName, Methods, PeerQuery } from "../../rpc/index.ts";
+import {
+  METHODS,
+  type HealthServiceQuery,
+  type MethodName,
+  type Methods,
+  type PeerQuery,
+} from "../../rpc/index.ts";
 import type { AclContext, EndpointContext } from "./handler.ts";
 
 interface AuthorizedCall<M extends MethodName> {
@@ -95,13 +101,9 @@ function resolveCaller<M extends MethodName>({
 }: AuthorizedCall<M>): ResolvedToken | Promise<ResolvedToken> {
   const { Token = "", PeerName } = args as Partial<PeerQuery>;
   const caller = acl.tokens.resolve(Token);
-  if (!PeerName || !READS_IMPORTS.test(method)) return caller;
+  if (!PeerName || !METHODS[method].readsImports) return caller;
   return caller instanceof Promise ? caller.then(readerOfImports) : readerOfImports(caller);
 }
-
-/** The methods in which `PeerName` selects an imported catalog. Their rules and handlers get the permissions for imported records. */
-const READS_IMPORTS =
-  /^(Health\.|Catalog\.(?!Register|Deregister)|Internal\.(NodeInfo|ServiceDump)$)/;
 
 /** Returns the context of all calls. Most rules for reads do not need the state store. */
 export const accessContextOf = (

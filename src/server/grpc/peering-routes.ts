@@ -11,12 +11,11 @@ import {
   type GrpcCounterpart,
   type QueryOptions,
 } from "../../rpc/index.ts";
+import type { RequestLimits } from "../routing/request-limits.ts";
 
 export interface CounterpartOptions {
   readonly delegate: Delegate;
-  readonly requestLimits: {
-    run<T>(name: string, call: () => Promise<T>, from: string): Promise<T>;
-  };
+  readonly requestLimits: Pick<RequestLimits, "run">;
 }
 
 type Name = {

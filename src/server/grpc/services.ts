@@ -25,13 +25,14 @@ export interface GrpcServicesOptions extends SubscriptionsOptions {
 export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
   const { clock, scheduler, memory, logger, config, delegate } = options;
   const routes = [
-    ...(config.enableStreaming ? [subscribeRoute(options)] : []),
+    ...(config.enableStreaming ? [limitedAsRead(subscribeRoute(options), options)] : []),
+    // Exempt from the rate limits, like its RPC method.
     unaryRoute(TRANSFER_LEADER, async ({ ID }, call, signal) => {
       const args = { Datacenter: "", ID, Token: call.header(TOKEN_METADATA) };
       await delegate.call("Operator.RaftTransferLeader", args, { signal });
       return { Success: true };
     }),
-  ].map((route) => withRateLimit(route, options.requestLimits));
+  ];
   return new GrpcServer({
     clock,
     scheduler,
@@ -48,10 +49,14 @@ export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
   });
 }
 
-const withRateLimit = (route: Route, limits: GrpcServicesOptions["requestLimits"]): Route => ({
+const limitedAsRead = (route: Route, { requestLimits }: GrpcServicesOptions): Route => ({
   ...route,
   handle: (request, call, signal) =>
-    limits.run(route.path, () => route.handle(request, call, signal), call.from),
+    requestLimits.run(
+      { name: route.path, rate: "read" },
+      () => route.handle(request, call, signal),
+      call.from,
+    ),
 });
 
 function refusalOf(path: string): string {

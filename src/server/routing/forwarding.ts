@@ -11,6 +11,7 @@ import {
   isLeaderRateLimited,
   isNoLeader,
   isSilence,
+  METHODS,
   outcomeOf,
   priorityOf,
   returningEarly,
@@ -169,8 +170,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       };
       const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });
       if (consistency !== "stale") return reply;
-      // Without changes, this method returns the index that its client has chosen.
-      if (method !== "Internal.RecentChanges") reply.then(noteIndex, () => {});
+      if (!METHODS[method].echoesIndex) reply.then(noteIndex, () => {});
       const answered = MinQueryIndex === 0 ? reply : reply.then(waitUntilApplied);
       return answered.catch((error: unknown) => {
         const hasNoAnswer = isNoLeader(error) || outcomeOf(error) !== undefined;

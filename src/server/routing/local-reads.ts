@@ -4,7 +4,7 @@
  */
 import { every, type Clock } from "../../platform/index.ts";
 import {
-  routingOf,
+  METHODS,
   unknownOutcome,
   type Answer,
   type CallOptions,
@@ -15,22 +15,6 @@ import {
 } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus.ts";
 import type { Store } from "../state/index.ts";
-
-/** Their results contain memory that is not replicated: health of servers, state of streams, and the history since a start. */
-const LEADER_READS: ReadonlySet<MethodName> = new Set([
-  "Operator.RaftGetConfiguration",
-  "Peering.Read",
-  "Peering.List",
-  "Internal.RecentChanges",
-  "Internal.CatalogSummary",
-  "KVS.Versions",
-]);
-/** The leader creates the certificate authority at the first of these reads. */
-const CA_READS: ReadonlySet<MethodName> = new Set([
-  "ConnectCA.Roots",
-  "ConnectCA.ConfigurationGet",
-  "DiscoveryChain.Get",
-]);
 
 /** While queries block, the server asks for a read index at this interval. That makes the leader send its commit indexes without delay. */
 const READ_INDEX_MS = 1000;
@@ -65,10 +49,11 @@ export class LocalReads {
     consistency: QueryOptions["Consistency"] = "default",
   ): Promise<boolean> | undefined {
     const { consensus, store, hasReadIndex, hasTokens } = this.#options;
-    if (consistency === "stale" || routingOf(method) !== "by-consistency") return undefined;
-    if (LEADER_READS.has(method) || consensus.condition.kind !== "current") return undefined;
+    const { reads = "leader" } = METHODS[method];
+    if (consistency === "stale" || reads === "leader") return undefined;
+    if (consensus.condition.kind !== "current") return undefined;
     if (!hasReadIndex() || !hasTokens()) return undefined;
-    if (CA_READS.has(method) && store.view().ca.roots().length === 0) return undefined;
+    if (reads === "ca" && store.view().ca.roots().length === 0) return undefined;
     return consensus.followerRead(consistency === "consistent" ? "round" : "lease");
   }
 

@@ -1,10 +1,11 @@
 import { expect, test } from "vitest";
 import { METHODS } from "../../rpc/methods/table.ts";
-import { kindOfCall } from "./request-limits.ts";
+import type { Rate } from "../../rpc/index.ts";
 
-const namesOf = (kind: ReturnType<typeof kindOfCall>): string[] =>
-  Object.keys(METHODS)
-    .filter((name) => kindOfCall(name) === kind)
+const namesOf = (rate: Rate): string[] =>
+  Object.entries(METHODS)
+    .filter(([, method]) => method.rate === rate)
+    .map(([name]) => name)
     .toSorted();
 
 test("the same methods as in Consul count as writes, and Rollcall's own writes", () => {
@@ -18,6 +19,6 @@ test("the same methods as in Consul count as writes, and Rollcall's own writes",
 });
 
 test("only calls about the cluster itself are exempt", () => {
-  const services = new Set(namesOf(undefined).map((name) => name.split(".")[0]));
+  const services = new Set(namesOf("exempt").map((name) => name.split(".")[0]));
   expect(services).toEqual(new Set(["Operator", "Replica", "Status"]));
 });

@@ -6,22 +6,20 @@ import type { RuntimeConfig } from "../../config/index.ts";
 import type { RollcallError } from "../../errors/index.ts";
 import { TokenBucket } from "../../limits/index.ts";
 import type { Clock, Logger, Meter } from "../../platform/index.ts";
-import { consulNameOf, serverRateLimited, type Delegate } from "../../rpc/index.ts";
+import {
+  consulNameOf,
+  METHODS,
+  serverRateLimited,
+  type Delegate,
+  type Rate,
+  type RemoteMethodName,
+} from "../../rpc/index.ts";
 
-type Kind = "read" | "write";
+/** An RPC method, or the name and the rate of another call, such as the path of a gRPC method. */
+type LimitedCall = RemoteMethodName | { readonly name: string; readonly rate: Rate };
 
 /** A burst can have the calls of this many seconds. */
 const BURST_S = 10;
-/** Operators need the calls about the cluster itself most when a server is overloaded. */
-const EXEMPT = /^(Status\.|Replica\.|Operator\.(?!Usage))|\/TransferLeader$/;
-const WRITE =
-  /\.(Apply\w*|Acquire|\w*Set|\w*Delete|Register|Deregister|Log(in|out)|OIDCCallback|Sign\w*|Update|EventFire|Renew|Request|GenerateToken|Establish|ExchangeSecret)$/;
-
-/** @param name of an RPC method, or the path of a gRPC method */
-export function kindOfCall(name: string): Kind | undefined {
-  if (EXEMPT.test(name)) return undefined;
-  return WRITE.test(name) ? "write" : "read";
-}
 
 interface RequestLimitsOptions {
   readonly clock: Clock;
@@ -34,7 +32,7 @@ interface RequestLimitsOptions {
 
 export class RequestLimits {
   readonly #options: RequestLimitsOptions;
-  readonly #buckets: Readonly<Record<Kind, TokenBucket>>;
+  readonly #buckets: Readonly<Record<"read" | "write", TokenBucket>>;
 
   constructor(options: RequestLimitsOptions) {
     this.#options = options;
@@ -45,11 +43,10 @@ export class RequestLimits {
    * Counts a call, and returns the error that refuses it, if any.
    * @param from the IP address of the caller; "" for this agent
    */
-  refusalOf(name: string, from: string): RollcallError | undefined {
+  refusalOf(name: string, kind: Rate, from: string): RollcallError | undefined {
     const { logger, meter, limits, isLeader } = this.#options;
     const { mode, readRate, writeRate } = limits();
-    const kind = mode === "disabled" ? undefined : kindOfCall(name);
-    if (kind === undefined) return undefined;
+    if (mode === "disabled" || kind === "exempt") return undefined;
     const perSecond = kind === "read" ? readRate : writeRate;
     const burst = Math.trunc(perSecond) * BURST_S;
     if (perSecond < 0 || this.#buckets[kind].take({ perSecond, burst })) return undefined;
@@ -71,15 +68,19 @@ export class RequestLimits {
   }
 
   /** Makes a call, or rejects with its refusal. */
-  run<R>(name: string, call: () => Promise<R>, from = ""): Promise<R> {
-    const refusal = this.refusalOf(name, from);
+  run<R>(limited: LimitedCall, call: () => Promise<R>, from = ""): Promise<R> {
+    const { name, rate } =
+      typeof limited === "string" ? { name: limited, rate: METHODS[limited].rate } : limited;
+    const refusal = this.refusalOf(name, rate, from);
     return refusal === undefined ? call() : Promise.reject(refusal);
   }
 
   /** Limits the calls of this server's own agent. Port 8300 asks `refusalOf` before it decodes a call. */
   wrap(next: Delegate): Delegate {
     const limit: Delegate["call"] = (method, args, options) =>
-      this.run(consulNameOf(method, args), () => next.call(method, args, options));
+      this.run({ name: consulNameOf(method, args), rate: METHODS[method].rate }, () =>
+        next.call(method, args, options),
+      );
     return {
       call: (method, args, options) =>
         this.#options.limits().mode === "disabled"

@@ -1,7 +1,14 @@
 /** Connects port 8300 with the parts of a server that answer on it. */
 import { RollcallError } from "../../errors/index.ts";
 import { heapFull } from "../../limits/index.ts";
-import { priorityOf, type Delegate, type RpcHandlers, type Snapshots } from "../../rpc/index.ts";
+import {
+  METHODS,
+  priorityOf,
+  type Delegate,
+  type MethodName,
+  type RpcHandlers,
+  type Snapshots,
+} from "../../rpc/index.ts";
 import { raftStatsOf } from "../consensus.ts";
 import type { StorageQuota } from "../storage-quota.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
@@ -58,7 +65,7 @@ export function openRpcPort(
   }: PortOptions,
 ): Promise<RpcPort> {
   const handlers: RpcHandlers = {
-    refusalOf: (name, from) => requestLimits.refusalOf(name, from),
+    refusalOf: (name, rate, from) => requestLimits.refusalOf(name, rate, from),
     call: metrics.countRequests((method, args, options) =>
       memory.isHeapFull && !isVital(method, args)
         ? Promise.reject(heapFull())
@@ -106,13 +113,11 @@ export function openRpcPort(
   });
 }
 
-/** Agents report failed checks with `Catalog.Register`, and resolve the tokens of deletes with the methods of `ACL`. */
-const VITAL_METHODS = /Delete$|^Catalog\.(?:Der|R)egister$|^ACL\.(?:TokenRead|\w+Resolve)$/;
 const VITAL_OPERATIONS = /^(?:delete|destroy|unlock)/;
 
 /** Reports whether a server with a full heap accepts a call: it frees memory, or its refusal would look like a failure. */
-function isVital(method: string, args: unknown): boolean {
+function isVital(method: MethodName, args: unknown): boolean {
   const { Op } = (args ?? {}) as { readonly Op?: unknown };
   const isDelete = typeof Op === "string" && VITAL_OPERATIONS.test(Op);
-  return isDelete || VITAL_METHODS.test(method) || priorityOf(method) === "liveness";
+  return isDelete || METHODS[method].isVital === true || priorityOf(method) === "liveness";
 }

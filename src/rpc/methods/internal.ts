@@ -56,7 +56,7 @@ import {
   type Values,
 } from "./query.ts";
 import type { EventFire, KeyringRequest, KeyringResponse } from "./server-hooks.ts";
-import { BLOCKING_READ, CATALOG_READ } from "./traits.ts";
+import { BLOCKING_READ, CATALOG_READ, WRITE } from "./traits.ts";
 
 export interface NodeDump {
   readonly Dump: readonly NodeInfo[];
@@ -132,8 +132,7 @@ const nodeDump = query<QueryOptions, NodeDump>({
 
 export const INTERNAL = {
   "Internal.AssignManualServiceVIPs": method<ManualVirtualIps, ManualVirtualIpsResult>({
-    routing: "leader",
-    rate: "read",
+    ...WRITE,
     args: requestArgs(ManualVirtualIps),
     reply: unconvertedReply(msgpackCodec(ManualVirtualIpsResult)),
   }),

@@ -33,24 +33,28 @@ const TRANSPORTS = [undefined, "tcp", "udp"] as const;
 const ZERO_TIME_S = -62_135_596_800;
 const DNS_BYTES = { min: 12, max: 65_535 };
 
-export const dataplaneRoutes = (context: DataplaneContext): readonly Route[] => [
-  unaryRoute(proto.GET_SUPPORTED_DATAPLANE_FEATURES, async (_, call) => {
-    await acceptAnyToken(context, call);
-    return { Features: FEATURES };
-  }),
-  unaryRoute(proto.GET_ENVOY_BOOTSTRAP_PARAMS, (query, call) =>
-    readBootstrapParams(context, query, call),
-  ),
-  watchRoute(context, proto.WATCH_SERVERS, async ({ WAN }) => () => ({
-    Servers: context.readyServers().map(({ id, address, tags }) => {
-      const wan = WAN ? context.store.view().nodeById(id)?.TaggedAddresses?.["wan"] : undefined;
-      return { ID: id, Address: wan ?? ipAddress(address).host, Version: tags.Version };
+/** Returns the routes by their bucket of `limits.request_limits`. */
+export function dataplaneRoutes(context: DataplaneContext): Record<"read" | "write", Route[]> {
+  const [watchRoots, sign] = caRoutes(context);
+  const read = [
+    unaryRoute(proto.GET_SUPPORTED_DATAPLANE_FEATURES, async (_, call) => {
+      await acceptAnyToken(context, call);
+      return { Features: FEATURES };
     }),
-  })),
-  ...loginRoutes(context),
-  ...caRoutes(context),
-  dnsRoute(context),
-];
+    unaryRoute(proto.GET_ENVOY_BOOTSTRAP_PARAMS, (query, call) =>
+      readBootstrapParams(context, query, call),
+    ),
+    watchRoute(context, proto.WATCH_SERVERS, async ({ WAN }) => () => ({
+      Servers: context.readyServers().map(({ id, address, tags }) => {
+        const wan = WAN ? context.store.view().nodeById(id)?.TaggedAddresses?.["wan"] : undefined;
+        return { ID: id, Address: wan ?? ipAddress(address).host, Version: tags.Version };
+      }),
+    })),
+    watchRoots,
+    dnsRoute(context),
+  ];
+  return { read, write: [...loginRoutes(context), sign] };
+}
 
 /**
  * Returns the route of a method that sends a value, and again after each change, as long as the token exists and the store may be read.
@@ -116,7 +120,7 @@ function loginRoutes({ config, delegate, tokens }: DataplaneContext): readonly R
   ];
 }
 
-function caRoutes(context: DataplaneContext): readonly Route[] {
+function caRoutes(context: DataplaneContext): readonly [watchRoots: Route, sign: Route] {
   const { config, delegate, store } = context;
   const requireMesh = (): void => {
     if (config.connect.isEnabled) return;

@@ -4,6 +4,7 @@ import { checkRequest, heapFull, LimitLog, type MemoryBudget } from "../../limit
 import type { Logger, Meter, Scheduler } from "../../platform/index.ts";
 import { requireOwnState, type DataplaneContext } from "./dataplane-context.ts";
 import { dataplaneRoutes } from "./routes.ts";
+import type { Rate } from "../../rpc/index.ts";
 import type { RequestLimits } from "../routing/request-limits.ts";
 
 interface DataplaneOptions extends DataplaneContext {
@@ -15,14 +16,17 @@ interface DataplaneOptions extends DataplaneContext {
 }
 
 export function dataplaneServices(options: DataplaneOptions): readonly GrpcService[] {
-  const routes = dataplaneRoutes(options).map((route) => withLimits(route, options));
+  const byRate = dataplaneRoutes(options);
+  const routes = (["read", "write"] as const).flatMap((rate) =>
+    byRate[rate].map((route) => withLimits(route, rate, options)),
+  );
   const refusalOf = (path: string): string => `unknown method ${path}`;
   const start = routeCalls({ ...options, limitLog: new LimitLog(options), routes, refusalOf });
   const names = new Set(routes.map(({ path }) => path.split("/")[1] ?? ""));
   return [...names].map((name) => ({ name, start }));
 }
 
-const withLimits = (route: Route, options: DataplaneOptions): Route => ({
+const withLimits = (route: Route, rate: Rate, options: DataplaneOptions): Route => ({
   ...route,
   handle: async (request, call, signal) => {
     const { memory, requestLimits } = options;
@@ -32,7 +36,7 @@ const withLimits = (route: Route, options: DataplaneOptions): Route => ({
     // Before the request is decoded: the port accepts the much larger ones of Envoy.
     checkRequest(undefined, request.length, "query");
     return requestLimits.run(
-      { name: route.path, rate: "read" },
+      { name: route.path, rate },
       () => route.handle(request, call, signal),
       call.from,
     );

@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
 import { METHODS } from "../../rpc/methods/table.ts";
 import type { Rate } from "../../rpc/index.ts";
+import type { DataplaneContext } from "../dataplane/dataplane-context.ts";
+import { dataplaneRoutes } from "../dataplane/routes.ts";
 
 const namesOf = (rate: Rate): string[] =>
   Object.entries(METHODS)
@@ -14,11 +16,17 @@ test("the same methods as in Consul count as writes, and Rollcall's own writes",
     Catalog.Register ConfigEntry.Apply ConfigEntry.Delete ConnectCA.ConfigurationSet ConnectCA.Sign ConnectCA.SignIntermediate
     Coordinate.Update Intention.Apply Internal.EventFire KVS.Apply PreparedQuery.Apply Session.Apply Session.Renew Txn.Apply
     FederationState.Apply Peering.Delete Peering.Establish Peering.ExchangeSecret Peering.GenerateToken`;
-  const own = "ACL.OIDCCallback AgentTask.Request KVS.Acquire KVS.ApplyExpiring KVS.ApplyFenced";
+  const own = `ACL.OIDCCallback AgentTask.Request KVS.Acquire KVS.ApplyExpiring KVS.ApplyFenced
+    Internal.AssignManualServiceVIPs`;
   expect(namesOf("write")).toEqual(`${ofConsul} ${own}`.split(/\s+/).toSorted());
 });
 
 test("only calls about the cluster itself are exempt", () => {
   const services = new Set(namesOf("exempt").map((name) => name.split(".")[0]));
   expect(services).toEqual(new Set(["Operator", "Replica", "Status"]));
+});
+
+test("the same gRPC methods of dataplanes as in Consul count as writes", () => {
+  const { write } = dataplaneRoutes({} as DataplaneContext);
+  expect(write.map(({ path }) => path.split("/")[2])).toEqual(["Login", "Logout", "Sign"]);
 });

@@ -406,6 +406,7 @@ export const operatorRoutes = [
   }),
   /** In Consul since version 2.1. */
   defineRoute("/v1/operator/features", TAG, {
+    scope: "cluster",
     GET: {
       summary: "List the feature gates",
       description: "Rollcall has none.",

@@ -198,6 +198,19 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       const { message: reply } = await client.call<{ message: Buffer }>("Query", query, token);
       const [id, answerCount] = [reply.readUInt16BE(0), reply.readUInt16BE(6)];
       expect([id, answerCount, reply.subarray(-4).join(".")]).toEqual([0x1234, 1, POD]);
+      if (implementation !== "rollcall") return;
+
+      const countWith = async (own: string): Promise<number> =>
+        (await client.call<{ message: Buffer }>("Query", query, own)).message.readUInt16BE(6);
+      const setDnsToken = (Token: string) =>
+        http(follower, "/v1/agent/token/dns", { method: "PUT", body: JSON.stringify({ Token }) });
+      const { SecretID: weak } = (await send("PUT", "acl/token", {})) as { SecretID: string };
+      await expect.poll(() => statusOf("Query", query, weak)).toBe("OK");
+      expect(await countWith(weak), "a weak token gets the answers of the server").toBe(1);
+      await setDnsToken(weak);
+      const counts = [await countWith(token), await countWith(weak)];
+      await setDnsToken("");
+      expect(counts, "only a token that reads the catalog gets its own answers").toEqual([1, 0]);
     });
 
     test("sends the roots and their rotation, and signs for the service of the token", async () => {

@@ -47,12 +47,14 @@ export interface HandlerOptions extends Pick<ResolverOptions, "memory" | "waitFo
 /**
  * Handles one message. A reply for TCP starts with its length.
  * @param client IP address of the sender, if known
+ * @param token the secret with which the catalog is read; default: the token `dns` of the agent
  * @returns undefined if no reply must be sent
  */
 export type Handle = (
   message: Uint8Array,
   transport: Transport,
   client?: string,
+  token?: string,
 ) => Uint8Array | undefined | Promise<Uint8Array>;
 
 /** A received query, and the settings at that time. */
@@ -61,6 +63,7 @@ interface IncomingQuery {
   readonly message: Uint8Array;
   readonly transport: Transport;
   readonly client: string;
+  readonly token: string;
   readonly settings: DnsSettings;
 }
 
@@ -126,7 +129,13 @@ export function createHandler(options: HandlerOptions): Handle {
     try {
       const client = plan.subnetAddress ?? incoming.client;
       const answerMax = srvAnswerMax(plan.limits[incoming.transport]);
-      resolution = await resolver.resolve(plan.parsed, incoming.settings, client, answerMax);
+      resolution = await resolver.resolve(
+        plan.parsed,
+        incoming.settings,
+        client,
+        answerMax,
+        incoming.token,
+      );
     } catch (error) {
       limitLog.report(error, incoming.client);
       report(error);
@@ -137,7 +146,7 @@ export function createHandler(options: HandlerOptions): Handle {
     return encodeReply(encoder, plan, resolution, incoming, randomInt);
   };
 
-  return (message, transport, client = "") => {
+  return (message, transport, client = "", token = "") => {
     const settings = currentSettings();
     let plan = cache.get(message);
     if (plan === undefined) {
@@ -149,10 +158,10 @@ export function createHandler(options: HandlerOptions): Handle {
     }
     const id = ((message[0] ?? 0) << 8) | (message[1] ?? 0);
     if (plan.parsed.lookup.kind !== "out-of-zone") {
-      return resolve(plan, { id, message, transport, client, settings });
+      return resolve(plan, { id, message, transport, client, token, settings });
     }
     if (settings.recursion.recursors.length > 0) {
-      return relay(plan, { id, message, transport, client, settings });
+      return relay(plan, { id, message, transport, client, token, settings });
     }
     const { echoedFlags, question } = plan.query;
     return encodeRefusal({ id, echoedFlags, rcode: "REFUSED", question }, transport);

@@ -20,20 +20,19 @@ export interface ReverseQuestion {
 }
 
 export class ReverseLookup {
-  readonly #delegate: Delegate;
   /** For each catalog value: node names by address in hexadecimal. */
   readonly #nodes = new WeakMap<object, ReadonlyMap<string, string>>();
 
-  constructor(delegate: Delegate) {
-    this.#delegate = delegate;
-  }
-
   /** @returns undefined if the catalog does not contain the address */
-  async reply({ address, name, type }: ReverseQuestion, zone: Zone): Promise<Reply | undefined> {
+  async reply(
+    delegate: Delegate,
+    { address, name, type }: ReverseQuestion,
+    zone: Zone,
+  ): Promise<Reply | undefined> {
     if (address === undefined) return undefined;
     const { config, domain } = zone;
-    const node = await this.#nodeAt(address, config.dns);
-    const label = node ?? (await this.#serviceAt(address, config.dns));
+    const node = await this.#nodeAt(delegate, address, config.dns);
+    const label = node ?? (await this.#serviceAt(delegate, address, config.dns));
     if (label === undefined) return undefined;
     const kind = node === undefined ? "service" : "node";
     const target = subdomainOf(domain, label, kind, config.datacenter);
@@ -42,8 +41,8 @@ export class ReverseLookup {
     return reply({ answers: [toAnswer({ name, type: "PTR", ttlS: 0, data: target })], authority });
   }
 
-  async #nodeAt(address: IpBytes, dns: DnsConfig): Promise<string | undefined> {
-    const { value } = await this.#delegate.call("Catalog.ListNodes", allNodesQuery(dns));
+  async #nodeAt(delegate: Delegate, address: IpBytes, dns: DnsConfig): Promise<string | undefined> {
+    const { value } = await delegate.call("Catalog.ListNodes", allNodesQuery(dns));
     let names = this.#nodes.get(value);
     if (names === undefined) {
       names = namesByAddress(value.Nodes);
@@ -53,12 +52,13 @@ export class ReverseLookup {
   }
 
   /** Compares text, as Consul does, so it finds only addresses that are registered in Go's notation. */
-  async #serviceAt(address: IpBytes, dns: DnsConfig): Promise<string | undefined> {
+  async #serviceAt(
+    delegate: Delegate,
+    address: IpBytes,
+    dns: DnsConfig,
+  ): Promise<string | undefined> {
     const text = ipText(address);
-    const { value } = await this.#delegate.call(
-      "Catalog.ServiceNodes",
-      instancesAtQuery(dns, text),
-    );
+    const { value } = await delegate.call("Catalog.ServiceNodes", instancesAtQuery(dns, text));
     // The result also contains services with a matching tagged address.
     return value.ServiceNodes.find(({ ServiceAddress }) => ServiceAddress === text)?.ServiceName;
   }

@@ -111,12 +111,15 @@ interface CurrentZone {
 
 /** The position of a lookup within its query. */
 interface Nesting {
+  /** Reads with the token of the query. */
+  readonly delegate: Delegate;
   readonly names: ResolvedNames;
   readonly level: number;
 }
 
 interface ReplyContext {
   readonly zone: Zone;
+  readonly delegate: Delegate;
   readonly resolveName: ResolveName;
   /** Maximum number of SRV records in the reply. */
   readonly answerMax: number;
@@ -187,7 +190,7 @@ export class Resolver {
   readonly #report: (error: unknown) => void;
   readonly #waitForStart: ResolverOptions["waitForStart"];
   readonly #memory: MemoryBudget;
-  readonly #reverse: ReverseLookup;
+  readonly #reverse = new ReverseLookup();
   readonly #datacenters: KnownDatacenters;
   /** By catalog value and `cacheKey`, for the settings in `#cacheSettings`. */
   #cache = new WeakMap<object, Map<string, CompiledReply>>();
@@ -222,13 +225,13 @@ export class Resolver {
     this.#recursors = recursors;
     this.#report = report;
     this.#waitForStart = waitForStart;
-    this.#reverse = new ReverseLookup(delegate);
     this.#datacenters = new KnownDatacenters({ delegate, clock, report });
   }
 
   /**
    * @param client IP address by which prepared queries can sort, or an empty string
    * @param answerMax maximum number of SRV records in the reply
+   * @param Token replaces that of the agent, unless it is empty
    * @throws {RollcallError} if the catalog cannot be read
    */
   async resolve(
@@ -236,8 +239,13 @@ export class Resolver {
     settings: DnsSettings,
     client: string,
     answerMax: number,
+    Token = "",
   ): Promise<Resolution> {
-    const result = await this.#read(question.read, client);
+    const delegate: Delegate =
+      Token === ""
+        ? this.#delegate
+        : { call: (method, args) => this.#delegate.call(method, { ...args, Token }) };
+    const result = await this.#read(delegate, question.read, client);
     if (this.#cacheSettings !== settings || this.#cachedBytes > this.#cacheBytes) {
       this.#clearCache();
       this.#cacheSettings = settings;
@@ -251,6 +259,7 @@ export class Resolver {
     const known = cached?.get(question.cacheKey);
     if (known !== undefined) return known;
     const built = await this.#build(question, result, settings, {
+      delegate,
       names: new ResolvedNames(answerMax, () => this.#waitForStart?.(client)),
       level: 0,
     });
@@ -310,9 +319,8 @@ export class Resolver {
     return current;
   }
 
-  async #read(read: CatalogRead, client: string): Promise<CatalogResult> {
+  async #read(delegate: Delegate, read: CatalogRead, client: string): Promise<CatalogResult> {
     const { kind } = read;
-    const delegate = this.#delegate;
     switch (kind) {
       case "service":
         return { kind, value: await readCatalog(delegate, "Health.ServiceNodes", read.query) };
@@ -362,9 +370,17 @@ export class Resolver {
       const fits = waiting.sizeBytes > 0 || waiting.hold(result.value ?? result);
       return fits ? resolve(name) : Promise.reject((refusal ??= waiting.exceeded()));
     };
-    const { answerMax } = nesting.names;
+    const {
+      delegate,
+      names: { answerMax },
+    } = nesting;
     try {
-      return await this.#buildReply(parsed, result, settings, { zone, resolveName, answerMax });
+      return await this.#buildReply(parsed, result, settings, {
+        zone,
+        delegate,
+        resolveName,
+        answerMax,
+      });
     } finally {
       waiting?.[Symbol.dispose]();
     }
@@ -374,7 +390,7 @@ export class Resolver {
     parsed: ParsedQuestion,
     result: CatalogResult,
     settings: DnsSettings,
-    { zone, resolveName, answerMax }: ReplyContext,
+    { zone, delegate, resolveName, answerMax }: ReplyContext,
   ): Promise<BuiltReply> {
     const { name, type, lookup } = parsed;
     const { config } = settings;
@@ -419,12 +435,12 @@ export class Resolver {
       }
       case "start-of-authority":
       case "name-servers": {
-        const servers = await this.#servers(config);
+        const servers = await this.#servers(delegate, config);
         return uncached(zoneReply(lookup.kind, zone, servers, this.#randomInt));
       }
       case "reverse": {
         const { address } = lookup;
-        const found = this.#reverse.reply({ address, name, type }, zone);
+        const found = this.#reverse.reply(delegate, { address, name, type }, zone);
         if (!zone.hasRecursors) {
           // Names of networks, such as 10.in-addr.arpa, have names below them (RFC 8020).
           const rcode = address === undefined ? "NOERROR" : "NXDOMAIN";
@@ -453,11 +469,10 @@ export class Resolver {
   }
 
   /** Returns the instances of the `consul` service, or none if the catalog cannot be read. */
-  async #servers({ dns }: RuntimeConfig): Promise<readonly CheckServiceNode[]> {
+  async #servers(delegate: Delegate, { dns }: RuntimeConfig): Promise<readonly CheckServiceNode[]> {
     const query = serviceQuery(dns, CONSUL_SERVICE, undefined, "");
     return (
-      (await this.#readOptional(readCatalog(this.#delegate, "Health.ServiceNodes", query)))
-        ?.Nodes ?? []
+      (await this.#readOptional(readCatalog(delegate, "Health.ServiceNodes", query)))?.Nodes ?? []
     );
   }
 
@@ -475,7 +490,7 @@ export class Resolver {
   #nameResolver(
     settings: DnsSettings,
     zone: Zone,
-    { names, level }: Nesting,
+    { delegate, names, level }: Nesting,
     queryType: number,
   ): ResolveName {
     const isIpv6 = queryType === RECORD_TYPES.AAAA.code;
@@ -485,7 +500,7 @@ export class Resolver {
         const { recursion } = settings;
         const isOwn = isInZone(name, zone);
         if (isOwn && level < LEVELS_MAX - 1) {
-          return this.#resolveOwn({ name, type }, settings, { names, level: level + 1 });
+          return this.#resolveOwn({ name, type }, settings, { delegate, names, level: level + 1 });
         }
         return isOwn || recursion.recursors.length === 0
           ? Promise.resolve([])
@@ -501,7 +516,7 @@ export class Resolver {
   ): Promise<readonly ResourceRecord[]> {
     const question = parseQuestion(target, false, settings);
     const build = async (): Promise<BuiltReply> => {
-      const result = await this.#read(question.read, "");
+      const result = await this.#read(nesting.delegate, question.read, "");
       return this.#build(question, result, settings, nesting);
     };
     const built = await this.#readOptional(build());

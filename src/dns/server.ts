@@ -111,9 +111,9 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
 
 /** Logs an exception, which is a bug, so that a single packet cannot stop the agent. */
 function catchErrors(handle: Handle, logger: Logger): Handle {
-  return (message, transport, client) => {
+  return (message, transport, client, token) => {
     try {
-      return handle(message, transport, client);
+      return handle(message, transport, client, token);
     } catch (error) {
       const stack = error instanceof Error ? error.stack : undefined;
       logger.error("query failed", { error: messageOf(error), stack });
@@ -128,10 +128,10 @@ const BYTES_PER_QUERY = 4096;
 /** Limits the outstanding TCP queries, including those of closed connections. */
 function limitOutstanding(handle: Handle): Handle {
   let count = 0;
-  return (message, transport, client) => {
+  return (message, transport, client, token) => {
     if (count >= CONNECTIONS_MAX * OUTSTANDING_MAX) return undefined;
     // The message is a part of a larger buffer.
-    const reply = handle(Buffer.from(message), transport, client);
+    const reply = handle(Buffer.from(message), transport, client, token);
     if (!(reply instanceof Promise)) return reply;
     const weight = Math.ceil(message.length / BYTES_PER_QUERY);
     count += weight;

@@ -13,6 +13,7 @@ export type AnswerDns = (
   message: Uint8Array,
   transport: "udp" | "tcp",
   client: string,
+  token: string,
 ) => Uint8Array | undefined | Promise<Uint8Array>;
 
 export interface DataplaneContext {
@@ -62,9 +63,16 @@ export async function callerOf(
   }
 }
 
-/** Accepts a call with any token but the anonymous one. @throws {GrpcError} with Consul's text */
-export async function acceptAnyToken(context: DataplaneContext, call: Call): Promise<void> {
-  if ((await callerOf(context, call))?.accessor !== ANONYMOUS_ACCESSOR_ID) return call.accept();
+/** Accepts a call with any token but the anonymous one, and returns it. @throws {GrpcError} with Consul's text */
+export async function acceptAnyToken(
+  context: DataplaneContext,
+  call: Call,
+): Promise<ResolvedToken | undefined> {
+  const caller = await callerOf(context, call);
+  if (caller?.accessor !== ANONYMOUS_ACCESSOR_ID) {
+    call.accept();
+    return caller;
+  }
   throw new GrpcError(
     "unauthenticated",
     "An ACL token must be provided (via the `x-consul-token` metadata field) to call this endpoint",

@@ -160,7 +160,10 @@ function caRoutes(context: DataplaneContext): readonly [watchRoots: Route, sign:
   ];
 }
 
-/** Lookups use the DNS token of the server. The caller needs a token of its own, because peers reach this port too. */
+/**
+ * The caller needs a token, because peers reach this port too. Lookups use it if it may read the whole catalog. Otherwise they use
+ * the DNS token of the server, as in Consul 1.16, so that a weak token loses no answers.
+ */
 const dnsRoute = (context: DataplaneContext): Route =>
   unaryRoute(proto.QUERY, async ({ Message, Protocol }, call) => {
     const { answerDns } = context;
@@ -177,8 +180,11 @@ const dnsRoute = (context: DataplaneContext): Route =>
     if (Message.length < DNS_BYTES.min || Message.length > DNS_BYTES.max) {
       throw new GrpcError("internal", "failure decoding dns request: invalid length");
     }
-    await acceptAnyToken(context, call);
-    const reply = await answerDns(Message, transport, call.from);
+    const { authorizer } = (await acceptAnyToken(context, call)) ?? {};
+    const readsAll =
+      authorizer?.allowsAll("node", "read") && authorizer.allowsAll("service", "read");
+    const token = readsAll === true ? call.header(TOKEN_METADATA) : "";
+    const reply = await answerDns(Message, transport, call.from, token);
     if (reply === undefined) throw new GrpcError("unavailable", "the DNS query was dropped");
     return { Message: reply.subarray(transport === "tcp" ? 2 : 0) };
   });

@@ -548,6 +548,23 @@ test("telemetry.prefix_filter, telemetry.filter_default and telemetry.disable_ho
   expect(only.filter((name) => !name.startsWith("consul.runtime"))).toEqual([]);
 });
 
+test("measures rpc.server.call only if telemetry.prefix_filter names it", async () => {
+  const linesWith = async (rule: string): Promise<string[]> => {
+    await using running = await startTestAgent(
+      `telemetry { prometheus_retention_time = "1m", prefix_filter = ["${rule}"] }`,
+    );
+    await running.put("/v1/kv/a", "1");
+    await running.send({ path: "/v1/kv/a?stale&dc=none" });
+    const { body } = await running.send({ path: "/v1/agent/metrics?format=prometheus" });
+    return body.match(/^consul_rpc_server_call_count.*KVS.*/gm) ?? [];
+  };
+  expect(await linesWith("+consul.rpc")).toEqual([]);
+  expect(await linesWith("+consul.rpc.server.call")).toEqual([
+    'consul_rpc_server_call_count{method="KVS.Apply",errored="false",request_type="write",rpc_type="net/rpc",leader="true",target_datacenter="dc1",locality="local"} 1',
+    'consul_rpc_server_call_count{method="KVS.Get",errored="true",request_type="read",rpc_type="net/rpc",leader="true",allow_stale="true",blocking="false",target_datacenter="none",locality="forwarded"} 1',
+  ]);
+});
+
 test("telemetry.statsd_address, telemetry.statsite_address, telemetry.dogstatsd_addr and telemetry.dogstatsd_tags send metrics to a receiver", async () => {
   const platform = simPlatform({ seed: "metrics", hostname: "n1" });
   const { network, clock } = platform;

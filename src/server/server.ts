@@ -17,6 +17,7 @@ import type {
 } from "../rpc/index.ts";
 import { catalogInstances, type CatalogInstances } from "./catalog-instances.ts";
 import type { Consensus } from "./consensus.ts";
+import { timeCalls } from "./call-timer.ts";
 import type { AnswerDns } from "./dataplane/index.ts";
 import { serverGauges, stateGauges } from "./gauges.ts";
 import { transferLeadershipAway, waitForRemoval } from "./leave.ts";
@@ -161,8 +162,23 @@ async function start(setup: ServerSetup): Promise<Server> {
     limits: () => setup.currentConfig().requestLimits,
     isLeader: () => consensus.isLeader,
   });
+  const timed = timeCalls(
+    {
+      clock: platform.clock,
+      meter: setup.meter,
+      config: setup.currentConfig,
+      isLeader: () => consensus.isLeader,
+    },
+    parts.delegate,
+  );
   const port = scope.use(
-    await openRpcPort(setup, { ...parts, leaderLoop, requestLimits, isOpen: () => isOpen }),
+    await openRpcPort(setup, {
+      ...parts,
+      delegate: timed,
+      leaderLoop,
+      requestLimits,
+      isOpen: () => isOpen,
+    }),
   );
   // These stop before the port, so that pending calls get their errors.
   for (const part of [consensus, verifier, leaderLoop]) scope.use(part);
@@ -177,7 +193,7 @@ async function start(setup: ServerSetup): Promise<Server> {
 
   return {
     kind: "server",
-    delegate: requestLimits.wrap(parts.delegate),
+    delegate: requestLimits.wrap(timed),
     consensus,
     snapshots: parts.snapshots,
     permissions: parts.tokens,

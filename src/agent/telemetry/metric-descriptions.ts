@@ -40,6 +40,7 @@ session_ttl.active gauge Number of sessions with a TTL. 0 on other servers than 
 session_ttl.invalidate sample Time to invalidate an expired session, in ms.
 rpc.request counter RPC requests received from other agents.
 rpc.request_error counter RPC requests from other agents that failed.
+rpc.server.call sample Duration of each call that enters this server, in ms, by \`method\`, \`errored\`, \`request_type\`, \`leader\` and other labels. Only with \`+consul.rpc.server.call\` in \`telemetry.prefix_filter\`.
 rpc.rate_limit.exceeded counter Calls beyond \`limits.request_limits\`, with the labels \`limit_type\`, \`op\` and \`mode\`.
 rpc.query counter Read requests answered from this server's own state.
 rpc.queries_blocking gauge Number of blocking queries that are waiting on this server.

@@ -20,7 +20,7 @@ export {
   WILDCARD,
 } from "./match-intentions.ts";
 export { conflictingSourceOf, mutateIntentions, withCreateTimes } from "./mutate-intentions.ts";
-export { normalizeIntention } from "./validate-intention.ts";
+export { isOtherNamespace, NO_NAMESPACES, normalizeIntention } from "./validate-intention.ts";
 export {
   metaErrorsOf,
   normalizeIntentions,

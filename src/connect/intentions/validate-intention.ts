@@ -1,6 +1,7 @@
 /** Normalizes and validates an intention that is written by its ID (Consul: agent/structs/intention.go). */
 import { formatErrorList, refused } from "../../errors/index.ts";
-import type { Intention } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { isLocalScope, type Intention } from "../../model/index.ts";
 import { validateServiceName } from "./intention-names.ts";
 import { WILDCARD } from "./match-intentions.ts";
 import { descriptionErrorOf, metaErrorsOf } from "./validate-intentions.ts";
@@ -13,16 +14,16 @@ import { isAction } from "./validate-permissions.ts";
 export function normalizeIntention(given: Intention): Intention {
   const intention = {
     ...given,
-    SourceNS: given.SourceNS || "default",
-    DestinationNS: given.DestinationNS || "default",
+    SourceNS: namespaceOf("source", given.SourceNS),
+    DestinationNS: namespaceOf("destination", given.DestinationNS),
     SourcePartition: "",
     DestinationPartition: "",
     SourceType: given.SourceType || "consul",
     Meta: given.Meta ?? {},
   };
   const errors = [
-    validateName("Source", intention.SourceNS, intention.SourceName),
-    validateName("Destination", intention.DestinationNS, intention.DestinationName),
+    validateName("Source", intention.SourceName),
+    validateName("Destination", intention.DestinationName),
     descriptionErrorOf(intention.Description),
     ...metaErrorsOf(intention.Meta),
     !isAction(intention.Action) && "Action must be set to 'allow' or 'deny'",
@@ -33,15 +34,24 @@ export function normalizeIntention(given: Intention): Intention {
   return intention;
 }
 
-/** Namespaces belong to Consul Enterprise: an intention in another one would never apply. */
-function validateName(side: string, namespace: string, name: string): string | undefined {
+/** Terraform's provider matches this text, with its grammar. */
+export const NO_NAMESPACES = "Namespaces is a Consul Enterprise feature";
+
+/** An intention in another namespace would never apply. */
+export const isOtherNamespace = (name: string): boolean =>
+  name !== WILDCARD && !isLocalScope("namespace", name);
+
+function namespaceOf(side: string, name: string): string {
+  if (isOtherNamespace(name))
+    throw refused(`Invalid ${side} namespace ${goQuote(name)}: ${NO_NAMESPACES}`);
+  return name === WILDCARD ? name : "default";
+}
+
+function validateName(side: string, name: string): string | undefined {
   if (name === "") return `${side}Name must be set`;
   if (name !== WILDCARD && name.includes(WILDCARD)) {
     return `${side}Name: wildcard character '*' cannot be used with partial values`;
   }
   const error = validateServiceName(name);
-  if (error !== undefined) return `${side}${error}`;
-  return namespace === "default" || namespace === WILDCARD
-    ? undefined
-    : `${side}NS: Namespaces are a Consul Enterprise feature`;
+  return error && `${side}${error}`;
 }

@@ -3,6 +3,8 @@ import { requireAccess } from "../../acl/index.ts";
 import {
   decidingIntention,
   parseServiceName,
+  isOtherNamespace,
+  NO_NAMESPACES,
   toLocalIntention,
 } from "../../connect/intentions/index.ts";
 import { parseSpiffeId, type SpiffeId } from "../../connect/csr/index.ts";
@@ -92,7 +94,15 @@ export async function applyIntention(
 }
 
 async function createIntention(request: HttpRequest): Promise<HttpResponse> {
-  const ID = await applyIntention(request, "create", await readIntentionWithId(request));
+  const intention = await readIntentionWithId(request);
+  for (const field of ["SourceNS", "DestinationNS"] as const) {
+    if (isOtherNamespace(intention[field]))
+      throw new RollcallError(
+        "request/bad",
+        `Invalid ${field}(${intention[field]}): ${NO_NAMESPACES}`,
+      );
+  }
+  const ID = await applyIntention(request, "create", intention);
   return respond(createdBody({ ID }));
 }
 

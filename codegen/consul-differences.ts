@@ -70,7 +70,7 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
       /health\/(connect|ingress)\/web with (tag|peer)=/,
       /→ (400 )?".*cannot specify a peer here"$/,
       /with TxnOp\S+\.Proxy\.\S+ .* status: 200 .* → 409 .*(upstream|expose\.paths)/,
-      /(exact\S* with Intention.\w+NS="x"|discovery-chain.* '{"None":1}'|PeerName="") .* status: 200 .* → 400 /,
+      /(exact\S* with Intention.\w+NS="x") .* status: 200 .* → 400 /,
       /(Namespace|Partition|SamenessGroup)="x" .* → (400 )?".*(unknown field|Consul Enterprise feature)/,
       /with (dc|datacenter)=none .* → .*(No path to datacenter|its own datacenter)/,
       /register .*EnvoyExtensions.* body\S+EnvoyExtensions: missing/,
@@ -78,7 +78,6 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
     commands: [
       /^(acl \w+ create|acl bootstrap|config (write|delete)|intention (create|delete)|operator usage instances) -datacenter=/,
       /^(watch -token|login -token-file)=none /,
-      /^services export .*-consumer-partitions=/,
     ],
   },
   "hidden-names": {
@@ -96,7 +95,6 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
   },
   undocumented: {
     http: [
-      /^\w+ GET \/v1\/config\/ (as weak )?\|/,
       /gateway-services\/ingress.*ServiceKind: "service" → missing/,
       /body\.ExpirationTime: "0001-/,
       /GET \/v1\/agent\/\S*service.* body\S*TaggedAddresses: {"consul-virtual"|Failover\.Targets: \[\] → null/,
@@ -122,11 +120,9 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
       /txn with the body KV (delete-tree|none) as weak/,
       /unknown CA provider|Type should be one of/,
       /EnvoyExtensions\.0\.Arguments=\{\} .* body: .*missing Script value.* → .*missing Script value/,
-      /Consumers\.0\.Partition="x" .* body: .* → .*enterprise-only/,
       /agent\/checks with filter=\(/,
       /metrics-proxy\/.*[Pp]artition=x .* status: 404 .* → 400 /,
       /(catalog\/datacenters|peerings|peering\/other) with \S+=x /,
-      /Consumers\.0\.Partition="x" .* body: /,
       /POST \/v1\/peering\/.* (body: "PeerName is required|status: 500 "failed to decode token)/,
       /force-leave\/n1 with wan=/,
       / body\S*: ".*(object is missing a value for this index|object missing primary index)/,

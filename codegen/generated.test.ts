@@ -28,6 +28,7 @@ test.each([
   "http-api",
   "limits",
   "metrics",
+  "refusals",
 ])("docs/%s.md matches the code", async (page) => {
   const path = `../docs/${page}.md`;
   const markdown = readFileSync(new URL(path, import.meta.url), "utf8");

@@ -19,6 +19,7 @@ import {
   findingsReference,
   limitDetectors,
 } from "./reference-differences.ts";
+import { refusalsReference } from "./refusals.ts";
 
 const metricsReference = (): string =>
   markdownTable(
@@ -57,6 +58,7 @@ const GENERATORS: Readonly<Record<string, () => string | Promise<string>>> = {
   "limit-detectors": limitDetectors,
   limits: limitsReference,
   metrics: metricsReference,
+  refusals: refusalsReference,
 };
 
 const GENERATED_PART = /(<!-- generated: (\S+) -->\n).*?(<!-- end -->)/gs;

@@ -122,15 +122,13 @@ const DIFFERENCES: readonly Difference[] = [
     },
   },
   {
-    name: "Rollcall refuses a host with a space",
-    explains: ({ ours }) => ours.body === 'Host "a b" must be a valid DNS hostname',
-  },
-  {
-    name: "Rollcall refuses another protocol for the service of a TCP listener",
+    name: "Consul 1.8 refuses another protocol for the service of a TCP listener",
+    since: "1.16",
+    onlyWith: "consul-1.8",
     explains: ({ ours, theirs }, _, request) =>
       !request.includes("ingress-gateway") &&
-      theirs.status === 200 &&
-      String(ours.body).endsWith('does not match defined listener protocol "tcp"'),
+      ours.status === 200 &&
+      String(theirs.body).endsWith('does not match defined listener protocol "tcp"'),
   },
 ];
 

@@ -236,7 +236,11 @@ for (const program of ENVOYS)
               Match: { HTTP: { PathExact: "/variables" } },
               Destination: {
                 ResponseHeaders: {
-                  Set: { all: [...FORMAT_VARIABLES].map((name) => `%${name}%`).join() },
+                  Set: {
+                    all: [...FORMAT_VARIABLES].map((name) => `%${name}%`).join(),
+                    arguments:
+                      "%DYNAMIC_METADATA(a:b)%%FILTER_STATE(a:PLAIN):9%%GRPC_STATUS(NUMBER)%\t%EMIT_TIME(%s,%E*S)%",
+                  },
                 },
               },
             },

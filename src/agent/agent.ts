@@ -96,7 +96,7 @@ export async function startAgent(options: StartAgentOptions): Promise<Agent> {
 async function start(given: StartAgentOptions, scope: DisposableScope): Promise<Agent> {
   const { platform, onFailure, serverRules } = given;
   const logger = given.logger.named("agent");
-  await validateStart(platform, given.loaded.config);
+  for (const warning of await validateStart(platform, given.loaded.config)) logger.warn(warning);
   const { devMode, dataDir, server: isServer } = given.loaded.config;
   // Loaded before the agent joins a pool: loading blocks the event loop, and members must answer probes in time.
   const serverModule = isServer ? await loadServer() : undefined;

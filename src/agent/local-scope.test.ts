@@ -94,6 +94,20 @@ test.each(["SourceNS", "SourcePartition", "DestinationPartition", "SourcePeer"])
   },
 );
 
+test("refuses an intention in another namespace with the texts of Consul", async () => {
+  const body = { SourceName: "a", DestinationName: "b", Action: "allow" };
+  const reason = "Namespaces is a Consul Enterprise feature";
+  expect(await send(`POST ${INTENTIONS}`, { ...body, SourceNS: "x" })).toBe(
+    `400 Invalid SourceNS(x): ${reason}`,
+  );
+  const created = await send(`POST ${INTENTIONS}`, { ...body, SourceNS: "Default" });
+  const path = `${INTENTIONS}/${/"ID": "(.*)"/.exec(created)?.[1]}`;
+  expect(await send(`PUT ${path}`, { ...body, DestinationNS: "x" })).toBe(
+    `500 Invalid destination namespace "x": ${reason}`,
+  );
+  await send(`DELETE ${path}`);
+});
+
 const sources = (source: object) => ({
   Kind: "service-intentions",
   Name: "b",
@@ -198,6 +212,15 @@ test("lists nodes for all namespaces, as consul-k8s requests before it deregiste
   expect(await send("GET /v1/kv/a?partition=default")).toBe(
     '400 Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature',
   );
+});
+
+test("accepts an empty peer, an unknown override of a chain, and the list of all config entries", async () => {
+  const Checks = [{ Name: "c", PeerName: "" }];
+  expect(await send("PUT /v1/catalog/register", { ...NODE, PeerName: "", Checks })).toMatch(/^200/);
+  expect(await send("POST /v1/discovery-chain/db", { None: 1 })).toMatch(/^200/);
+  const entries = [{ Kind: "proxy-defaults" }, { Kind: "service-defaults", Name: "db" }];
+  for (const entry of entries) await send("PUT /v1/config", entry);
+  expect(await agent.get("/v1/config/")).toMatchObject(entries);
 });
 
 const IMPORTED = { ID: "db", Service: "db", PeerName: "eu" };

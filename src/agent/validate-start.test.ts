@@ -53,7 +53,6 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
   [`domain = "${"a".repeat(64)}"`, "is not a valid DNS name"],
   ['recursors = ["10.0.0.2:dns"]', "Invalid recursor address"],
   ["ports { serf_lan = -1 }", "ports.serf_lan cannot be disabled"],
-  ["http_config { max_header_bytes = -1 }", "http_config.max_header_bytes is not a valid size: -1"],
   [
     'config_entries { bootstrap = [{ kind = "mesh" }, { kind = "api-gateway" }] }',
     "config_entries.bootstrap[1]: Name is required",
@@ -95,17 +94,37 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
   ["verify_outgoing = true", "VerifyOutgoing set, and no CA certificate provided!"],
   ['ca_file = "/ca.pem"', "Error loading from /ca.pem: open /ca.pem: no such file or directory"],
   // Unsupported settings.
-  ['retry_join = ["provider=aws tag_key=a"]', "retry_join: provider aws requires tag_value"],
-  [
-    'auto_config { server_addresses = ["provider=k8s pods=a"] }',
-    "auto_config.server_addresses: unknown argument pods of provider k8s",
-  ],
-  ['retry_join_wan = ["provider=zz"]', "retry_join_wan: unknown provider zz"],
   ["tls { grpc { verify_outgoing = true } }", "tls.grpc.verify_outgoing is not supported"],
 ])("%s: %s", async (hcl, error, files = {}) => {
   const refusal = await validate(await machineWith(hcl, files));
   expect(refusal).toContain(error);
   expect(await start(await machineWith(hcl, files))).toBe(refusal);
+});
+
+test.each([
+  [
+    'retry_join = ["provider=gce project_id=s3cret tag_value=g"]',
+    "retry_join: the argument project_id of provider gce is unknown, and has no effect",
+  ],
+  [
+    'retry_join = ["provider=vsphere password=s3cret", "10.0.0.2"]',
+    "retry_join: an entry cannot find any agent: provider vsphere is not supported",
+  ],
+  ['start_join = ["provider=zz password=s3cret"]', "Cannot discover address"],
+  ['primary_datacenter = "b" primary_gateways = ["a"]', "primary_gateways has no effect"],
+  ['retry_join_wan = ["provider=zz"]', "retry_join_wan: an entry cannot find any agent: unknown"],
+  ['auto_config { server_addresses = ["provider=aws tag_key=a"] }', "aws requires tag_value"],
+  ['telemetry { statsd_address = "zz" }', "no metrics are sent to zz: it is not an address"],
+  [
+    'telemetry { dogstatsd_addr = "unix:///var/run/datadog/dsd.socket" }',
+    "socketTransportType=UDP",
+  ],
+])("starts with %s, and warns", async (hcl, warning) => {
+  await using agent = await startTestAgent(hcl);
+  await agent.platform.clock.run(1000);
+  const log = agent.lines.join("\n");
+  expect(log).toContain(warning);
+  expect(log).not.toContain("s3cret");
 });
 
 const ODD_VALUES: Partial<Record<KeyType, readonly unknown[]>> = {

@@ -12,23 +12,29 @@ import { messageOf, RollcallError } from "../errors/index.ts";
 import { validateMemberName } from "../gossip/index.ts";
 import { encodeTags } from "../gossip/serf/wire/index.ts";
 import { noLogger, type Platform } from "../platform/index.ts";
-import { validateDiscoveries } from "./pools/discover-addresses.ts";
+import { discoveryWarnings } from "./pools/discover-addresses.ts";
 import { poolNodeName, poolsOf, poolTags } from "./pools/gossip-pool.ts";
 import { readKeyring } from "./pools/keyring-file.ts";
 import type { PersistedService } from "./local/registration-codec.ts";
 import { readStoredServices } from "./local/disk-registration-store.ts";
 import { validateRegistrations } from "./local/validate-registrations.ts";
 import { readNodeId } from "./node-info.ts";
+import { telemetryWarnings } from "./telemetry/index.ts";
 import { loadTls } from "../tls/index.ts";
 import { parseWatches } from "./watches/index.ts";
 
-/** @throws {RollcallError} `config/invalid`, or another code with the text of the failed start */
-export async function validateStart(platform: Platform, config: RuntimeConfig): Promise<void> {
+/**
+ * Returns warnings about settings without effect.
+ * @throws {RollcallError} `config/invalid`, or another code with the text of the failed start
+ */
+export async function validateStart(
+  platform: Platform,
+  config: RuntimeConfig,
+): Promise<readonly string[]> {
   const { disk } = platform;
   const dataDir = config.devMode ? "" : config.dataDir;
   // First: the files of a newer format would cause misleading errors.
   if (dataDir !== "") await ifReadable(validateDataFormat(disk, dataDir));
-  await validateDiscoveries(config);
   const nodeId = await ifReadable(readNodeId(disk, config));
   await ifReadable(loadTls(disk, config.tls));
   if (config.autoConfig.authorization !== undefined) {
@@ -46,6 +52,7 @@ export async function validateStart(platform: Platform, config: RuntimeConfig): 
     encodeTags(poolTags(config, nodeId ?? UNKNOWN_ID, pool, platform.host));
   }
   await validateReload(platform, config, () => readStoredServices(disk, dataDir));
+  return [...(await discoveryWarnings(config)), ...telemetryWarnings(config.telemetry)];
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The agent as a process: output, signals and exit codes, as in Consul 1.8.7. */
 import { expect, test } from "vitest";
+import { startTestAgent } from "../agent/testkit.ts";
 import { loadServer } from "../agent/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
@@ -184,6 +185,20 @@ test("SIGTERM ends an agent that still joins, and removes its pid_file", async (
   await platform.clock.settle();
   expect([immediateExitCodes, await platform.disk.read("/agent.pid")]).toEqual([[1], undefined]);
   await exitCode();
+});
+
+test("keeps running if no agent of -join responds, and joins one that starts later", async () => {
+  const platform = createPlatform();
+  const flags = ["-data-dir=/data", "-join=127.0.0.2", "-retry-interval=5s"];
+  const { output, signals, exitCode, waitUntilRunning } = start(platform, ...flags);
+  await waitUntilRunning();
+  expect(output.stdout).toContain("Join failed, and is retried");
+  const argv = ["-dev", "-bind=127.0.0.2", "-client=127.0.0.2", "-node=n2"];
+  await using _later = await startTestAgent("", { platform, argv });
+  await platform.clock.run(6000);
+  expect(output.stdout).toContain("EventMemberJoin: n2");
+  signals.get("SIGTERM")?.();
+  expect(await exitCode()).toBe(0);
 });
 
 test("exits with 0 after a leave request over HTTP", async () => {

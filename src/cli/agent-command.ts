@@ -191,8 +191,13 @@ async function joinConfigured(running: Agent, output: AgentOutput): Promise<void
   for (const pool of ["lan", "wan"] as const) {
     if (running.config.gossip[pool].startJoin.length === 0) continue;
     output.print(pool === "lan" ? "==> Joining cluster..." : "==> Joining -wan cluster...");
-    const joined = await running.joinConfigured(pool);
-    output.print(`    Join completed. Synced with ${joined} initial agents`);
+    try {
+      const joined = await running.joinConfigured(pool);
+      if (joined !== undefined)
+        output.print(`    Join completed. Synced with ${joined} initial agents`);
+    } catch (error) {
+      output.print(`    Join failed, and is retried: ${messageOf(error)}`);
+    }
   }
 }
 

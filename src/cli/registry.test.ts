@@ -60,7 +60,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "connect ca set-config": `${client} ${server} config-file force-without-cross-signing`,
   "connect envoy": `${client} ${server} address admin-access-log-path enable-config-gen-logging node-name grpc-ca-path mesh-gateway namespace partition admin-bind bind-address bootstrap deregister-after-critical envoy-binary envoy-ready-bind-address envoy-ready-bind-port envoy-version expose-servers gateway grpc-addr grpc-ca-file ignore-envoy-compatibility no-central-config omit-deprecated-tags prometheus-backend-port prometheus-ca-file prometheus-ca-path prometheus-cert-file prometheus-key-file prometheus-scrape-path proxy-id register service sidecar-for wan-address`,
   "connect expose": `${client} ${server} host ingress-gateway port protocol service`,
-  "connect proxy": `${client} ${server} listen log-json log-level metrics-addr proxy-id register register-id service service-addr sidecar-for upstream`,
+  "connect proxy": `${client} ${server} listen log-json log-level metrics-addr pprof-addr proxy-id register register-id service service-addr sidecar-for upstream`,
   "connect redirect-traffic": `${client} consul-dns-ip namespace partition consul-dns-port exclude-inbound-port exclude-outbound-cidr exclude-outbound-port exclude-uid netns node-name proxy-id proxy-inbound-port proxy-outbound-port proxy-uid`,
   debug: `${client} archive capture duration interval output since`,
   event: `${client} name node service tag`,

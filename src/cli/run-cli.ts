@@ -185,7 +185,6 @@ function formatSynopses(group: string): string {
 
 /** Why Rollcall refuses flags of Consul's commands, by the beginning of `command -flag`. */
 const UNSUPPORTED_FLAGS: Readonly<Record<string, string>> = {
-  "connect proxy -pprof-addr": "the proxy has no profiler, but -metrics-addr serves its metrics",
   "login -aws-": "there is no auth method for AWS identities",
 };
 

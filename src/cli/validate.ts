@@ -1,6 +1,6 @@
 /** `rollcall validate`: validates configuration files as an agent does at its start. */
 import { validateStart } from "../agent/index.ts";
-import { loadConfigFiles, type LoadedConfig } from "../config/index.ts";
+import { loadConfigFiles } from "../config/index.ts";
 import { prefixErrors, Failure, type Command } from "./command.ts";
 import { flag } from "./flags.ts";
 
@@ -25,15 +25,14 @@ Usage: rollcall validate [options] FILE_OR_DIRECTORY...
     if (args.length === 0) {
       throw new Failure("Must specify at least one config file or directory");
     }
-    const validated = async (): Promise<LoadedConfig> => {
+    const validated = async (): Promise<readonly string[]> => {
       const loaded = await loadConfigFiles(args, {
         platform,
         ...(format === "" ? {} : { format }),
       });
-      await validateStart(platform, loaded.config);
-      return loaded;
+      return [...loaded.warnings, ...(await validateStart(platform, loaded.config))];
     };
-    const { warnings } = await prefixErrors("Config validation failed", validated());
+    const warnings = await prefixErrors("Config validation failed", validated());
     if (flags.bool("quiet")) return 0;
     for (const warning of warnings) stderr(`${warning}\n`);
     stdout("Configuration is valid!\n");

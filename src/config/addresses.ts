@@ -108,7 +108,7 @@ export function deriveRecursors(
   interfaces: readonly NetworkInterface[],
   errors: string[],
 ): string[] {
-  return new TemplateExpander(settings, interfaces, errors).list("recursors");
+  return new TemplateExpander(settings, interfaces, errors).list("recursors").filter(Boolean);
 }
 
 /** An invalid address counts as empty, like in Consul. */

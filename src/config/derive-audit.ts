@@ -1,6 +1,7 @@
 /** Derives the settings of the audit log from `audit.*`, whose keys are those of Consul Enterprise. */
 import { goQuote } from "../go/index.ts";
 import type { Plain, PlainMap } from "../hcl/index.ts";
+import type { Diagnostics } from "./definitions.ts";
 import { parseDurationSetting, toMs } from "./durations.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
 import { isPlainMap, type Settings } from "./settings.ts";
@@ -11,22 +12,23 @@ type Sink = RuntimeConfig["audit"]["sinks"][number];
 const FIXED = { type: "file", format: "json", delivery_guarantee: "best-effort", mode: "0600" };
 const KEYS = [...Object.keys(FIXED), "path", "rotate_bytes", "rotate_duration", "rotate_max_files"];
 
-/** @param errors receives the errors of invalid sinks */
-export function deriveAudit(settings: Settings, errors: string[]): RuntimeConfig["audit"] {
+/** A sink that cannot be written is an error: its records would be lost. */
+export function deriveAudit(settings: Settings, findings: Diagnostics): RuntimeConfig["audit"] {
   const enabled = settings.flag("audit.enabled");
   const configured = settings.get("audit.sink");
   const blocks = Object.entries(isPlainMap(configured) ? configured : {});
   if (!enabled) return { enabled, sinks: [] };
-  if (blocks.length === 0) errors.push("audit.enabled requires an audit.sink");
-  return { enabled, sinks: blocks.map(([name, value]) => deriveSink(name, value, errors)) };
+  if (blocks.length === 0) findings.errors.push("audit.enabled requires an audit.sink");
+  return { enabled, sinks: blocks.map(([name, value]) => deriveSink(name, value, findings)) };
 }
 
-function deriveSink(name: string, value: Plain, errors: string[]): Sink {
+function deriveSink(name: string, value: Plain, { errors, warnings }: Diagnostics): Sink {
   const sink = blockOf(value);
   const fail = (text: string): void => void errors.push(`audit.sink ${goQuote(name)}: ${text}`);
-  for (const key of Object.keys(sink)) if (!KEYS.includes(key)) fail(`invalid key ${key}`);
+  const warn = (text: string): void => void warnings.push(`audit.sink ${goQuote(name)}: ${text}`);
+  for (const key of Object.keys(sink)) if (!KEYS.includes(key)) warn(`${key} has no effect`);
   for (const [key, only] of Object.entries(FIXED)) {
-    if ((sink[key] ?? only) !== only) fail(`${key} must be ${goQuote(only)}`);
+    if ((sink[key] ?? only) !== only) warn(`${key} is always ${goQuote(only)}`);
   }
   const number = (key: string): number => {
     const given = sink[key] ?? 0;

@@ -18,7 +18,7 @@ import {
   textOf,
 } from "./definitions.ts";
 import { parseDurationSetting, toMs } from "./durations.ts";
-import { KEYS } from "./keys/table.ts";
+import { keyRow, KEYS } from "./keys/table.ts";
 import type { KeyRow, RuntimePath } from "./keys/key-row.ts";
 import {
   tokensInUse,
@@ -43,7 +43,7 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
   const derived: Derived = {
     devMode,
     ...deriveIdentity(settings, platform.host.hostname, findings),
-    ...deriveBootstrap(settings, findings),
+    ...deriveBootstrap(settings, devMode, findings),
     ...deriveLeaveBehavior(settings),
     ...deriveScriptChecks(settings, acl, findings),
     logLevel: deriveLogLevel(settings.text("log_level")),
@@ -54,7 +54,7 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
     replicate: deriveReplications(settings),
     tokens: tokensInUse(acl.tokens),
     acl,
-    audit: deriveAudit(settings, findings.errors),
+    audit: deriveAudit(settings, findings),
     connect: deriveConnect(settings, findings.warnings),
     autoConfig: deriveAutoConfig(
       settings,
@@ -64,6 +64,15 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
   };
   const copied = copySettings(settings, findings.errors);
   putAt(copied, "dns.recursion.recursors", deriveRecursors(settings, interfaces, findings.errors));
+  if (settings.number("http_config.max_header_bytes") <= 0)
+    putAt(copied, "http.maxHeaderBytes", keyRow("http_config.max_header_bytes")?.default);
+  if (
+    settings.texts("primary_gateways").length > 0 &&
+    !settings.flag("connect.enable_mesh_gateway_wan_federation")
+  )
+    findings.warnings.push(
+      "primary_gateways has no effect without connect.enable_mesh_gateway_wan_federation",
+    );
   const tls = deriveTls(settings, derived.nodeName);
   if (derived.connect.signsClientAgents && !tls.rpc.verifyIncoming) {
     findings.warnings.push(
@@ -163,12 +172,16 @@ const DEPLOYMENT_TABLE = "See https://www.consul.io/docs/internals/consensus.htm
 
 function deriveBootstrap(
   settings: Settings,
+  devMode: boolean,
   { warnings }: Diagnostics,
 ): Pick<RuntimeConfig, "server" | "bootstrap" | "bootstrapExpect" | "isReadReplica"> {
   const server = settings.flag("server");
   const expect = settings.number("bootstrap_expect");
   const bootstrap = settings.flag("bootstrap");
-  const isReadReplica = settings.flag("read_replica") || settings.flag("non_voting_server");
+  const isWanted = settings.flag("read_replica") || settings.flag("non_voting_server");
+  const isReadReplica = isWanted && server && !bootstrap && expect !== 1 && !devMode;
+  if (isWanted && !isReadReplica)
+    warnings.push("read_replica has no effect on a client, or on a server that elects itself");
   if (expect === 1 && server && !bootstrap) {
     warnings.push(
       "BootstrapExpect is set to 1; this is the same as Bootstrap mode.",
@@ -272,10 +285,11 @@ function validateFilterRules(settings: Settings, { warnings }: Diagnostics): voi
   }
 }
 
-/** Checks the value of every key, and copies those with a path in RuntimeConfig. */
+/** Checks the values of the keys, and copies those with a path in RuntimeConfig. */
 function copySettings(settings: Settings, errors: string[]): Record<string, unknown> {
   const result: Record<string, unknown> = {};
   for (const row of KEYS) {
+    if (row.effect.kind === "ignored" || row.effect.kind === "enterprise") continue;
     const into = "into" in row.effect ? row.effect.into : undefined;
     const value = convertValue(row, into, settings, errors);
     if (into !== undefined) putAt(result, into, value);

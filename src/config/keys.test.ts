@@ -27,7 +27,6 @@ const consul = JSON.parse(
 /** Keys that another rule than the table's refuses, with the error. */
 const REFUSED: Readonly<Record<string, readonly string[]>> = {
   "Network segments are not supported": words("segment segments"),
-  "must be": below("audit.sink.*", "type format delivery_guarantee mode"),
   "is not supported": below(
     "service.proxy.upstreams",
     "destination_partition destination_namespace",
@@ -37,6 +36,7 @@ const REFUSED: Readonly<Record<string, readonly string[]>> = {
 /** Keys in blocks that have no effect, by reason. The table has the reasons of all others. */
 const HARMLESS: Readonly<Record<string, readonly string[]>> = {
   "Consul ignores it too": ["service.proxy.expose.port"],
+  "it has one value": below("audit.sink.*", "type format delivery_guarantee mode"),
   "only the provider aws-pca uses it, which is refused": below(
     "connect.ca_config",
     "existing_arn delete_on_exit",
@@ -81,9 +81,11 @@ const PROTECTIVE =
 test("these are the only harmless keys of Consul in the groups that protect a cluster", () => {
   const harmless = inClass("harmless").filter((key) => key in consul.keys && PROTECTIVE.test(key));
   expect(harmless).toEqual(
-    words(`auto_config.authorization.static.allow_reuse autopilot.disable_upgrade_migration
+    words(`acl.tokens.managed_service_provider acl.tokens.managed_service_provider.accessor_id
+      acl.tokens.managed_service_provider.secret_id audit.rpc_enabled audit.sink.*.delivery_guarantee audit.sink.*.format
+      audit.sink.*.mode audit.sink.*.type auto_config.authorization.static.allow_reuse autopilot.disable_upgrade_migration
       autopilot.redundancy_zone_tag autopilot.upgrade_version_tag dns_config.prefer_namespace
-      segment_limit segment_name_limit tls.https.verify_outgoing`),
+      performance.grpc_keepalive_interval performance.grpc_keepalive_timeout segment_limit segment_name_limit tls.https.verify_outgoing`),
   );
 });
 
@@ -130,7 +132,7 @@ test.each(inClass("refused").filter((key) => key in consul.keys))("refuses %s", 
 test.each(inClass("harmless").filter((key) => key in consul.keys))("accepts %s", async (key) => {
   const { warnings } = await loadSample(key);
   const { kind } = rowOf(key)?.effect ?? {};
-  const isLogged = kind === "unsupported" || kind === "enterprise" || key.includes("ca_config");
+  const isLogged = kind === "unsupported" || kind === "enterprise" || /ca_config|sink/.test(key);
   expect(warnings).toHaveLength(isLogged ? 1 : 0);
 });
 

@@ -270,14 +270,9 @@ test.each([
     "requires 'connect.enabled = true'",
   ],
   [`server = true ${THROUGH_GATEWAYS} retry_join_wan = ["a"]`, "'retry_join_wan' is incompatible"],
-  [`server = true ${THROUGH_GATEWAYS} ports { serf_wan = -1 }`, "requires 'ports.serf_wan'"],
   [`server = true ${THROUGH_GATEWAYS}`, "requires a certificate and its authority"],
   ['primary_gateways = ["a"]', "'primary_gateways' requires 'server = true'"],
   ['server = true primary_gateways = ["a"]', "only be configured in a secondary datacenter"],
-  [
-    'server = true primary_gateways = ["a"] primary_datacenter = "b"',
-    "'primary_gateways' requires 'connect.",
-  ],
 ])("refuses a federation through mesh gateways with %s", async (hcl, message) => {
   expect(await outcomeOf(["-data-dir=/d", "-hcl", hcl])).toContain(message);
 });
@@ -299,8 +294,6 @@ test.each<[key: string, because: string, on: string, off: string]>([
 test.each([
   ["", "audit.enabled requires an audit.sink"],
   ['sink "a" {}', 'audit.sink "a": path cannot be empty'],
-  ['sink "a" { path = "a" type = "syslog" }', 'audit.sink "a": type must be "file"'],
-  ['sink "a" { path = "a" size = 1 }', 'audit.sink "a": invalid key size'],
   ['sink "a" { path = "a" rotate_bytes = "1" }', 'audit.sink "a": rotate_bytes must be a number'],
   [
     'sink "a" { path = "a" rotate_duration = 1 }',
@@ -321,19 +314,33 @@ test("refuses protections that one of several files enables", async () => {
   );
 });
 
-test.each(["start_join", "start_join_wan"])(
-  "refuses cloud providers in %s, and does not print their credentials",
-  async (key) => {
-    const address = "provider=aws secret_access_key=s3cret";
-    const error = await outcomeOf(["-dev", `-hcl=${key} = ["10.0.0.1", "${address}"]`]);
-    expect(error).toContain(
-      `${key}: provider=aws is supported only in ${key.replace("start", "retry")}`,
-    );
-    expect(error).not.toContain("s3cret");
-    const flag = key.replace("start_", "").replaceAll("_", "-");
-    expect(await outcomeOf(["-dev", `-${flag}=${address}`])).toBe(error);
-  },
-);
+test.each([
+  ['performance { grpc_keepalive_interval = "10s" }', "grpc_keepalive_interval"],
+  ['cloud { resource_id = "a" }', "HashiCorp Cloud Platform"],
+  ['audit { enabled = true sink "a" { path = "a" type = "syslog" } }', 'type is always "file"'],
+  ['audit { enabled = true sink "a" { path = "a" size = 1 } }', "size has no effect"],
+  ["read_replica = true", "read_replica has no effect"],
+  ["server = true bootstrap_expect = 1 read_replica = true", "read_replica has no effect"],
+  ['server = true primary_datacenter = "b" primary_gateways = ["a"]', "primary_gateways has no"],
+])("accepts %s with a warning", async (hcl, warning) => {
+  const argv = ["-data-dir=/d", "-bind=127.0.0.1", "-hcl", hcl];
+  const { config, warnings } = await loadConfig({ platform: await platformWithFiles({}), argv });
+  expect(warnings.join()).toContain(warning);
+  expect(config.isReadReplica).toBe(false);
+});
+
+test("reads odd values like Consul", async () => {
+  const hcl = `recursors = [""] ae_interval = "x" cache { entry_fetch_rate = -1 } http_config { max_header_bytes = -1 }`;
+  const argv = ["-dev", "-hcl", hcl];
+  const { config } = await loadConfig({ platform: await platformWithFiles({}), argv });
+  expect([config.dns.recursion.recursors, config.http.maxHeaderBytes]).toEqual([[], 1 << 20]);
+});
+
+test("refuses a server that would get its protection from HashiCorp Cloud Platform", async () => {
+  expect(await outcomeOf(["-dev", '-hcl=cloud { resource_id = "a" }'])).toContain(
+    "cloud.resource_id is not supported",
+  );
+});
 
 test.each([
   ["-bind={{ GetPrivateIP }}", PRIVATE_ADDRESS, PRIVATE_ADDRESS],

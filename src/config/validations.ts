@@ -15,7 +15,7 @@ import { wantsGrpcTls } from "./derive-tls.ts";
 import { isAnyAddress, isCidr } from "./ip.ts";
 import { findRefusedKeys } from "./keys-without-effect.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
-import type { Settings } from "./settings.ts";
+import { isPlainMap, type Settings } from "./settings.ts";
 import { syslogFacility } from "./syslog-facility.ts";
 
 /** Returns an error text, or undefined. */
@@ -53,15 +53,13 @@ const cidrs =
     return `${key}: ${formatErrorList(bad.map((cidr) => `invalid cidr: ${cidr}`))}`;
   };
 
-/** Rejects `provider=aws tag_key=…`, which only `retry_join` supports. Its arguments can contain credentials. */
 function validateGatewayFederation(config: RuntimeConfig): string | undefined {
-  const { gatewayFederation, server, nodeName, gossip, tls, ports, datacenter } = config;
+  const { gatewayFederation, server, nodeName, gossip, tls, datacenter } = config;
   const enabled = "'connect.enable_mesh_gateway_wan_federation = true'";
   const isPrimary = datacenter === config.primaryDatacenter;
   if (gatewayFederation.primaryGateways.length > 0) {
     if (!server) return "'primary_gateways' requires 'server = true'";
     if (isPrimary) return "'primary_gateways' should only be configured in a secondary datacenter";
-    if (!gatewayFederation.isEnabled) return `'primary_gateways' requires ${enabled}`;
   }
   if (!gatewayFederation.isEnabled) return undefined;
   if (!server) return `${enabled} requires 'server = true'`;
@@ -72,21 +70,9 @@ function validateGatewayFederation(config: RuntimeConfig): string | undefined {
   if (gossip.wan.retryJoin.length + gossip.wan.startJoin.length > 0) {
     return `'retry_join_wan' is incompatible with ${enabled}`;
   }
-  if (ports.serfWan <= 0) return `${enabled} requires 'ports.serf_wan'`;
   const hasFiles = tls.rpc.certFile !== "" && tls.rpc.caFile + tls.rpc.caPath !== "";
   return hasFiles ? undefined : `${enabled} requires a certificate and its authority in 'tls'`;
 }
-
-const startJoinAddresses =
-  (key: "start_join" | "start_join_wan"): Rule =>
-  (_, settings) => {
-    const provider = settings
-      .texts(key)
-      .map((address) => /provider=\S*/.exec(address)?.[0])
-      .find((found) => found !== undefined);
-    if (provider === undefined) return undefined;
-    return `${key}: ${provider} is supported only in ${key.replace("start", "retry")}`;
-  };
 
 /** Accepts blocks of any form, as long as each value in them is false. */
 const enablesGate = (value: unknown): boolean =>
@@ -129,7 +115,9 @@ const RULES: readonly Rule[] = [
     ports.grpc > 0 && wantsGrpcTls(tls, settings) && !settings.has("ports.grpc_tls")
       ? "the `ports.grpc` listener no longer supports TLS. Use `ports.grpc_tls` instead. To serve gRPC without TLS, keep `ports.grpc` and set `ports.grpc_tls` to -1"
       : undefined,
-  positive("cache.entry_fetch_rate"),
+  // A negative rate is no limit.
+  ({ cache }) =>
+    cache.fetchRate === 0 ? "cache.entry_fetch_rate must be strictly positive, was: 0" : undefined,
   positive("cache.entry_fetch_max_burst"),
   ({ server, gossip }) =>
     server && gossip.advertiseReconnectTimeoutMs !== 0
@@ -180,7 +168,7 @@ const RULES: readonly Rule[] = [
       ? "ports.serf_lan cannot be disabled: every agent is in the LAN pool"
       : undefined,
   ({ http }) =>
-    http.maxHeaderBytes >= 0 && Number.isSafeInteger(http.maxHeaderBytes)
+    Number.isSafeInteger(http.maxHeaderBytes)
       ? undefined
       : `http_config.max_header_bytes is not a valid size: ${http.maxHeaderBytes}`,
   ({ http }) =>
@@ -268,13 +256,6 @@ const RULES: readonly Rule[] = [
     if (!settings.flag("bootstrap") || !bootstrap) return undefined;
     return "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive";
   },
-  ({ isReadReplica, server, devMode, bootstrap }) => {
-    if (!isReadReplica) return undefined;
-    if (!server) return "'read_replica = true' requires 'server = true'";
-    if (devMode) return "'read_replica = true' not allowed in dev mode";
-    if (!bootstrap) return undefined;
-    return "a read replica cannot elect itself: remove 'bootstrap = true' or 'bootstrap_expect = 1'";
-  },
   ({ checkOutputMaxSizeBytes }) =>
     checkOutputMaxSizeBytes < 1
       ? "check_output_max_size must be positive, to discard check output use the discard_check_output flag"
@@ -308,8 +289,12 @@ const RULES: readonly Rule[] = [
       : undefined,
   findUnsupportedProxy,
   validateGatewayFederation,
-  startJoinAddresses("start_join"),
-  startJoinAddresses("start_join_wan"),
+  ({ server }, settings) => {
+    const cloud = settings.get("cloud");
+    return server && isPlainMap(cloud) && cloud["resource_id"]
+      ? "cloud.resource_id is not supported: the server would run without the tokens, keys and certificates of HashiCorp Cloud Platform"
+      : undefined;
+  },
   (_, settings) => findRefusedKeys(settings),
 ];
 

@@ -9,7 +9,6 @@ test.each([
   ["provider=zz", /^unknown provider zz\. Supported providers: aws, azure/],
   ["provider=vsphere host=h", /^provider vsphere is not supported/],
   ["provider=aws tag_key=a", "provider aws requires tag_value"],
-  ["provider=aws tag_key=a tag_value=b zone=s3cret", /^unknown argument zone of provider aws/],
   ["provider=aws secret_access_key=s3cret=", /^secret_access_key: - equals in key's value/],
 ])("%s: %s", (text, expected) => {
   expect(() => parseDiscovery(text)).toThrow(expected);

@@ -66,17 +66,19 @@ export const PROVIDERS: Readonly<Record<string, Provider>> = {
 
 /** Providers of Consul that this version does not have. */
 const UNSUPPORTED = new Set(
-  words("aliyun linode packet scaleway softlayer tencentcloud triton vsphere"),
+  words("aliyun hcp linode packet scaleway softlayer tencentcloud triton vsphere"),
 );
 
 export interface Discovery {
   readonly name: string;
   readonly args: Arguments;
   readonly provider: Provider;
+  /** Arguments that the provider does not read. As in Consul, they have no effect. */
+  readonly unknown: readonly string[];
 }
 
 /**
- * Parses and validates the text of a discovery. Consul reports these errors only when it joins.
+ * Parses and validates the text of a discovery.
  * @throws {RollcallError} `config/invalid`, without the values of arguments, which can be credentials
  */
 export function parseDiscovery(text: string): Discovery {
@@ -92,14 +94,10 @@ export function parseDiscovery(text: string): Discovery {
         : `unknown provider ${name}. Supported providers: ${known}`,
     );
   }
-  const names = [...provider.required, ...provider.optional];
-  const unknown = [...args.keys()].find((one) => one !== "provider" && !names.includes(one));
-  if (unknown !== undefined) {
-    throw invalid(`unknown argument ${unknown} of provider ${name}. Known: ${names.join(", ")}`);
-  }
   const missing = provider.required.find((one) => (args.get(one) ?? "") === "");
   if (missing !== undefined) throw invalid(`provider ${name} requires ${missing}`);
-  return { name, args, provider };
+  const names = ["provider", ...provider.required, ...provider.optional];
+  return { name, args, provider, unknown: [...args.keys()].filter((one) => !names.includes(one)) };
 }
 
 function parsed(text: string): Arguments {

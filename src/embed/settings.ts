@@ -1255,9 +1255,9 @@ export interface Settings {
   readonly skip_leave_on_interrupt?: boolean;
   /** Types of records and log commands from 44 to 63 that the server drops, instead of refusing them. Later versions of Consul write them, and `migrate check` names them. Set it on all servers, and keep it. */
   readonly skip_record_types?: readonly number[];
-  /** Agents to join once at startup. The agent exits if none responds. */
+  /** Agents to join at startup. If none responds, they are retried like `retry_join`. */
   readonly start_join?: readonly string[];
-  /** Servers of other datacenters to join once at startup. */
+  /** Servers of other datacenters to join at startup, like `start_join`. */
   readonly start_join_wan?: readonly string[];
   /** Syslog facility: `LOCAL0` to `LOCAL7`, `DAEMON` and so on. Default: "LOCAL0". */
   readonly syslog_facility?: string;

@@ -203,7 +203,7 @@ export function jsonBody<T extends TSchema>(schema: T): (value: Static<T>) => Bo
   const encode = variantEncoder(schema);
   return (value) => rawJsonBody((variant) => encode(value, variant), value);
 }
-function rawJsonBody(json: Json, value?: unknown): Body {
+export function rawJsonBody(json: Json, value?: unknown): Body {
   return { contentType: JSON_TYPE, value, encode: (variant) => encodeVariant(json, variant) };
 }
 

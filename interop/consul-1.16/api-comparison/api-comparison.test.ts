@@ -8,6 +8,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
 import { beforeAll, describe, expect, test } from "vitest";
 import { CONSUL_DIFFERENCES } from "../../../codegen/consul-differences.ts";
+import { REFUSALS } from "../../../codegen/refusals.ts";
 import { startAgentWithFlags } from "../../harness/embedded-agent.ts";
 import { Program, PROGRAMS } from "../../harness/index.ts";
 import { casesOf, OPERATIONS, OWN_OPERATIONS } from "./cases.ts";
@@ -49,6 +50,10 @@ function expectOnlyListed(lines: readonly string[]): void {
   expect(unlisted.slice(0, 50), `${unlisted.length} differences`).toEqual([]);
 }
 
+const ONLY_CONSUL_SUCCEEDS = /\| status: 2\d\d .* → [45]\d\d /;
+/** Consul sends its errors with status 200 here. Federation states are missing, not refused. */
+const NO_REFUSAL = /Prometheus is not enabled|object missing primary index|\/federation-state\//;
+
 let rollcall: Run;
 beforeAll(async () => {
   rollcall = await runSetups(startAgentWithFlags);
@@ -72,7 +77,12 @@ test("responds like the recording of Consul 1.16.4", () => {
   const lines = compareRuns(consul, rollcall);
   const unused = PATTERNS.filter((pattern) => !lines.some((line) => pattern.test(line)));
   expectOnlyListed(lines);
-  expect(unused, "listed differences that no longer exist").toEqual([]);
+  expect.soft(unused, "listed differences that no longer exist").toEqual([]);
+
+  const refused = lines.filter((line) => ONLY_CONSUL_SUCCEEDS.test(line) && !NO_REFUSAL.test(line));
+  const reasons = Object.values(REFUSALS).flatMap((rows) => rows.flatMap(({ http }) => http ?? []));
+  expect(refused.filter((line) => !reasons.some((pattern) => pattern.test(line)))).toEqual([]);
+  expect(reasons.filter((pattern) => !refused.some((line) => pattern.test(line)))).toEqual([]);
 });
 
 /** Structs that the client sends as query parameters, or within another struct. */

@@ -161,12 +161,15 @@ test("a proxy lacks a cluster with an invalid setting until its correction", asy
   expect(await requestClusters(agent, address)).toBe("local_app db");
 });
 
-test("an ingress gateway gets a certificate for its wildcard names", async () => {
+test("an ingress gateway gets a certificate for its wildcard names, also beside hosts that are no DNS names", async () => {
   await using agent = await startTestAgent("");
   const gateway = { Kind: "ingress-gateway", ID: "web-sidecar-proxy", Name: "edge", Port: 8888 };
   await agent.platform.clock.until(agent.put("/v1/agent/service/register", gateway));
-  const Listeners = [{ Port: 9000, Protocol: "tcp", Services: [{ Name: "db" }] }];
-  const entry = { Kind: "ingress-gateway", Name: "edge", TLS: { Enabled: true }, Listeners };
+  const defaults = { Kind: "service-defaults", Name: "db", Protocol: "http" };
+  await agent.platform.clock.until(agent.put("/v1/config", defaults));
+  const Services = [{ Name: "db", Hosts: ["*", "a b"] }];
+  const Listeners = [{ Port: 9000, Protocol: "http", TLS: { Enabled: true }, Services }];
+  const entry = { Kind: "ingress-gateway", Name: "edge", Listeners };
   await agent.platform.clock.until(agent.put("/v1/config", entry));
   expect(await requestClusters(agent, { host: "127.0.0.1", port: 8502 })).toBe("db");
 });

@@ -88,6 +88,8 @@ function dnsNamesOf(
   const domain = dnsDomain.replace(/\.$/, "");
   const hosts = listeners
     .flatMap(({ Services }) => (Services ?? []).flatMap(({ Hosts }) => Hosts ?? []))
-    .map((host) => host.replace(/\.?(:\d+)?$/, ""));
+    .map((host) => host.replace(/\.?(:\d+)?$/, ""))
+    // The CA would refuse the whole certificate, and no client can verify such a name.
+    .filter((host) => /^(\*\.)?[\w.-]+$/.test(host));
   return [...new Set([`*.ingress.${domain}`, `*.ingress.${datacenter}.${domain}`, ...hosts])];
 }

@@ -3,36 +3,44 @@
  * `provider=aws tag_key=…`. The code for this is loaded only if there is one.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf } from "../../errors/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
 
 export type DiscoveryPlatform = Pick<Platform, "clock" | "random" | "network" | "host" | "disk">;
 
 /** Consul's condition. */
-const isDiscovery = (entry: string): boolean => entry.includes("provider=");
+export const isDiscovery = (entry: string): boolean => entry.includes("provider=");
 
-/** @throws {RollcallError} `config/invalid` for an unknown provider or argument; contains no credentials */
-export async function validateDiscoveries({
+/** Returns a warning for each entry that can find no agents, and for each argument without effect. They contain no credentials. */
+export async function discoveryWarnings({
   gossip,
   autoConfig,
   gatewayFederation,
-}: Pick<RuntimeConfig, "gossip" | "autoConfig" | "gatewayFederation">): Promise<void> {
+}: Pick<RuntimeConfig, "gossip" | "autoConfig" | "gatewayFederation">): Promise<readonly string[]> {
   const entries = {
     retry_join: gossip.lan.retryJoin,
     retry_join_wan: gossip.wan.retryJoin,
+    start_join: gossip.lan.startJoin,
+    start_join_wan: gossip.wan.startJoin,
     primary_gateways: gatewayFederation.primaryGateways,
     "auto_config.server_addresses": autoConfig.serverAddresses,
   };
+  const warnings: string[] = [];
   for (const [key, texts] of Object.entries(entries)) {
     for (const text of texts.filter(isDiscovery)) {
       const { parseDiscovery } = await import("../../discover/index.ts");
       try {
-        parseDiscovery(text);
+        const { name, unknown } = parseDiscovery(text);
+        for (const argument of unknown)
+          warnings.push(
+            `${key}: the argument ${argument} of provider ${name} is unknown, and has no effect`,
+          );
       } catch (error) {
-        throw new RollcallError("config/invalid", `${key}: ${messageOf(error)}`);
+        warnings.push(`${key}: an entry cannot find any agent: ${messageOf(error)}`);
       }
     }
   }
+  return warnings;
 }
 
 /**

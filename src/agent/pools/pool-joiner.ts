@@ -10,7 +10,7 @@ import { messageOf, refused } from "../../errors/index.ts";
 import type { SerfMember } from "../../gossip/serf/index.ts";
 import { pause, type Clock, type Logger, type Random } from "../../platform/index.ts";
 import { serverOf } from "../../rpc/wire/index.ts";
-import { discoverAddresses, type DiscoveryPlatform } from "./discover-addresses.ts";
+import { discoverAddresses, isDiscovery, type DiscoveryPlatform } from "./discover-addresses.ts";
 import type { PoolName } from "./gossip-pool.ts";
 import type { Pools } from "./pools.ts";
 
@@ -32,6 +32,8 @@ export class PoolJoiner implements Disposable {
   readonly #random: Random;
   readonly #abort = new AbortController();
   readonly #firstJoin: Disposable | undefined;
+  /** The addresses of `start_join` of which none responded. */
+  readonly #unreached: Record<PoolName, readonly string[]> = { lan: [], wan: [] };
 
   constructor(options: PoolJoinerOptions) {
     this.#options = options;
@@ -42,14 +44,20 @@ export class PoolJoiner implements Disposable {
 
   /**
    * @returns the number of joined members; undefined if no addresses are configured
-   * @throws {RollcallError} if no member could be joined
+   * @throws {RollcallError} if no member could be joined. As in Consul 1.16, the addresses are then retried in the background.
    */
   async joinOnce(pool: PoolName): Promise<number | undefined> {
     const { config, pools } = this.#options;
-    const { startJoin } = config.gossip[pool];
+    const startJoin = config.gossip[pool].startJoin.filter((entry) => !isDiscovery(entry));
     if (startJoin.length === 0) return undefined;
     using _firstJoin = this.#firstJoinOf(pool);
-    return await pools.join(startJoin, pool, this.#abort.signal);
+    try {
+      return await pools.join(startJoin, pool, this.#abort.signal);
+    } catch (error) {
+      this.#unreached[pool] = startJoin;
+      if (retriedAddresses(config, pool).length === 0) void this.#retry(pool);
+      throw error;
+    }
   }
 
   /** Joins the addresses of `retry_join` in the background. */
@@ -69,12 +77,12 @@ export class PoolJoiner implements Disposable {
   async #retry(pool: PoolName): Promise<void> {
     const { platform, logger, config, pools, onExhausted } = this.#options;
     const { retryIntervalMs, retryMax } = config.gossip[pool];
-    const addresses = retriedAddresses(config, pool);
+    const addresses = () => [...retriedAddresses(config, pool), ...this.#unreached[pool]];
     const cluster = pool.toUpperCase();
-    if (addresses.length === 0) return;
+    if (addresses().length === 0) return;
     // For each attempt, because machines are replaced.
     const findTargets = async (signal: AbortSignal): Promise<readonly string[]> => {
-      const targets = await discoverAddresses(addresses, { platform, logger }, signal);
+      const targets = await discoverAddresses(addresses(), { platform, logger }, signal);
       if (targets.length === 0) throw refused("No servers to join");
       return targets;
     };
@@ -114,7 +122,8 @@ export class PoolJoiner implements Disposable {
 
 function retriedAddresses(config: RuntimeConfig, pool: PoolName): readonly string[] {
   const { gossip, gatewayFederation, datacenter, primaryDatacenter } = config;
-  if (pool === "lan" || !gatewayFederation.isEnabled) return gossip[pool].retryJoin;
+  if (pool === "lan" || !gatewayFederation.isEnabled)
+    return [...gossip[pool].retryJoin, ...gossip[pool].startJoin.filter(isDiscovery)];
   // A gateway selects any server by this name. The address is not used (RFC 5737).
   return datacenter === primaryDatacenter ? [] : [`*.${primaryDatacenter}/192.0.2.2`];
 }

@@ -1,2 +1,2 @@
-export { metricsNaming, sendMetrics, dumpMetrics } from "./telemetry.ts";
+export { metricsNaming, sendMetrics, dumpMetrics, telemetryWarnings } from "./telemetry.ts";
 export { keyMetrics } from "./key-metrics.ts";

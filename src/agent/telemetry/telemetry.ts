@@ -48,12 +48,9 @@ export function sendMetrics({
 }: TelemetryOptions): AsyncDisposable {
   const scope = new DisposableScope();
   const sinks = configuredSinks(config);
-  for (const { key, address, open, format } of sinks) {
+  for (const { address, open, format } of sinks) {
     const remote = parseRemote(address);
-    if (remote === undefined) {
-      logger.warn("Metrics are not sent: not an address with a port", { key, address });
-      continue;
-    }
+    if (remote === undefined) continue;
     const sink = scope.use(open({ platform, logger, remote }));
     metrics.listen((measurement) => sink.write(format(measurement)));
   }
@@ -62,6 +59,17 @@ export function sendMetrics({
   }
   return scope;
 }
+
+/** Returns a warning for each receiver that gets no metrics. */
+export const telemetryWarnings = (config: TelemetryConfig): readonly string[] =>
+  configuredSinks(config)
+    .filter(({ address }) => parseRemote(address) === undefined)
+    .map(({ key, address }) => {
+      const reason = address.startsWith("unix://")
+        ? "Node has no Unix datagram sockets. Use host:port, or global.metrics.datadog.dogstatsd.socketTransportType=UDP in Consul's Helm chart"
+        : "it is not an address with a port";
+      return `telemetry.${key}: no metrics are sent to ${address}: ${reason}`;
+    });
 
 interface Sink {
   readonly key: string;

@@ -82,6 +82,7 @@ Usage: rollcall connect proxy [options]
       "proxy-id",
       "ID of a proxy that is registered with the agent. Environment: CONNECT_PROXY_ID.",
     ),
+    flag("text", "pprof-addr", "Has no effect: the proxy has no profiler."),
     flag("bool", "register", "Register the proxy with the agent while it runs. Needs -listen."),
     flag(
       "text",
@@ -111,6 +112,8 @@ Usage: rollcall connect proxy [options]
     using client = await createApiClient(context);
     const api = agentApi(client, platform, logger);
     stdout("==> Consul Connect proxy starting...\n");
+    if (flags.has("pprof-addr"))
+      context.stderr("==> -pprof-addr has no effect: use -metrics-addr for metrics\n");
     const configuration = await configure(context, api, signal).catch((error: unknown) => {
       throw new Failure(`Error preparing configuration: ${messageOf(error)}`);
     });

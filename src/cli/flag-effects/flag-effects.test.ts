@@ -39,6 +39,7 @@ const commandOf = (words: readonly string[]): string | undefined =>
 const HARMLESS: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/^intention (create -allow|match -destination)$/, "it selects the default"],
   [/^troubleshoot (proxy|upstreams) -(?!envoy|upstream)/, "the command connects only to Envoy"],
+  [/^connect proxy -pprof-addr$/, "the proxy has no profiler, and warns"],
   [/^connect envoy -envoy-version$/, "the configuration suits all supported versions"],
   [/^connect envoy -ignore-envoy-compatibility$/, "the version is never checked"],
   [/^connect envoy -enable-config-gen-logging$/, "it adds only debug output"],

@@ -85,9 +85,9 @@ async function checkConfig({ args, platform }: CommandContext): Promise<Facts["c
     const argv = args.map((path) => `-config-dir=${path}`);
     const { config, warnings } = await loadConfig({ platform, argv, received: USUAL_FLAGS });
     settings = config;
-    await validateStart(platform, config);
+    const all = [...warnings, ...(await validateStart(platform, config))];
     // The warnings about bootstrapping are Consul's too.
-    const own = warnings.filter((text) => !/^bootstrap/i.test(text));
+    const own = all.filter((text) => !/^bootstrap/i.test(text));
     return { errors: [], warnings: own, settings, memoryLimitBytes };
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;

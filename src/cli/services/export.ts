@@ -6,7 +6,6 @@ import {
   jsonEncoder,
   list,
   ResolvedExportedService,
-  SCOPE_REASONS,
   zeroValue,
 } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
@@ -21,6 +20,11 @@ const ENTRY = CONFIG_ENTRIES[Kind];
 const decodeEntry = jsonDecoder(ENTRY, { unknown: "ignore" });
 const SERVICES = list(ResolvedExportedService);
 
+const CONSUMERS = [
+  { flag: "consumer-peers", field: "Peer", noun: "cluster peers" },
+  { flag: "consumer-partitions", field: "Partition", noun: "partitions" },
+] as const;
+
 export const servicesExport: Command = {
   name: "services export",
   usage: `
@@ -34,15 +38,23 @@ Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers
     ...clientFlags,
     ...scopeFlags,
     flag("text", "name", "Name of the service, or * for all. Required."),
-    flag("text", "consumer-peers", "Names of the peers, separated by commas. Required."),
-    flag("text", "consumer-partitions", "Admin partitions (Consul Enterprise). It is refused."),
+    flag("text", "consumer-peers", "Names of the peers, separated by commas."),
+    flag(
+      "text",
+      "consumer-partitions",
+      "Admin partitions (Consul Enterprise). They are stored, and have no effect.",
+    ),
   ],
   async run(context) {
     const Name = requireFlag(context, "name");
-    if (context.flags.has("consumer-partitions")) throw new Failure(SCOPE_REASONS.partition);
-    const given = requireFlag(context, "consumer-peers");
-    const peers = new Set(given.split(","));
-    if (peers.has("")) throw new Failure('Invalid peer ""');
+    const given = CONSUMERS.map((kind) => ({
+      ...kind,
+      text: context.flags.text(kind.flag),
+    })).filter(({ text }) => text !== "");
+    if (given.length === 0)
+      throw new Failure("Missing the required -consumer-peers or -consumer-partitions flag");
+    const empty = given.find(({ text }) => text.split(",").includes(""));
+    if (empty !== undefined) throw new Failure(`Invalid ${empty.field.toLowerCase()} ""`);
     using api = await createApiClient(context);
     const path = `${Kind}/default`;
     const stored = await prefixErrors(
@@ -52,8 +64,11 @@ Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers
     const entry = stored ? decodeEntry(stored) : { ...zeroValue(ENTRY), Kind, Name: "default" };
     const services = entry.Services ?? [];
     const known = services.find((service) => service.Name === Name);
-    for (const { Peer } of known?.Consumers ?? []) peers.delete(Peer);
-    const added = [...peers].map((Peer) => ({ Peer, Partition: "", SamenessGroup: "" }));
+    const added = given.flatMap(({ field, text }) =>
+      [...new Set(text.split(","))]
+        .filter((name) => !known?.Consumers?.some((consumer) => consumer[field] === name))
+        .map((name) => ({ Peer: "", Partition: "", SamenessGroup: "", [field]: name })),
+    );
     const next = { Name, Namespace: "", Consumers: [...(known?.Consumers ?? []), ...added] };
     const Services = known ? services.with(services.indexOf(known), next) : [...services, next];
     const request = api.fetch("PUT", "/v1/config", {
@@ -63,7 +78,7 @@ Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers
     if ((await prefixErrors("Error writing config entry", request)).trim() !== "true") {
       throw new Failure("Config entry was changed during update. Please try again");
     }
-    const to = `to cluster peers ${goQuote(given)}`;
+    const to = given.map(({ noun, text }) => `to ${noun} ${goQuote(text)}`).join(" and ");
     context.stdout(`Successfully exported service ${goQuote(Name)} ${to}\n`);
     return 0;
   },

@@ -1,6 +1,6 @@
 /**
  * The configuration keys that the agent refuses, or accepts without an effect.
- * A key that restricts access, selects records or exists for an outage has its effect, or is refused.
+ * A key is refused only if Consul refuses it too, or if ignoring it would grant access, lose data or select other records.
  */
 import {
   derived,
@@ -70,7 +70,8 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
   ignored("disable_update_check", "flag", NO_UPDATE_CHECK, "DisableUpdateCheck"),
   ignored("disable_anonymous_signature", "flag", NO_UPDATE_CHECK, "DisableAnonymousSignature"),
   unsupported("experiments", "texts", [], "there are no experimental features"),
-  refused(
+  // validations.ts refuses it on a server that would get its protection from there.
+  unsupported(
     "cloud",
     "block",
     undefined,
@@ -97,7 +98,7 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
   ...group(
     "telemetry.circonus_",
     "api_app api_token api_url broker_id broker_select_tag check_display_name check_force_metric_activation check_id check_instance_id check_search_tag check_tags submission_interval submission_url",
-    (key) => refused(key, "text", "", "metrics are not sent to Circonus"),
+    (key) => unsupported(key, "text", "", "metrics are not sent to Circonus"),
   ),
   ignored("tls.https.verify_outgoing", "flag", "no outgoing connection uses tls.https"),
   ...group(
@@ -114,16 +115,21 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
     "Consul ignores it too: a JWT can be used until it expires",
   ),
   ignored("acl.disabled_ttl", "duration", NO_ACL_PROBE),
-  refused("acl.msp_disable_bootstrap", "flag", false, ENTERPRISE),
-  refused("acl.tokens.managed_service_provider", "blocks", [], ENTERPRISE),
+  refused(
+    "acl.msp_disable_bootstrap",
+    "flag",
+    false,
+    "anyone could create the first management token",
+  ),
+  enterprise("acl.tokens.managed_service_provider", "blocks"),
   ignored("acl_disabled_ttl", "duration", NO_ACL_PROBE),
   ...group("connect.", "virtual_ip_cidr_v4 virtual_ip_cidr_v6", (key) =>
-    refused(key, "text", "", "the range of virtual IPs is fixed"),
+    refused(key, "text", "", "the servers would assign virtual IPs of another range"),
   ),
   ignored("connect.test_ca_leaf_root_change_spread", "duration", INTERNAL),
   ignored("peering.test_allow_peer_registrations", "flag", INTERNAL),
-  refused("performance.grpc_keepalive_interval", "duration", "30s", NO_KEEPALIVE),
-  refused("performance.grpc_keepalive_timeout", "duration", "20s", NO_KEEPALIVE),
+  unsupported("performance.grpc_keepalive_interval", "duration", "30s", NO_KEEPALIVE),
+  unsupported("performance.grpc_keepalive_timeout", "duration", "20s", NO_KEEPALIVE),
   unsupported(
     "performance.enable_xds_load_balancing",
     "flag",
@@ -147,8 +153,13 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
 
   // Consul Enterprise
   enterprise("license_path", "text"),
-  refused("partition", "text", "default", "all agents are in the default partition"),
-  refused("audit.rpc_enabled", "flag", false, "the audit log has only HTTP requests"),
+  refused(
+    "partition",
+    "text",
+    "default",
+    "the agent would read and write the records of the default partition",
+  ),
+  unsupported("audit.rpc_enabled", "flag", false, "the audit log has only HTTP requests"),
   enterprise("reporting", "block"),
   ...group("license_", "poll_base_time poll_max_time update_base_time update_max_time", (key) =>
     enterprise(key, "duration"),

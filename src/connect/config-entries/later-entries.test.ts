@@ -4,6 +4,7 @@ import { decodeConfigEntry } from "./decode-entry.ts";
 import { laterFieldOf, newestFieldOf } from "./later-fields.ts";
 import { compileChain } from "./entry-change.ts";
 import { EntryList } from "./testkit.ts";
+import { validateConfigEntryChange } from "./validate-change.ts";
 import { normalizeConfigEntry } from "./validate-entry.ts";
 
 const HTTP = { Kind: "service-defaults", Name: "web", Protocol: "http" };
@@ -85,7 +86,6 @@ test.each([
     { ...HTTP, BalanceInboundConnections: "even" },
     "1 error occurred:\n\t* invalid value for balance_inbound_connections: even\n\n",
   ],
-  [{ Kind: "proxy-defaults", Mode: "hidden" }, 'Invalid Proxy Mode: "hidden"'],
   [
     { ...HTTP, TransparentProxy: { OutboundListenerPort: 65_536 } },
     "Invalid OutboundListenerPort: 65536",
@@ -134,7 +134,7 @@ test.each([
     "configuring max version TLSv1_2 less than the configured min version TLSv1_3 is invalid (listener on port 80)",
   ],
   [
-    ingress({ Hosts: ["*"] }, { TLS: { Enabled: true } }),
+    ingress({ Hosts: ["*"] }, {}, { TLS: { Enabled: true } }),
     "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN",
   ],
   [
@@ -161,6 +161,43 @@ test.each([
   expect(entries.put(entry)).toEqual({ status: body === "true" ? 200 : 500, body });
 });
 
+const exported = (service: object) => ({
+  Kind: "exported-services",
+  Name: "default",
+  Services: [{ Name: "*", Consumers: [{ Peer: "eu" }], ...service }],
+});
+
+test.each([
+  { Kind: "proxy-defaults", FailoverPolicy: { Mode: "order-by-locality" } },
+  { Kind: "proxy-defaults", Mode: "hidden" },
+  resolver({ PrioritizeByLocality: {} }),
+  resolver({ Failover: { "*": { Datacenters: ["dc2"], Policy: { Regions: ["eu"] } } } }),
+  exported({ Namespace: "*" }),
+  exported({ Consumers: [{ Partition: "eu" }] }),
+  { ...HTTP, Destination: { Addresses: ["a b"], Port: 1 } },
+  ingress({ Hosts: ["a b"] }),
+  ingress({ Hosts: ["*"] }, { TLS: { Enabled: true } }),
+  ingress({ Name: "db", RequestHeaders: {} }, { Protocol: "tcp" }),
+  setting("a\tb"),
+  logging({ TextFormat: "%UPSTREAM_WIRE_BYTES_SENT% %GRPC_STATUS(NUMBER)%" }),
+  logging({ TextFormat: "%DYNAMIC_METADATA(consul:service)% %FILTER_STATE(a.b:PLAIN):9%" }),
+])("accepts what is harmless, like Consul: %j", (entry) => {
+  const entries = new EntryList();
+  entries.put(HTTP);
+  expect(entries.put(entry).body).toBe("true");
+});
+
+test("accepts another protocol for the service of a TCP listener, unless a server runs Consul 1.8", () => {
+  const entries = new EntryList();
+  entries.put(ingress({}, { Protocol: "tcp" }));
+  const next = normalizeConfigEntry(decodeConfigEntry(JSON.stringify(HTTP)));
+  const change = { kind: "service-defaults", name: "web", next } as const;
+  expect(() => [...validateConfigEntryChange(entries, change, { hasLegacyServers: true })]).toThrow(
+    "does not match defined listener protocol",
+  );
+  expect(entries.put(HTTP).body).toBe("true");
+});
+
 test.each([
   [
     { ...HTTP, EnvoyExtensions: [{ Name: "builtin/wasm" }] },
@@ -168,7 +205,7 @@ test.each([
   ],
   [
     resolver({ PrioritizeByLocality: { Mode: "failover" } }),
-    "does not support PrioritizeByLocality",
+    "Prioritize-by-locality requires Consul Enterprise",
   ],
   [resolver({ Redirect: { Peer: "eu" } }), "Redirect.Peer defined without Redirect.Service"],
   [

@@ -25,7 +25,6 @@ export const KINDS_OF_CONSUL_1_8: readonly string[] = [
   "terminating-gateway",
 ];
 
-const LOCALITY = "routing by locality, a feature of Consul Enterprise";
 const GATEWAY_JWT = "JWTs at API gateways, a feature of Consul Enterprise";
 
 /** The features that Rollcall does not have, by kind of entry, and by name of field. Servers keep what Consul has written. */
@@ -35,9 +34,6 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ["Filters.JWT", GATEWAY_JWT],
   ["ExtAuthz", "external authorization at API gateways"],
   ["ExtProc", "external processing"],
-  ["FailoverPolicy", LOCALITY],
-  ["Failover.Policy", LOCALITY],
-  ["PrioritizeByLocality", LOCALITY],
 ]);
 
 /** Returns the feature that a kind, or a field, belongs to; undefined if Rollcall has it. */
@@ -66,8 +62,10 @@ export function unsupportedPartOf(entry: ConfigEntry): string | undefined {
  * @throws {RollcallError} `request/bad` for another namespace or partition
  */
 export const validateScopesAndRanges = (entry: ConfigEntry): string | undefined =>
-  findInFields(entry, ({ name, schema, value }) => {
-    if (isScopeField(name) && name !== "Peer") requireLocalScope({ [name]: value });
+  findInFields(entry, ({ name, parent, schema, value }) => {
+    // A consumer in a partition gets nothing.
+    if (isScopeField(name) && name !== "Peer" && parent !== "Consumers")
+      requireLocalScope({ [name]: value });
     const isUint32 = schema["x-bits"] === 32 && fieldKind(schema) === "int";
     return isUint32 && (value as number) >>> 0 !== value
       ? `${name} ${value as number} is out of range`

@@ -9,7 +9,7 @@ import {
   type CertificateEntry,
 } from "../../model/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
-import { limitErrors, REQUEST_HEADERS_MAX_KB } from "./validate-defaults.ts";
+import { isDomainName, limitErrors, REQUEST_HEADERS_MAX_KB } from "./validate-defaults.ts";
 import { listenerTls } from "./validate-gateway.ts";
 import { validateTls } from "./validate-mesh.ts";
 
@@ -113,13 +113,8 @@ function validateListener(listener: Listener, tls: GatewayTlsConfig): string | u
   return validateTls({ ...tls, ECDHCurves: null });
 }
 
-/** Like Consul, accepts any character: only the lengths of the name and of its labels are checked. */
-export function validateHostname(host: string): string | undefined {
-  const name = host.replace(/\.$/, "");
-  const isLabel = (label: string): boolean => label !== "" && Buffer.byteLength(label) < 64;
-  const isValid = host === "." || (Buffer.byteLength(name) < 256 && name.split(".").every(isLabel));
-  return isValid ? undefined : `host ${goQuote(host)} must be a valid DNS hostname`;
-}
+export const validateHostname = (host: string): string | undefined =>
+  isDomainName(host) ? undefined : `host ${goQuote(host)} must be a valid DNS hostname`;
 
 export const validateCertificateFiles = (entry: CertificateEntry): string | undefined =>
   entry.Certificate === "" || entry.PrivateKey === ""

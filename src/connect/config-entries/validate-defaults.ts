@@ -2,7 +2,6 @@
 import { formatErrorList } from "../../errors/index.ts";
 import { ipVersion, PORT_MAX } from "../../go/index.ts";
 import {
-  DESTINATION_HOST,
   isJsonObject,
   parseJson,
   type DestinationConfig,
@@ -66,7 +65,7 @@ function destinationErrors({ Addresses, Port }: DestinationConfig): readonly str
   const errors = (Addresses ?? []).flatMap((address) => {
     if (seen.size === seen.add(address).size)
       return `Duplicate address '${address}' is not allowed`;
-    return ipVersion(address) !== 0 || DESTINATION_HOST.test(address)
+    return ipVersion(address) !== 0 || (isDomainName(address) && !address.includes("*"))
       ? []
       : `Destination address '${address}' is invalid Could not validate address ${address} as an IP or Hostname`;
   });
@@ -75,16 +74,27 @@ function destinationErrors({ Addresses, Port }: DestinationConfig): readonly str
 }
 
 export function validateProxyMode({
-  Mode,
   TransparentProxy,
   MutualTLSMode,
-}: Pick<ServiceDefaults, "Mode" | "TransparentProxy" | "MutualTLSMode">): string | undefined {
-  if (!["", "direct", "transparent"].includes(Mode)) return `Invalid Proxy Mode: "${Mode}"`;
+}: Pick<ServiceDefaults, "TransparentProxy" | "MutualTLSMode">): string | undefined {
   if (!["", "strict", "permissive"].includes(MutualTLSMode)) {
     return `Invalid MutualTLSMode "${MutualTLSMode}". Must be one of "", "strict", or "permissive".`;
   }
   const port = TransparentProxy.OutboundListenerPort;
   return port >= 0 && port <= 65_535 ? undefined : `Invalid OutboundListenerPort: ${port}`;
+}
+
+/** As in Consul's community edition, the policy has no effect. */
+export const validateFailoverPolicy = ({ FailoverPolicy }: ProxyDefaults): string | undefined =>
+  ["", "sequential", "order-by-locality"].includes(FailoverPolicy?.Mode ?? "")
+    ? undefined
+    : "Failover-policy mode must be one of '', 'sequential', or 'order-by-locality'";
+
+/** Like Consul, accepts any character: only the lengths of the name and of its labels are checked. */
+export function isDomainName(host: string): boolean {
+  const name = host.replace(/\.$/, "");
+  const isLabel = (label: string): boolean => label !== "" && Buffer.byteLength(label) < 64;
+  return host === "." || (Buffer.byteLength(name) < 256 && name.split(".").every(isLabel));
 }
 
 const isBalance = (text: string): boolean => text === "" || text === "exact_balance";

@@ -20,6 +20,7 @@ import {
   normalizeDefaults,
   validateAccessLogs,
   validateDefaults,
+  validateFailoverPolicy,
   validateProxyMode,
 } from "./validate-defaults.ts";
 import { normalizeExportedServices, validateExportedServices } from "./validate-exports.ts";
@@ -27,7 +28,7 @@ import { validateIngress, validateTerminating } from "./validate-gateway.ts";
 import { normalizeIntentions, validateIntentions, metaErrorsOf } from "../intentions/index.ts";
 import { normalizeJwtProvider, validateJwtProvider } from "./validate-jwt-provider.ts";
 import { validateMesh } from "./validate-mesh.ts";
-import { validateResolver } from "./validate-resolver.ts";
+import { validateLocality, validateResolver } from "./validate-resolver.ts";
 import { normalizeRouter, validateRouter } from "./validate-router.ts";
 import {
   normalizeHttpRoute,
@@ -50,7 +51,10 @@ const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
     validate: (entry) =>
       entry.Name !== GLOBAL
         ? `invalid name ("${entry.Name}"), only "${GLOBAL}" is supported`
-        : (validateProxyMode(entry) ?? validateAccessLogs(entry)),
+        : (validateProxyMode(entry) ??
+          validateAccessLogs(entry) ??
+          validateFailoverPolicy(entry) ??
+          validateLocality(entry)),
   },
   "service-router": { normalize: normalizeRouter, validate: validateRouter },
   "service-splitter": { normalize: normalizeSplitter, validate: validateSplitter },

@@ -17,7 +17,9 @@ export const normalizeExportedServices = (entry: Exports): Exports => ({
   ...entry,
   Services:
     entry.Services &&
-    entry.Services.map((one) => (one.Namespace === "default" ? { ...one, Namespace: "" } : one)),
+    entry.Services.map((one) =>
+      ["default", "*"].includes(one.Namespace) ? { ...one, Namespace: "" } : one,
+    ),
 });
 
 /** Returns Consul's text for the first error of the entry itself. */
@@ -39,11 +41,11 @@ function faultOfConsumer(
   consumer: Readonly<Record<"Peer" | "Partition" | "SamenessGroup", string>>,
 ): string | undefined {
   const { Peer, Partition, SamenessGroup } = consumer;
-  if (!["", "default"].includes(Partition)) return "partitions are an enterprise-only feature";
   if (SamenessGroup !== "") return "sameness-groups are an enterprise-only feature";
   if (Peer !== "" && Partition !== "") {
     return "must define at most one of Peer, Partition, or SamenessGroup";
   }
+  if (Partition === "*") return "exporting to all partitions (wildcard) is not supported";
   return Peer === "*" ? "exporting to all peers (wildcard) is not supported" : undefined;
 }
 

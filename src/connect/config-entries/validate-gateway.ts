@@ -6,8 +6,8 @@ import type {
   TerminatingGateway,
 } from "../../model/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
-import { limitErrors } from "./validate-defaults.ts";
-import { validateHeaderChanges } from "./validate-headers.ts";
+import { isDomainName, limitErrors } from "./validate-defaults.ts";
+import { changesNoHeader, validateHeaderChanges } from "./validate-headers.ts";
 import { validateTls } from "./validate-mesh.ts";
 
 type Listener = NonNullable<IngressGateway["Listeners"]>[number];
@@ -78,7 +78,7 @@ export function validateIngress({ Listeners, TLS, Defaults }: IngressGateway): s
     }
     const tls = listenerTls(TLS, listener.TLS);
     const error =
-      validateListener(listener, tls.Enabled) ??
+      validateListener(listener, TLS.Enabled) ??
       validateSds(TLS.SDS, listener) ??
       validateSettings(listener, tls);
     if (error !== undefined) return error;
@@ -98,7 +98,9 @@ function validateSettings(
   tls: GatewayTlsConfig,
 ): string | undefined {
   const errors = (Services ?? []).map((service) => {
-    const changesHeaders = service.RequestHeaders !== null || service.ResponseHeaders !== null;
+    const changesHeaders = ![service.RequestHeaders, service.ResponseHeaders].every(
+      changesNoHeader,
+    );
     if (changesHeaders && Protocol === "tcp")
       return "Headers can be changed only for http, http2 and grpc protocols";
     return validateHeaderChanges(service) ?? validateLimits(service);
@@ -142,9 +144,6 @@ function validateListener(
   return undefined;
 }
 
-/** Consul accepts almost any character. Underscores and ports are in use. */
-const HOST = /^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*\.?(:\d{1,5})?$/;
-
 /** `*` matches every host, `*.a.b` every subdomain. */
 function validateHost(host: string, isTlsEnabled: boolean): string | undefined {
   if (host === "*") {
@@ -154,7 +153,10 @@ function validateHost(host: string, isTlsEnabled: boolean): string | undefined {
   if (host.lastIndexOf("*") > 0 || (host.startsWith("*") && !host.startsWith("*."))) {
     return `Host "${host}" is not valid, a wildcard specifier is only allowed as the leftmost label`;
   }
-  return HOST.test(host) ? undefined : `Host "${host}" must be a valid DNS hostname`;
+  // Envoy would refuse all routes of the listener because of a control character.
+  return isDomainName(host) && !/\p{Cc}/u.test(host)
+    ? undefined
+    : `Host "${host}" must be a valid DNS hostname`;
 }
 
 export function validateTerminating({ Services }: TerminatingGateway): string | undefined {

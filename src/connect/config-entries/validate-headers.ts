@@ -19,6 +19,9 @@ export function validateHeaderChanges(changes: HeaderChanges): string | undefine
   return undefined;
 }
 
+export const changesNoHeader = (modifiers: HeaderModifiers | null): boolean =>
+  !modifiers?.Remove?.length && Object.keys({ ...modifiers?.Add, ...modifiers?.Set }).length === 0;
+
 export function validateModifiers({ Add, Set, Remove }: HeaderModifiers): string | undefined {
   const written = [...Object.entries(Add ?? {}), ...Object.entries(Set ?? {})];
   const names = [...written.map(([name]) => name), ...(Remove ?? [])];
@@ -36,7 +39,7 @@ export function validateModifiers({ Add, Set, Remove }: HeaderModifiers): string
 }
 
 function validateValue(value: string): string | undefined {
-  if (/\p{Cc}/u.test(value)) return "contains a control character";
+  if (/[^\P{Cc}\t]/u.test(value)) return "contains a control character";
   // The proxies of all callers would send their environment, which contains their tokens.
   if (value.includes("%ENVIRONMENT(")) return "must not contain environment variables";
   return validateFormat(value);

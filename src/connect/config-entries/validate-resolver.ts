@@ -21,13 +21,18 @@ export function validateResolver(entry: ServiceResolver): string | undefined {
   }
   if (!hasSubset(entry, DefaultSubset))
     return `DefaultSubset "${DefaultSubset}" is not a valid subset`;
-  const error = validateRedirect(entry) ?? validateFailover(entry);
+  const error = validateLocality(entry) ?? validateRedirect(entry) ?? validateFailover(entry);
   if (error !== undefined) return error;
   for (const [name, timeout] of Object.entries({ ConnectTimeout, RequestTimeout })) {
     if (timeout < 0) return `Bad ${name} '${timeout / 1e9}s', must be >= 0`;
   }
   return LoadBalancer === null ? undefined : validateLoadBalancer(LoadBalancer);
 }
+
+export const validateLocality = ({
+  PrioritizeByLocality,
+}: Pick<ServiceResolver, "PrioritizeByLocality">): string | undefined =>
+  PrioritizeByLocality?.Mode ? "Prioritize-by-locality requires Consul Enterprise " : undefined;
 
 const hasSubset = ({ Subsets }: ServiceResolver, name: string): boolean =>
   name === "" || Object.hasOwn(Subsets ?? {}, name);
@@ -64,6 +69,8 @@ function validateFailover(entry: ServiceResolver): string | undefined {
   for (const [subset, failover] of Object.entries(entry.Failover ?? {})) {
     const { Service, ServiceSubset, Namespace, Datacenters } = failover;
     const name = `Bad Failover["${subset}"]`;
+    if (failover.Policy?.Mode)
+      return `${name}: Setting failover policies requires Consul Enterprise`;
     if (subset !== "*" && !hasSubset(entry, subset)) return `${name}: not a valid subset subset`;
     if (failover.Targets?.length) {
       const error = validateTargets(entry, subset);

@@ -12,6 +12,7 @@ import {
   duration,
   ENTRY_JSON,
   isConfigEntryKind,
+  jsonEncoder,
   list,
   map,
   MeshGatewayConfig,
@@ -41,17 +42,22 @@ import {
   jsonBodyReader,
   type HttpRequest,
 } from "../request.ts";
-import { jsonBody, respond, type Body, type HttpResponse } from "../response.ts";
+import { jsonBody, rawJsonBody, respond, type Body, type HttpResponse } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
 
 type Bodies = {
   readonly one: (entry: ConfigEntry) => Body;
+  readonly text: (entry: ConfigEntry) => string;
   readonly list: (entries: readonly ConfigEntry[]) => Body;
 };
 const BODIES = Object.fromEntries(
   Object.entries(ENTRY_JSON).map(([kind, schema]) => [
     kind,
-    { one: jsonBody<TSchema>(schema), list: jsonBody(list<TSchema>(schema)) },
+    {
+      one: jsonBody<TSchema>(schema),
+      text: jsonEncoder<TSchema>(schema),
+      list: jsonBody(list<TSchema>(schema)),
+    },
   ]),
 ) as Readonly<Record<ConfigEntryKind, Bodies>>;
 const EMPTY_OBJECT = jsonBody(map(any()))({});
@@ -90,7 +96,20 @@ function decodeBody(body: Uint8Array): ConfigEntry {
   }
 }
 
+async function listAllKinds(request: HttpRequest): Promise<HttpResponse> {
+  const query = { ...queryOptions(request), Kind: "", Name: "" };
+  const { value, meta } = await read(request, "ConfigEntry.List", query);
+  const body = rawJsonBody(function* () {
+    yield Buffer.from("[");
+    for (const [at, entry] of value.Entries.entries())
+      yield Buffer.from((at === 0 ? "" : ",") + BODIES[entry.Kind as ConfigEntryKind].text(entry));
+    yield Buffer.from("]");
+  });
+  return respond(body, indexHeaders(meta));
+}
+
 async function getEntries(request: HttpRequest): Promise<HttpResponse> {
+  if (request.pathParameter === "") return listAllKinds(request);
   const [Kind = "", ...names] = request.pathParameter.split("/");
   if (!isConfigEntryKind(Kind)) throw refused(`invalid config entry kind: ${Kind}`);
   const Name = names.join("/");
@@ -160,7 +179,7 @@ const Overrides = struct("discoveryChainReadRequest", {
   OverrideConnectTimeout: alias(duration(), "override_connect_timeout"),
 });
 const readOverrides = jsonBodyReader(Overrides, {
-  unknown: "refuse",
+  unknown: "ignore",
   errorPrefix: "Request decoding failed: ",
 });
 const NO_OVERRIDES = zeroValue(Overrides);

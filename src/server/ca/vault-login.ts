@@ -15,7 +15,6 @@ interface Derivation {
   /** With one of these, the parameters are the request. */
   readonly literal: string;
   readonly required: string;
-  readonly optional: string;
   readonly derive: (params: Params, context: LoginContext) => Promise<object>;
 }
 
@@ -29,7 +28,6 @@ const DERIVATIONS: ReadonlyMap<string, Derivation> = new Map(
     approle: {
       literal: "role_id secret_id",
       required: "role_id_file_path",
-      optional: "secret_id_file_path",
       derive: async ({ role_id_file_path = "", secret_id_file_path }, context) => ({
         role_id: await readSecret(context, role_id_file_path),
         secret_id: secret_id_file_path && (await readSecret(context, secret_id_file_path)),
@@ -38,7 +36,6 @@ const DERIVATIONS: ReadonlyMap<string, Derivation> = new Map(
     jwt: {
       literal: "jwt",
       required: "role path",
-      optional: "",
       derive: async ({ role, path = "" }, context) => ({
         role,
         jwt: await readSecret(context, path),
@@ -47,7 +44,6 @@ const DERIVATIONS: ReadonlyMap<string, Derivation> = new Map(
     kubernetes: {
       literal: "jwt",
       required: "role",
-      optional: "token_path",
       derive: async ({ role, token_path = SERVICE_ACCOUNT_TOKEN }, context) => ({
         role,
         jwt: await readSecret(context, token_path),
@@ -56,20 +52,16 @@ const DERIVATIONS: ReadonlyMap<string, Derivation> = new Map(
     aws: {
       literal: "identity pkcs7 iam_http_request_method",
       required: "",
-      optional: `type role region header_value access_key secret_key session_token filename profile role_arn
-        role_session_name web_identity_token_file sts_endpoint`,
       derive: ofCloud("awsLogin"),
     },
     azure: {
       literal: "jwt vm_name vmss_name resource_group_name subscription_id",
       required: "role resource",
-      optional: "object_id client_id",
       derive: ofCloud("azureLogin"),
     },
     gcp: {
       literal: "jwt",
       required: "role",
-      optional: "type service_account_email",
       derive: ofCloud("gcpLogin"),
     },
   }),
@@ -102,13 +94,6 @@ export function validateLogin(method: AuthMethod): void {
   const missing = required.find((name) => params[name] === undefined);
   if (missing !== undefined)
     throw invalid(`auth method ${method.type}: missing '${missing}' value`);
-  if (derivation === undefined) return;
-  const known = [...required, ...words(derivation.optional)];
-  const unknown = Object.keys(params).find((name) => !known.includes(name));
-  if (unknown === undefined) return;
-  throw invalid(
-    `auth method ${method.type}: unsupported parameter '${unknown}': use ${known.join(", ")}`,
-  );
 }
 
 /** Returns the credentials of the server that a login would use: files, and the identity that a cloud gives its machine. */

@@ -321,10 +321,6 @@ test.each([
   ],
   [login("ldap", {}), "missing 'username' value"],
   [login("jwt", { role: "r" }), "missing 'path' value"],
-  [
-    login("jwt", { role: "r", path: "/p", remove_jwt_after_reading: true }),
-    "unsupported parameter 'remove_jwt_after_reading'",
-  ],
 ])("refuses %o", (change, error) => {
   expect(() => validateVaultSettings({ ...MOUNTS, ...change })).toThrow(error);
 });
@@ -370,4 +366,9 @@ test("the API cannot make a login send any file, or change the key of a root", (
   expect(change("/etc/stored", 521)).toThrow(
     "cannot update the PrivateKeyBits field without changing RootPKIPath",
   );
+});
+
+test("ignores unknown parameters of an auth method, like Consul", () => {
+  const change = login("jwt", { role: "r", path: "/p", remove_jwt_after_reading: true });
+  expect(() => validateVaultSettings({ ...MOUNTS, ...change })).not.toThrow();
 });

@@ -128,10 +128,13 @@ export async function createBootstrapEntries(
 
 /** Validates the change before it is proposed, since the state machine can neither pause nor apply limits. */
 async function requireValidChange(
-  { store, platform }: WriteContext,
+  { store, platform, gates }: WriteContext,
   change: ConfigEntryChange,
 ): Promise<void> {
-  for (const _ of validateConfigEntryChange(store.view().configEntries, change)) {
+  const hasLegacyServers = !gates.isOpen("config entries of Consul 1.16");
+  for (const _ of validateConfigEntryChange(store.view().configEntries, change, {
+    hasLegacyServers,
+  })) {
     await platform.scheduler.yield("bulk", "config entries");
   }
 }

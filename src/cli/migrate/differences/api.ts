@@ -33,7 +33,7 @@ export const API = {
     noDetector: BY_REQUESTS,
   },
   "ignored-parameters": {
-    text: "Rollcall honors or refuses what Consul ignores: fields of services and checks in transactions, namespaces, and `dc`, `tag` and `peer` for some endpoints",
+    text: "Rollcall honors or refuses what Consul ignores: fields of services and checks in transactions, namespaces, and `dc`, `tag` and `peer` for some endpoints. [One page](refusals.md) has all refusals",
     reason: "A request never has another effect than it names",
     noDetector: BY_REQUESTS,
   },
@@ -48,7 +48,7 @@ export const API = {
     noDetector: BY_REQUESTS,
   },
   undocumented: {
-    text: "`/v1/config/` needs a kind. Virtual IPs are only in the catalog, and not in `/v1/agent/service`. Services of an ingress gateway have no `ServiceKind`. Empty `Failover.Targets` are `null`, and a zero `ExpirationTime` is omitted",
+    text: "Virtual IPs are only in the catalog, and not in `/v1/agent/service`. Services of an ingress gateway have no `ServiceKind`. Empty `Failover.Targets` are `null`, and a zero `ExpirationTime` is omitted",
     reason: "Consul does not document these",
     noDetector: BY_REQUESTS,
   },
@@ -73,7 +73,7 @@ export const API = {
     noDetector: BY_REQUESTS,
   },
   "refused-flags": {
-    text: "The flags `-aws-*` of `login` and `-pprof-addr` of `connect proxy` are refused",
+    text: "The flags `-aws-*` of `login` are refused, and `-pprof-addr` of `connect proxy` has no effect",
     reason: "AWS logins and Go's profiler are not implemented",
     noDetector: "The check does not know your scripts",
   },

@@ -1,7 +1,7 @@
 /** The differences in the HTTP API, in DNS, for names in two spellings, and in agents. */
 import { parseIp } from "../../../go/index.ts";
 import type { ServiceRecord } from "../../../server/state/index.ts";
-import { ofConfig, type Facts } from "../facts.ts";
+import { NO_CONFIG, ofConfig, type Facts } from "../facts.ts";
 import { BY_LATER_WRITES, BY_OUTAGES, BY_REQUESTS, EVERYWHERE, type Rows } from "./row.ts";
 
 /** Names the services whose instances match. */
@@ -265,20 +265,26 @@ export const AGENTS: Rows = {
     reason: "Otherwise the cluster can fail to form",
     noDetector: "It concerns only new clusters",
   },
-  "unknown-provider": {
-    subject: "`retry_join` with an unknown provider or argument",
-    consul: "logged at each attempt, or ignored",
-    rollcall: "the agent does not start",
-    reason: "An agent must not join the wrong machines",
-    detectedBy: "config-errors",
-  },
   "cloud-providers": {
     subject: "[`retry_join` with `provider=…`](cloud-auto-join.md)",
     consul:
-      "also aliyun, linode, packet, scaleway, softlayer, tencentcloud, triton and vsphere; the log contains the arguments with their credentials",
+      "also aliyun, hcp, linode, packet, scaleway, softlayer, tencentcloud, triton and vsphere; the log contains the arguments with their credentials",
     rollcall: "also Hetzner Cloud; the log contains no arguments",
     reason: "Not implemented. Logs must not have secrets",
-    detectedBy: "config-errors",
+    blocker: [
+      "These providers find no agents. Use addresses, names or another provider.",
+      ({ config }) =>
+        config?.warnings.flatMap(
+          (text) => /provider (\w+) is not supported/.exec(text)?.[1] ?? [],
+        ) ?? [NO_CONFIG],
+    ],
+  },
+  dogstatsd: {
+    subject: "`telemetry.dogstatsd_addr` with `unix://`",
+    consul: "sends the metrics to the socket",
+    rollcall: "warns, and sends none. Use UDP: in Consul's Helm chart, `socketTransportType=UDP`",
+    reason: "Node has no Unix datagram sockets",
+    detectedBy: "config-warnings",
   },
   validate: {
     subject: "`validate`",

@@ -1,12 +1,12 @@
 /** The differences in the service mesh, except for those that only Envoy's configuration has. */
 import {
   normalizeConfigEntry,
+  unsupportedPartOf,
   validatePatternsOfEntry,
 } from "../../../connect/config-entries/index.ts";
-import { protocolOf } from "../../../connect/discovery-chain/index.ts";
 import { messageOf } from "../../../errors/index.ts";
 import { foldCase } from "../../../model/index.ts";
-import { agents, counted, entries, entriesOf, proxies, type Facts } from "../facts.ts";
+import { agents, counted, entries, proxies, type Facts } from "../facts.ts";
 import { needsJwt, privilegedRecords } from "../mesh-settings.ts";
 import { intentionChanges } from "../name-case.ts";
 import { BY_LATER_WRITES, BY_REQUESTS, type Rows } from "./row.ts";
@@ -20,21 +20,23 @@ function proxiesOfConsul(facts: Facts): string[] {
   return counted(length, "proxy", "proxies");
 }
 
-function refusedIngressGateways(facts: Facts): string[] {
-  const { find } = facts.snapshot.state.configEntries;
-  return entriesOf(facts, "ingress-gateway").flatMap((entry) => {
-    const name = `${entry.Kind} ${entry.Name}`;
+/** Names the entries that `PUT /v1/config` refuses, unless another row names them. */
+const refusedEntries = ({ snapshot }: Facts): string[] =>
+  snapshot.state.configEntries.stored().flatMap((entry) => {
+    // Only the leader writes bindings, and the row of the case of names covers intentions.
+    if (
+      ["bound-api-gateway", "service-intentions"].includes(entry.Kind) ||
+      unsupportedPartOf(entry) ||
+      validatePatternsOfEntry(entry)
+    )
+      return [];
     try {
       normalizeConfigEntry(entry);
+      return [];
     } catch (error) {
-      return `${name}: ${messageOf(error)}`;
+      return `${entry.Kind} ${entry.Name}: ${messageOf(error)}`;
     }
-    return (entry.Listeners ?? [])
-      .flatMap(({ Protocol, Services }) => (Protocol === "tcp" ? (Services ?? []) : []))
-      .filter(({ Name }) => protocolOf(find, Name) !== "tcp")
-      .map(({ Name }) => `${name}: the protocol of ${Name}`);
   });
-}
 
 export const SERVICE_MESH = {
   envoy: {
@@ -124,18 +126,6 @@ export const SERVICE_MESH = {
       proxies(({ Proxy }) => Proxy.EnvoyExtensions?.length),
     ],
   },
-  "consumer-partition": {
-    subject: "A consumer with `Partition` in `exported-services`",
-    consul: "is stored, and has no effect",
-    rollcall: "is refused",
-    reason: "Partitions are not implemented",
-    difference: [
-      "These entries stay, but cannot be written again with a Partition.",
-      entries("exported-services", ({ Services }) =>
-        Services?.some(({ Consumers }) => Consumers?.some(({ Partition }) => Partition)),
-      ),
-    ],
-  },
   "global-protocol": {
     subject: "A change of `proxy-defaults` while a router or splitter needs its protocol",
     consul: "is refused by 1.16.4, which takes the protocol for TCP",
@@ -143,16 +133,12 @@ export const SERVICE_MESH = {
     reason: "The change is valid",
     noDetector: BY_LATER_WRITES,
   },
-  "ingress-listeners": {
-    subject:
-      "Another protocol for the service of a TCP listener of an ingress gateway; a host with a space",
-    consul: "is accepted",
-    rollcall: "is refused, since it contradicts the listener or cannot match",
-    reason: "The listener cannot work",
-    difference: [
-      "These entries stay, but cannot be written again as they are.",
-      refusedIngressGateways,
-    ],
+  "refused-entries": {
+    subject: "Config entries with [unsafe values](refusals.md#config-entries)",
+    consul: "are accepted",
+    rollcall: "are refused",
+    reason: "Ignoring them would grant access, lose data or select other records",
+    difference: ["These entries stay, but cannot be written again as they are.", refusedEntries],
   },
   "intentions-with-1.8": {
     subject: "Intentions while a server of Consul 1.8 is in the cluster",

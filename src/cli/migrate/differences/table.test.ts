@@ -58,6 +58,7 @@ const LATER = record(50, { Gates: { Secret: true }, Index: 1n, "secret/key": "" 
 const HTTP = entry({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
 const TRANSPARENT = entry({ Kind: "proxy-defaults", Name: "global", Mode: "transparent" });
 const KEYS = { Remote: { URI: "https://idp/keys" } };
+const LISTENER = { Name: "l", Port: 1n, Protocol: "tcp" };
 const AUTHORIZER = { Name: "builtin/ext-authz" };
 const FOR_PEER = entry({
   Kind: "service-intentions",
@@ -195,6 +196,12 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
     "difference envoy: 1 proxy",
   ],
 
+  [
+    config('retry_join = ["provider=vsphere host=h"]'),
+    "blocker cloud-providers: vsphere",
+    expect.stringMatching(/^difference config-warnings: retry_join: an entry cannot/) as string,
+  ],
+
   // Consul 2.1.
   [
     { ...V21, gates: ok([{ Name: "a", DesiredEnabled: true }, { Name: "b" }]) },
@@ -202,7 +209,7 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
     UNTESTED,
   ],
   [
-    { ...V21, records: [entry({ Kind: "api-gateway", Name: "g" })] },
+    { ...V21, records: [entry({ Kind: "api-gateway", Name: "g", Listeners: [LISTENER] })] },
     UNTESTED,
     "difference api-gateway-dns: api-gateway g",
   ],
@@ -341,7 +348,6 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
       Name: "default",
       Services: [{ Name: "db", Consumers: [{ Partition: "default" }] }],
     }),
-    "difference consumer-partition: exported-services default",
     "difference exported-services: exported-services default",
   ],
   [
@@ -350,10 +356,10 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
       entry({
         Kind: "ingress-gateway",
         Name: "g",
-        Listeners: [{ Port: 1n, Protocol: "tcp", Services: [{ Name: "db" }] }],
+        Listeners: [{ Port: 1n, Protocol: "http", Services: [{ Name: "db", Hosts: ["\n"] }] }],
       }),
     ],
-    "difference ingress-listeners: ingress-gateway g: the protocol of db",
+    expect.stringMatching(/^difference refused-entries: ingress-gateway g: Host/) as string,
   ],
   [
     [linked({ SNI: "a" }), entry({ Kind: "service-defaults", Name: "db", ExternalSNI: "a" })],
@@ -405,7 +411,11 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
     "difference proxy-host-names: p on c1",
   ],
   [
-    entry({ Kind: "api-gateway", Name: "g", Listeners: [{ TLS: { MinVersion: "TLSv1_1" } }] }),
+    entry({
+      Kind: "api-gateway",
+      Name: "g",
+      Listeners: [{ ...LISTENER, TLS: { MinVersion: "TLSv1_1" } }],
+    }),
     "blocker ignored-settings: api-gateway g",
   ],
   [

@@ -1,0 +1,4 @@
+export declare function markdownTable(
+  titles: readonly string[],
+  rows: readonly (readonly string[])[],
+): string;

@@ -4,7 +4,7 @@ import { assertIndexesMatch } from "./index-check.ts";
 
 test("reports an index that lacks a record, also in the catalog of a peer", () => {
   const tables = emptyTables();
-  const { aclRoles } = tablesOfPeer(tables, "east").opaque;
+  const { aclRoles } = tablesOfPeer(tables, "east");
   aclRoles.put({ ID: "1", Name: "admin" });
   expect(() => assertIndexesMatch("s1", tables)).not.toThrow();
   aclRoles.index("secondary").delete("admin");

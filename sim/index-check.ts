@@ -6,7 +6,7 @@ import { Violation } from "./invariants.ts";
 
 /** @throws {Violation} if an index, a count, a queue or the size of a table does not follow from its records */
 export function assertIndexesMatch(server: string, tables: Tables): void {
-  for (const [name, table] of Object.entries({ ...tables, ...tables.opaque })) {
+  for (const [name, table] of Object.entries(tables)) {
     const part = table instanceof Table ? table.findMismatch(isDeepStrictEqual) : undefined;
     if (part === undefined) continue;
     throw new Violation(`on ${server}, "${part}" of the table ${name} differs from its records`);

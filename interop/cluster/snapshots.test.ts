@@ -43,6 +43,20 @@ async function tablesOf(file: string): Promise<Tables> {
   return (await decodeSnapshot(parts)).tables;
 }
 
+const OPAQUE_TABLES = [
+  "aclTokens",
+  "aclPolicies",
+  "aclRoles",
+  "aclBindingRules",
+  "aclAuthMethods",
+  "intentions",
+  "caRoots",
+  "caProviderStates",
+  "caConfig",
+  "configEntries",
+  "federationStates",
+] as const;
+
 /** Returns the records of a snapshot, except for those that each leader writes about its own cluster. */
 function recordsOf(tables: Tables): Record<string, unknown[]> {
   const isExternal = (key: string): boolean => key.includes("external");
@@ -59,9 +73,7 @@ function recordsOf(tables: Tables): Record<string, unknown[]> {
     sessions: all(tables.sessions.rows),
     queries: all(tables.preparedQueries.rows),
     autopilot: all(tables.autopilot.rows),
-    ...Object.fromEntries(
-      Object.entries(tables.opaque).map(([name, { rows }]) => [name, all(rows)]),
-    ),
+    ...Object.fromEntries(OPAQUE_TABLES.map((name) => [name, all(tables[name].rows)])),
   };
 }
 

@@ -28,8 +28,8 @@ export async function downloadSnapshot(
 }
 
 function recordsOf({ tables, chunks }: SnapshotContent): Records {
-  const { opaque, indexes, imported: _, ...others } = tables;
-  const rows = Object.entries({ ...others, ...opaque }).map(([name, table]) => [
+  const { indexes, imported: _, ...others } = tables;
+  const rows = Object.entries(others).map(([name, table]) => [
     name,
     Object.fromEntries(
       [...table.rows.entries()].map(([key, record]) => [key, toComparable(record)]),

@@ -1,4 +1,4 @@
-/** Commands of the Raft log. server/state/log-command.ts encodes them. */
+/** Commands of the Raft log. Each has a row in server/state/log-command.ts. */
 import { LimitError, LIMITS } from "../limits/index.ts";
 import type { AutopilotRequest } from "./autopilot.ts";
 import type { DeregisterRequest, RegisterRequest } from "./catalog.ts";

@@ -5,6 +5,7 @@ import {
   type Command,
   type OpaqueRecord,
 } from "../model/index.ts";
+import { MsgpackReader } from "../msgpack/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
 import { kvs } from "./endpoints/testkit.ts";
 import { FeatureGates, runsRollcall } from "./feature-gates.ts";
@@ -14,6 +15,7 @@ import {
   Store,
   systemMetadataCommand,
 } from "./state/index.ts";
+import { storedTable, TABLE_NAMES } from "./state/tables.ts";
 
 const server = (id: string, Version: string, Features = {}) =>
   ({ id, name: `${id}-name`, tags: { Version, Features } }) as KnownServer;
@@ -168,4 +170,27 @@ test.each([
   ["a server that gossip does not know", undefined, false],
 ])("asks %s for a read index only if it has the method", (_, leader, expected) => {
   expect(runsRollcall(leader)).toBe(expected);
+});
+
+/** The last type of record that Consul 1.8 knows. */
+const FEDERATION_STATE = 30;
+/** Leaders write system metadata before they use these tables. */
+const AFTER_SYSTEM_METADATA = new Set([
+  "virtualIps",
+  "freeVirtualIps",
+  "peerings",
+  "trustBundles",
+  "peeringSecrets",
+  "resources",
+]);
+const LATER_TABLES = TABLE_NAMES.filter(
+  (name) => (storedTable(name)?.code ?? 0) > FEDERATION_STATE && !AFTER_SYSTEM_METADATA.has(name),
+);
+
+test.each(LATER_TABLES)("a gate keeps the table %s from servers that lack it", (name) => {
+  const old = server("a", "1.8.7");
+  const { gates, store } = gatesOf([old]);
+  const emptyMap = new MsgpackReader(Uint8Array.of(0x80));
+  store.tables[name].put(storedTable(name)?.codec.read(emptyMap) as never);
+  expect(gates.featureMissingOn(old)).toBeDefined();
 });

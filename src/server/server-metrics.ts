@@ -4,7 +4,7 @@
  */
 import { timeCall, type Clock, type Labels, type Meter } from "../platform/index.ts";
 import { METHODS, type Delegate } from "../rpc/index.ts";
-import type { ApplyResult, Store } from "./state/index.ts";
+import { COMMANDS, type ApplyResult, type Store } from "./state/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { RaftStorage } from "./raft-storage.ts";
 import type { Command, OpaqueRecord } from "../model/index.ts";
@@ -205,47 +205,6 @@ export class ServerMetrics {
   }
 }
 
-/** The metric of each command type, and its `op` label if the command has no operation of its own. */
-const FSM_METRICS: {
-  readonly [T in Command["type"]]: readonly [name: string, operation?: string];
-} = {
-  Register: ["fsm.register"],
-  Deregister: ["fsm.deregister"],
-  KVS: ["fsm.kvs"],
-  Session: ["fsm.session"],
-  Tombstone: ["fsm.tombstone"],
-  CoordinateBatchUpdate: ["fsm.coordinate.batch-update"],
-  PreparedQuery: ["fsm.prepared-query"],
-  Txn: ["fsm.txn"],
-  ExpireKeys: ["fsm.kvs", "expire"],
-  Autopilot: ["fsm.autopilot"],
-  ACL: ["fsm.acl"],
-  ACLBootstrap: ["fsm.acl.token", "bootstrap"],
-  ACLTokenSet: ["fsm.acl.token", "upsert"],
-  ACLTokenDelete: ["fsm.acl.token", "delete"],
-  ACLPolicySet: ["fsm.acl.policy", "upsert"],
-  ACLPolicyDelete: ["fsm.acl.policy", "delete"],
-  ACLRoleSet: ["fsm.acl.role", "upsert"],
-  ACLRoleDelete: ["fsm.acl.role", "delete"],
-  ACLBindingRuleSet: ["fsm.acl.bindingrule", "upsert"],
-  ACLBindingRuleDelete: ["fsm.acl.bindingrule", "delete"],
-  ACLAuthMethodSet: ["fsm.acl.authmethod", "upsert"],
-  ACLAuthMethodDelete: ["fsm.acl.authmethod", "delete"],
-  Intention: ["fsm.intention"],
-  ConnectCA: ["fsm.ca"],
-  ConnectCALeaf: ["fsm.ca.leaf"],
-  ConfigEntry: ["fsm.config_entry"],
-  SystemMetadata: ["fsm.system_metadata"],
-  PeeringWrite: ["fsm.peering", "write"],
-  PeeringDelete: ["fsm.peering", "delete"],
-  PeeringTerminate: ["fsm.peering", "terminate"],
-  PeeringSecretsWrite: ["fsm.peering_secrets", "write"],
-  TrustBundleWrite: ["fsm.peering_trust_bundle", "write"],
-  TrustBundleDelete: ["fsm.peering_trust_bundle", "delete"],
-  Resource: ["fsm.resource"],
-  UpdateVirtualIP: ["fsm.virtual_ip"],
-  FederationState: ["fsm.federation_state"],
-};
 const NO_LABELS: Labels = [];
 
 export function timeCommands(apply: Store["apply"], { clock, meter }: Timing): Store["apply"] {
@@ -253,7 +212,7 @@ export function timeCommands(apply: Store["apply"], { clock, meter }: Timing): S
     const startedAt = clock.now();
     const result = apply(index, command);
     const tookMs = clock.now() - startedAt;
-    const [name, operation = operationOf(command)] = FSM_METRICS[command.type];
+    const { metric: name, op: operation = operationOf(command) } = COMMANDS[command.type];
     // Unknown operations are refused. Their names must not create metrics.
     const hasLabel = operation !== undefined && result.kind === "done";
     meter.sample(metricName(name, command), tookMs, hasLabel ? [["op", operation]] : NO_LABELS);

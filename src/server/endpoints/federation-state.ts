@@ -1,17 +1,12 @@
 /** FederationState: the mesh gateways of all datacenters, which the leader of each one reports to the primary one. */
 import { refused } from "../../errors/index.ts";
 import { foldCase, type CheckServiceNode } from "../../model/index.ts";
-import {
-  federationStateCommand,
-  OPAQUE_INDEX_ROWS,
-  type IndexView,
-  type ReadView,
-} from "../state/index.ts";
+import { federationStateCommand, indexRow, type IndexView, type ReadView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { valueOf, type Handlers } from "./handler.ts";
 import { InstanceJoin } from "./instance-join.ts";
 
-const index = (indexes: IndexView): number => indexes.index(...OPAQUE_INDEX_ROWS.federationStates);
+const index = (indexes: IndexView): number => indexes.index(indexRow.federationStates);
 
 export const federationStateHandlers: Handlers<"FederationState"> = {
   "FederationState.Apply": async ({ apply }, { Op, State }) => {

@@ -110,7 +110,7 @@ export const kvHandlers: Handlers<"KVS"> = {
       return { Entries: entry === undefined ? NO_ENTRIES : [entry] };
     },
     index: (indexes, { Entries }) =>
-      Entries[0]?.ModifyIndex ?? indexes.index(indexRow.kvs, indexRow.tombstones),
+      Entries[0]?.ModifyIndex ?? indexes.index(indexRow.kv, indexRow.tombstones),
   })),
   "KVS.Versions": (context, args, signal) => versionsHandler(context)(context, args, signal),
   "KVS.List": queryHandler(({ Key, Since = 0, After = "", Limit = 0 }, caller) => {
@@ -247,7 +247,7 @@ const versionsHandler = ({ keyVersions }: HandlerContext) =>
       return { Versions: [{ Index, Time: null, IsDeleted: false, Flags, Value }] };
     },
     index: (indexes, { Versions }) =>
-      Versions[0]?.Index ?? indexes.index(indexRow.kvs, indexRow.tombstones),
+      Versions[0]?.Index ?? indexes.index(indexRow.kv, indexRow.tombstones),
   }));
 
 const NO_ENTRIES: readonly DirEntry[] = [];
@@ -275,7 +275,7 @@ function prefixIndex(
   indexes: IndexView,
   { highestIndex }: { readonly highestIndex: number },
 ): number {
-  return highestIndex === 0 ? indexes.index(indexRow.kvs, indexRow.tombstones) : highestIndex;
+  return highestIndex === 0 ? indexes.index(indexRow.kv, indexRow.tombstones) : highestIndex;
 }
 
 /** Truncates keys after the first separator that follows the prefix, and removes duplicates. */

@@ -69,8 +69,8 @@ export class Subscriptions implements StoreObserver {
   applied(tables: Tables, _index: number, changes: readonly RecordChange[]): boolean {
     let ids: Set<string> | undefined;
     for (const { table, key, previous } of changes) {
-      if (table === tables.opaque.aclTokens) this.#reset(key);
-      const isLinkable = table === tables.opaque.aclPolicies || table === tables.opaque.aclRoles;
+      if (table === tables.aclTokens) this.#reset(key);
+      const isLinkable = table === tables.aclPolicies || table === tables.aclRoles;
       if (isLinkable && previous !== undefined) (ids ??= new Set()).add(key);
     }
     if (ids === undefined) return false;

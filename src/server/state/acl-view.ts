@@ -14,8 +14,8 @@ import {
 } from "../../model/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { getText } from "./opaque-record.ts";
-import type { OpaqueTables } from "./opaque-tables.ts";
 import { recordDecoder } from "./record-decoder.ts";
+import type { Tables } from "./tables.ts";
 
 const decodeToken = recordDecoder(AclToken);
 const decodePolicy = recordDecoder(AclPolicy);
@@ -26,12 +26,11 @@ const decodeAuthMethod = recordDecoder(AclAuthMethod);
 type AclTableName = "aclTokens" | "aclPolicies" | "aclRoles" | "aclBindingRules" | "aclAuthMethods";
 
 export class AclView {
-  readonly #tables: OpaqueTables;
-  readonly #addDependency: (table: AclTableName) => void;
+  readonly #table: (name: AclTableName) => Tables[AclTableName];
 
-  constructor(tables: OpaqueTables, addDependency: (table: AclTableName) => void) {
-    this.#tables = tables;
-    this.#addDependency = addDependency;
+  /** @param table returns a table, and adds the dependency on it */
+  constructor(table: (name: AclTableName) => Tables[AclTableName]) {
+    this.#table = table;
   }
 
   token(accessorId: string): AclToken | undefined {
@@ -104,11 +103,6 @@ export class AclView {
   /** Sorted by name. */
   authMethods(): AclAuthMethod[] {
     return this.#table("aclAuthMethods").rows.values().map(decodeAuthMethod);
-  }
-
-  #table(name: AclTableName): OpaqueTables[AclTableName] {
-    this.#addDependency(name);
-    return this.#tables[name];
   }
 
   #withCurrentLinks(token: AclToken): AclToken {

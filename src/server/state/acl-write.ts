@@ -130,7 +130,7 @@ export function applyTokenSet(tx: WriteTx, request: OpaqueRecord): null {
 }
 
 function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions): void {
-  const table = tx.tables.opaque.aclTokens;
+  const table = tx.tables.aclTokens;
   const [accessor, secret] = [getText(token, "AccessorID"), getText(token, "SecretID")];
   if (secret === "") throw refused("Missing ACL Token SecretID");
   if (accessor === "" && !options.isLegacy) throw refused("Missing ACL Token AccessorID");
@@ -174,7 +174,7 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
 function hasPrivileges(tx: WriteTx, token: OpaqueRecord): boolean {
   const hasLink = (field: keyof typeof LINKED): boolean =>
     getRecords(token, field).some(
-      (link) => tx.tables.opaque[LINKED[field][0]].get(foldCase(getText(link, "ID"))) !== undefined,
+      (link) => tx.tables[LINKED[field][0]].get(foldCase(getText(link, "ID"))) !== undefined,
     );
   const identities = ["ServiceIdentities", "NodeIdentities", "TemplatedPolicies"];
   return (
@@ -218,7 +218,7 @@ function resolveLinks(
   return getRecords(record, field).map((link) => {
     if (getText(link, "ID") === "")
       throw refused(`Encountered a ${noun} linked by Name in the state store`);
-    const target = tx.tables.opaque[name].get(foldCase(getText(link, "ID")));
+    const target = tx.tables[name].get(foldCase(getText(link, "ID")));
     if (target !== undefined) return { ...link, Name: getText(target, "Name") };
     if (allowsMissingLinks) return link;
     throw refused(`No such ${noun} with ID: ${getText(link, "ID")}`);
@@ -226,14 +226,14 @@ function resolveLinks(
 }
 
 function requireAuthMethod(tx: WriteTx, name: string): void {
-  if (name !== "" && tx.tables.opaque.aclAuthMethods.get(foldCase(name)) === undefined) {
+  if (name !== "" && tx.tables.aclAuthMethods.get(foldCase(name)) === undefined) {
     throw refused(`No such auth method with Name: ${name}`);
   }
 }
 
 /** Command 18: deletes tokens by accessor ID. */
 export function applyTokenDelete(tx: WriteTx, request: OpaqueRecord): null {
-  const table = tx.tables.opaque.aclTokens;
+  const table = tx.tables.aclTokens;
   for (const accessor of getTexts(request, "TokenIDs")) {
     const token = table.index("secondary").get(foldCase(accessor));
     if (token === undefined) continue;
@@ -258,7 +258,7 @@ export function applyPolicySet(tx: WriteTx, request: OpaqueRecord): null {
 }
 
 const storedBuiltInName = (tx: WriteTx, id: string): string | undefined =>
-  tx.tables.opaque.aclPolicies.get(id) && BUILT_IN_POLICIES.get(id);
+  tx.tables.aclPolicies.get(id) && BUILT_IN_POLICIES.get(id);
 
 /** Command 23. */
 export function applyRoleSet(tx: WriteTx, request: OpaqueRecord): null {
@@ -282,7 +282,7 @@ function requireIdAndName(
 ): void {
   if (getText(record, "ID") === "") throw refused(`Missing ACL ${noun} ID`);
   if (getText(record, "Name") === "") throw refused(`Missing ACL ${noun} Name`);
-  const table = tx.tables.opaque[name];
+  const table = tx.tables[name];
   const namesake = table.index("secondary").get(foldCase(getText(record, "Name")));
   // Consul compares the spelling of the IDs here, although its lookups ignore case.
   if (namesake !== undefined && getText(namesake, "ID") !== getText(record, "ID")) {
@@ -313,7 +313,7 @@ export function applyBindingRuleSet(tx: WriteTx, request: OpaqueRecord): null {
   for (const rule of getRecords(request, "BindingRules")) {
     if (getText(rule, "ID") === "") throw refused("Missing ACL Binding Rule ID");
     if (getText(rule, "AuthMethod") === "") throw refused("Missing ACL Binding Rule Auth Method");
-    if (tx.tables.opaque.aclAuthMethods.get(foldCase(getText(rule, "AuthMethod"))) === undefined) {
+    if (tx.tables.aclAuthMethods.get(foldCase(getText(rule, "AuthMethod"))) === undefined) {
       throw refused("failed inserting acl binding rule: auth method not found");
     }
     tx.putOpaque("aclBindingRules", rule);
@@ -345,14 +345,14 @@ export function applyAuthMethodSet(tx: WriteTx, request: OpaqueRecord): null {
 export function applyAuthMethodDelete(tx: WriteTx, request: OpaqueRecord): null {
   for (const name of getTexts(request, "AuthMethodNames")) {
     const method = foldCase(name);
-    const record = tx.tables.opaque.aclAuthMethods.get(method);
+    const record = tx.tables.aclAuthMethods.get(method);
     if (record === undefined) continue;
     const isLocal = getText(record, "TokenLocality") !== "global";
-    const rules = tx.tables.opaque.aclBindingRules;
+    const rules = tx.tables.aclBindingRules;
     for (const rule of rules.index("secondary").values(joinKey(method, ""))) {
       tx.deleteOpaque("aclBindingRules", rules.keyOf(rule));
     }
-    const tokens = tx.tables.opaque.aclTokens;
+    const tokens = tx.tables.aclTokens;
     for (const token of tokens.rows.values()) {
       const isOfMethod = foldCase(getText(token, "AuthMethod")) === method;
       if (isOfMethod && (token["Local"] === true) === isLocal)

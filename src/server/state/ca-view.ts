@@ -1,8 +1,7 @@
 /** Reads of the mesh's certificate authority: its configuration, its keys and the roots that services trust. */
 import { CaConfiguration, CaProviderState, CaRoot, type CaRoots } from "../../model/index.ts";
-import { CA_CONFIG_KEY } from "./opaque-tables.ts";
 import { recordDecoder } from "./record-decoder.ts";
-import { indexRow, type Tables } from "./tables.ts";
+import { CA_CONFIG_KEY, indexRow, type Tables } from "./tables.ts";
 
 const decodeRoot = recordDecoder(CaRoot);
 const decodeConfiguration = recordDecoder(CaConfiguration);
@@ -19,19 +18,19 @@ export class CaView {
 
   /** Undefined until the first leader has created the authority. Records no dependency. */
   configuration(): CaConfiguration | undefined {
-    const record = this.#tables.opaque.caConfig.get(CA_CONFIG_KEY);
+    const record = this.#tables.caConfig.get(CA_CONFIG_KEY);
     return record && decodeConfiguration(record);
   }
 
   /** Contains private keys. Records no dependency. */
   providerStates(): readonly CaProviderState[] {
-    return this.#tables.opaque.caProviderStates.rows.values().map(decodeProviderState);
+    return this.#tables.caProviderStates.rows.values().map(decodeProviderState);
   }
 
   /** Sorted by ID. */
   roots(): readonly CaRoot[] {
     this.#addDependency(indexRow.caRoots);
-    return this.#tables.opaque.caRoots.rows.values().map(decodeRoot);
+    return this.#tables.caRoots.rows.values().map(decodeRoot);
   }
 
   /** The roots, without the fields that only servers may know. */

@@ -2,8 +2,7 @@
 import { refused } from "../../errors/index.ts";
 import { legacyProviderIdOf, type OpaqueRecord } from "../../model/index.ts";
 import { getIndex, getRecord, getRecords, getText } from "./opaque-record.ts";
-import { CA_CONFIG_KEY } from "./opaque-tables.ts";
-import { indexRow } from "./tables.ts";
+import { CA_CONFIG_KEY, indexRow } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 const ROOTS = "connect-ca-roots";
@@ -65,13 +64,12 @@ function hasLegacyKey(tx: WriteTx, config: OpaqueRecord): boolean {
     rootCert: getText(settings, "RootCert"),
   };
   return [true, false].some(
-    (isPrimary) =>
-      tx.tables.opaque.caProviderStates.get(legacyProviderIdOf(key, isPrimary)) !== undefined,
+    (isPrimary) => tx.tables.caProviderStates.get(legacyProviderIdOf(key, isPrimary)) !== undefined,
   );
 }
 
 function compareAndSetCaConfig(tx: WriteTx, config: OpaqueRecord, index: number): boolean {
-  const known = tx.tables.opaque.caConfig.get(CA_CONFIG_KEY) ?? {};
+  const known = tx.tables.caConfig.get(CA_CONFIG_KEY) ?? {};
   if (getIndex(known, "ModifyIndex") !== getIndex(config, "ModifyIndex")) return false;
   putCaConfig(tx, config, index);
   return true;
@@ -79,7 +77,7 @@ function compareAndSetCaConfig(tx: WriteTx, config: OpaqueRecord, index: number)
 
 /** A configuration without a ClusterID leaves the cluster's ID unchanged. */
 function putCaConfig(tx: WriteTx, config: OpaqueRecord, index: number): void {
-  const known = tx.tables.opaque.caConfig.get(CA_CONFIG_KEY);
+  const known = tx.tables.caConfig.get(CA_CONFIG_KEY);
   const ClusterID = getText(config, "ClusterID") || (known?.["ClusterID"] ?? "");
   tx.putOpaque("caConfig", { ...config, ClusterID }, index);
 }
@@ -91,7 +89,7 @@ function setCaRoots(tx: WriteTx, request: OpaqueRecord): boolean {
   }
   if ((tx.tables.indexes.get(ROOTS) ?? 0) !== getIndex(request, "Index")) return false;
   if (roots.some((root) => getText(root, "ID") === "")) throw refused("Missing CA Root ID");
-  const table = tx.tables.opaque.caRoots;
+  const table = tx.tables.caRoots;
   const keys = new Set(roots.map((root) => table.keyOf(root)));
   for (const old of table.rows.values()) {
     if (!keys.has(table.keyOf(old))) tx.remove(table, table.keyOf(old));

@@ -6,18 +6,18 @@ import { derivedEntriesOf, derivedEntryOf } from "../../connect/intentions/index
 import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf, Intention } from "../../model/index.ts";
 import type { IntentionView } from "./intention-view.ts";
 import { foldCase, joinKey } from "./keys.ts";
-import type { OpaqueTables } from "./opaque-tables.ts";
 import { decodeStoredEntry } from "./record-decoder.ts";
+import type { Tables } from "./tables.ts";
 
 const INTENTIONS = "service-intentions";
 
 export class ConfigEntryView {
-  readonly #table: OpaqueTables["configEntries"];
+  readonly #table: Tables["configEntries"];
   readonly #intentions: IntentionView | undefined;
   readonly #addDependency: () => void;
 
   constructor(
-    table: OpaqueTables["configEntries"],
+    table: Tables["configEntries"],
     intentions: IntentionView | undefined,
     addDependency: () => void,
   ) {

@@ -36,7 +36,7 @@ export function applyConfigEntry(
   compile?: typeof compileChain,
 ): boolean | null {
   const entry = getRecord(request, "Entry");
-  const table = tx.tables.opaque.configEntries;
+  const table = tx.tables.configEntries;
   const op = getText(request, "Op");
   if (!OPS.includes(op)) throw refused(`invalid config entry operation type: ${op}`);
   const known = table.get(table.keyOf(entry));
@@ -85,7 +85,7 @@ function asValidated(entry: OpaqueRecord): OpaqueRecord {
 
 /** @throws {RollcallError} `request/refused` if the entry gives a source of intentions another ID */
 function overStored(tx: WriteTx, entry: OpaqueRecord): OpaqueRecord {
-  const table = tx.tables.opaque.configEntries;
+  const table = tx.tables.configEntries;
   const known = table.get(table.keyOf(entry));
   // The index has the IDs of intentions.
   if (known === undefined || table.indexKeysOf("secondary", entry).length === 0) return entry;
@@ -111,7 +111,7 @@ export function putConfigEntry(
 /** Deletes a stored entry, and updates what follows from it. */
 export function deleteConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
   if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
-  tx.deleteOpaque("configEntries", tx.tables.opaque.configEntries.keyOf(entry));
+  tx.deleteOpaque("configEntries", tx.tables.configEntries.keyOf(entry));
   const service = serviceOfEntry(entry);
   if (service !== undefined) releaseVirtualIp(tx, service);
 }

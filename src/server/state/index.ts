@@ -7,7 +7,6 @@ export {
   federationStateCommand,
   intentionCommand,
 } from "./config-entry-commands.ts";
-export { OPAQUE_INDEX_ROWS } from "./opaque-tables.ts";
 export type { ConfigEntryView } from "./config-entry-view.ts";
 export { nodeOf } from "./catalog-write.ts";
 export { respellCheckCommands } from "./check-spelling.ts";
@@ -27,7 +26,13 @@ export {
   recordsWithTemplatedPolicies,
   type RecordFinder,
 } from "./later-records.ts";
-export { decodeCommand, encodeCommand, faultOfCommand } from "./log-command.ts";
+export {
+  COMMANDS,
+  decodeCommand,
+  encodeCommand,
+  faultOfCommand,
+  storageDemandsOf,
+} from "./log-command.ts";
 export { requireQuerySession } from "./prepared-query-write.ts";
 export { compileQuery, isTemplate } from "./query-template.ts";
 export { nodeInfo, nodeInfos } from "./node-info.ts";
@@ -47,6 +52,6 @@ export { indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./key-page.t
 export type { ApplyEffects, LockDelay, RecordChange } from "./write-tx.ts";
 export { systemMetadataCommand } from "./system-metadata-write.ts";
 export { sizeOfCommand } from "./record-size.ts";
-export { STORAGE_USES, storageDemandsOf } from "./storage-demand.ts";
+export { STORAGE_USES } from "./storage-demand.ts";
 export type { StorageDemand, StorageUse } from "./storage-demand.ts";
 export { withoutGrowth } from "./without-growth.ts";

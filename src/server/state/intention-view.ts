@@ -13,8 +13,8 @@ import {
   type ServiceIntentions,
 } from "../../model/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
-import type { OpaqueTables } from "./opaque-tables.ts";
 import { decodeIntention, decodeStoredEntry } from "./record-decoder.ts";
+import type { Tables } from "./tables.ts";
 
 const KIND = "service-intentions";
 const decodeEntry = (record: OpaqueRecord): ServiceIntentions =>
@@ -24,16 +24,13 @@ type TableName = "configEntries" | "intentions";
 
 export class IntentionView {
   readonly #format: () => string | undefined;
-  readonly #read: (table: TableName) => OpaqueTables[TableName];
+  readonly #read: (table: TableName) => Tables[TableName];
 
   /**
    * @param format returns the system metadata `intention-format`
    * @param read returns a table, and adds the dependency on it
    */
-  constructor(
-    format: () => string | undefined,
-    read: (table: TableName) => OpaqueTables[TableName],
-  ) {
+  constructor(format: () => string | undefined, read: (table: TableName) => Tables[TableName]) {
     this.#format = format;
     this.#read = read;
   }

@@ -8,9 +8,10 @@ import {
   type KvsRequest,
   type TombstoneRequest,
 } from "../../model/index.ts";
-import { KEPT_FIELDS } from "../../msgpack/index.ts";
 import { commonLengthOf, foldCase } from "./keys.ts";
-import { indexRow, type TombstoneRecord } from "./tables.ts";
+import type { TombstoneRecord } from "./snapshot-codecs.ts";
+import { indexRow } from "./tables.ts";
+import { compactEntry } from "./value-arena.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 const EMPTY = new Uint8Array();
@@ -88,26 +89,14 @@ function put(tx: WriteTx, wanted: DirEntry, known: DirEntry | undefined, Session
     ModifyIndex: tx.index,
   });
   tx.put(kv, entry);
-  tx.bump(indexRow.kvs);
+  tx.bump(indexRow.kv);
   tx.invalidateKey(Key);
-}
-
-/** Returns an entry for the table. V8 stores the fields of a literal in one object, and those of a copy in two larger ones. */
-export function compactEntry(
-  given: DirEntry,
-  { Value, Session, CreateIndex, ModifyIndex }: Omit<DirEntry, "LockIndex" | "Key" | "Flags">,
-): DirEntry {
-  const { LockIndex, Key, Flags, ExpiresAt } = given;
-  if (KEPT_FIELDS in given) return { ...given, Value, Session, CreateIndex, ModifyIndex };
-  return ExpiresAt === undefined
-    ? { LockIndex, Key, Flags, Value, Session, CreateIndex, ModifyIndex }
-    : { LockIndex, Key, Flags, Value, Session, CreateIndex, ModifyIndex, ExpiresAt };
 }
 
 /** Deletes a key and creates its tombstone. */
 export function deleteKey(tx: WriteTx, key: string): void {
   if (tx.remove(tx.tables.kv, key) === undefined) return;
-  tx.bump(indexRow.kvs);
+  tx.bump(indexRow.kv);
   tx.invalidateKey(key);
   putTombstone(tx, key);
 }
@@ -117,7 +106,7 @@ function deleteTree(tx: WriteTx, prefix: string): void {
   if (entries.length === 0) return;
   tx.removeAll(tx.tables.kv, entries);
   for (const { Key } of entries) tx.invalidateKey(Key);
-  tx.bump(indexRow.kvs);
+  tx.bump(indexRow.kv);
   if (prefix !== "") putTombstone(tx, prefix);
 }
 
@@ -151,7 +140,7 @@ export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest)
   const shared =
     tombstones.size > SEPARATE_RANGES_MAX ? prefixesByFirstCharacter(tombstones) : tombstones;
   for (const key of shared) putTombstone(tx, key);
-  if (tombstones.size > 0) tx.bump(indexRow.kvs);
+  if (tombstones.size > 0) tx.bump(indexRow.kv);
 }
 
 /** Returns the common prefix of the keys with each first character. */

@@ -22,7 +22,7 @@ export function applyLegacyIntention(
 ): void {
   const op = getText(request, "Op");
   if (op === "delete-all") {
-    const table = tx.tables.opaque.intentions;
+    const table = tx.tables.intentions;
     tx.removeAll(table, table.rows.values());
     tx.bump(indexRow.intentions, indexRow.configEntries);
     putSystemMetadata(tx, SYSTEM_METADATA.intentionFormat, "config-entry");
@@ -46,7 +46,7 @@ export function applyIntentionOfTxn(tx: WriteTx, request: OpaqueRecord): void {
 
 function putIntention(tx: WriteTx, intention: OpaqueRecord): void {
   if (getText(intention, "ID") === "") throw refused("Missing Intention ID");
-  const table = tx.tables.opaque.intentions;
+  const table = tx.tables.intentions;
   const key = table.keyOf(intention);
   const known = table.get(key);
   const [sourceAndDestination = ""] = table.indexKeysOf("secondary", intention);

@@ -1,5 +1,7 @@
 /**
- * The encoding of log commands: a type byte and a msgpack or protobuf body (Consul: `MessageType` in agent/structs/structs.go).
+ * The table of log commands: the encoding of each, the function that applies it, its rule for a full storage, and its metric.
+ *
+ * A command is a type byte and a msgpack or protobuf body (Consul: `MessageType` in agent/structs/structs.go).
  *
  *     0           1
  *     +-+---------+----------------------
@@ -36,25 +38,54 @@ import {
   type Codec,
   type Command,
   type SkipsType,
+  type ManualVirtualIpsResult,
+  type TxnResponse,
 } from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter, ByteArena } from "../../msgpack/index.ts";
+import * as acl from "./acl-write.ts";
+import { applyAutopilot } from "./autopilot-write.ts";
+import { applyConnectCa, applyConnectCaLeaf } from "./ca-write.ts";
+import { applyCoordinates, deregister, register } from "./catalog-write.ts";
+import { applyConfigEntry, applyFederationState } from "./config-entry-write.ts";
+import { applyIntention } from "./intention-write.ts";
+import { applyKvs, expireKeys, reapTombstones } from "./kv-write.ts";
 import { OPAQUE_RECORD } from "./opaque-record.ts";
+import * as peering from "./peering-write.ts";
+import { applyPreparedQuery } from "./prepared-query-write.ts";
+import { applySession } from "./session-write.ts";
+import * as demand from "./storage-demand.ts";
+import { applySystemMetadata } from "./system-metadata-write.ts";
+import type { Tables } from "./tables.ts";
+import { applyTxn } from "./txn-write.ts";
+import { setManualVirtualIps } from "./virtual-ip-write.ts";
+import type { WriteTx } from "./write-tx.ts";
 
 type BodyCodec<T> = Pick<Codec<T>, "read" | "write">;
 
-interface Kind {
+/** The value that Consul's FSM returns for the command. */
+export type ApplyValue = null | boolean | number | string | TxnResponse | ManualVirtualIpsResult;
+
+interface CommandRow<B> {
   readonly code: number;
-  readonly codec: BodyCodec<unknown>;
+  readonly codec: BodyCodec<B>;
+  /** Returning nothing means null. @throws {RollcallError} to refuse the command */
+  readonly apply: (tx: WriteTx, body: B) => ApplyValue | void;
+  readonly demands: demand.StorageRule<B>;
+  /** The metric for the time of `apply`. */
+  readonly metric: string;
+  /** Its label `op`, if the body has no operation of its own. */
+  readonly op: string | undefined;
   readonly isIgnorable: boolean;
 }
 
-function kind(
+const row = <B>(
   code: number,
-  codec: BodyCodec<unknown>,
-  unknownTo: "refuse" | "ignore" = "refuse",
-): Kind {
-  return { code, codec, isIgnorable: unknownTo === "ignore" };
-}
+  codec: BodyCodec<B>,
+  apply: CommandRow<NoInfer<B>>["apply"],
+  demands: demand.StorageRule<NoInfer<B>>,
+  metric: string,
+  { op, isIgnorable = false }: { readonly op?: string; readonly isIgnorable?: boolean } = {},
+): CommandRow<B> => ({ code, codec, apply, demands, metric, op, isIgnorable });
 
 const protobufBody = <T>(type: MessageType<T>): BodyCodec<T> => ({
   read: ({ bytes, offset }) => type.decode(bytes.subarray(offset)),
@@ -82,49 +113,83 @@ const DEREGISTER: BodyCodec<DeregisterRequest> = {
       : FULL_DEREGISTER.write(into, { ...body, PeerName }),
 };
 
+type BodyOf<T, C = Command> = C extends Command ? (T extends C["type"] ? C["body"] : never) : never;
+
 /** Type 41, the checkpoint of Consul's log verifier, has the ignore flag and no effect. */
-const KINDS: { readonly [T in Command["type"]]: Kind } = {
-  Register: kind(0, msgpackCodec(RegisterRequest)),
-  Deregister: kind(1, DEREGISTER),
-  KVS: kind(2, msgpackCodec(KvsRequest)),
-  Session: kind(3, msgpackCodec(SessionRequest)),
-  ACL: kind(4, OPAQUE_RECORD),
-  Tombstone: kind(5, msgpackCodec(TombstoneRequest)),
-  CoordinateBatchUpdate: kind(6, msgpackCodec(CoordinateBatch), "ignore"),
-  PreparedQuery: kind(7, msgpackCodec(PreparedQueryRequest)),
-  Txn: kind(8, msgpackCodec(TxnRequest)),
-  Autopilot: kind(9, msgpackCodec(AutopilotRequest)),
-  ACLBootstrap: kind(11, OPAQUE_RECORD),
-  Intention: kind(12, OPAQUE_RECORD),
-  ConnectCA: kind(13, OPAQUE_RECORD),
-  ACLTokenSet: kind(17, OPAQUE_RECORD),
-  ACLTokenDelete: kind(18, OPAQUE_RECORD),
-  ACLPolicySet: kind(19, OPAQUE_RECORD),
-  ACLPolicyDelete: kind(20, OPAQUE_RECORD),
-  ConnectCALeaf: kind(21, OPAQUE_RECORD, "ignore"),
-  ConfigEntry: kind(22, CONFIG_ENTRY_REQUEST),
-  ACLRoleSet: kind(23, OPAQUE_RECORD),
-  ACLRoleDelete: kind(24, OPAQUE_RECORD),
-  ACLBindingRuleSet: kind(25, OPAQUE_RECORD),
-  ACLBindingRuleDelete: kind(26, OPAQUE_RECORD),
-  ACLAuthMethodSet: kind(27, OPAQUE_RECORD),
-  ACLAuthMethodDelete: kind(28, OPAQUE_RECORD),
-  FederationState: kind(30, OPAQUE_RECORD),
-  SystemMetadata: kind(31, msgpackCodec(SystemMetadataRequest)),
-  PeeringWrite: kind(35, protobufBody(PeeringWriteRequest)),
-  PeeringDelete: kind(36, protobufBody(PeeringKey)),
-  PeeringTerminate: kind(37, protobufBody(PeeringKey)),
-  TrustBundleWrite: kind(38, protobufBody(TrustBundleWriteRequest)),
-  TrustBundleDelete: kind(39, protobufBody(PeeringKey)),
-  PeeringSecretsWrite: kind(40, protobufBody(SecretsWriteRequest)),
-  Resource: kind(42, protobufBody(ResourceRequest)),
-  UpdateVirtualIP: kind(43, msgpackCodec(ServiceVirtualIp)),
-  ExpireKeys: kind(120, msgpackCodec(ExpireKeysRequest)),
+// oxfmt-ignore
+export const COMMANDS: { readonly [T in Command["type"]]: CommandRow<BodyOf<T>> } = {
+  Register: row(0, msgpackCodec(RegisterRequest), register, demand.ofRegistration, "fsm.register"),
+  Deregister: row(1, DEREGISTER, deregister, demand.nothing, "fsm.deregister"),
+  KVS: row(2, msgpackCodec(KvsRequest), applyKvs, demand.ofKvs, "fsm.kvs"),
+  Session: row(3, msgpackCodec(SessionRequest), applySession, demand.ofSession, "fsm.session"),
+  // Only Consul servers propose this command and `Resource`.
+  ACL: row(4, OPAQUE_RECORD, acl.applyLegacyAcl, demand.ofLegacyAcl, "fsm.acl"),
+  Tombstone: row(5, msgpackCodec(TombstoneRequest), reapTombstones, demand.nothing, "fsm.tombstone"),
+  CoordinateBatchUpdate: row(6, msgpackCodec(CoordinateBatch), applyCoordinates,
+    demand.ofCoordinates, "fsm.coordinate.batch-update", { isIgnorable: true }),
+  PreparedQuery: row(7, msgpackCodec(PreparedQueryRequest), applyPreparedQuery, demand.ofQuery, "fsm.prepared-query"),
+  Txn: row(8, msgpackCodec(TxnRequest), (tx, { Ops }) => applyTxn(tx, Ops ?? []), demand.ofTxn, "fsm.txn"),
+  Autopilot: row(9, msgpackCodec(AutopilotRequest), applyAutopilot, demand.nothing, "fsm.autopilot"),
+  // An operator may need this token to delete data.
+  ACLBootstrap: row(11, OPAQUE_RECORD, acl.applyAclBootstrap, demand.nothing, "fsm.acl.token", { op: "bootstrap" }),
+  Intention: row(12, OPAQUE_RECORD, applyIntention, demand.ofIntention, "fsm.intention"),
+  // Certificates must not expire in a full cluster.
+  ConnectCA: row(13, OPAQUE_RECORD, applyConnectCa, demand.nothing, "fsm.ca"),
+  ACLTokenSet: row(17, OPAQUE_RECORD, acl.applyTokenSet,
+    demand.ofAcls("aclTokens", "Tokens"), "fsm.acl.token", { op: "upsert" }),
+  ACLTokenDelete: row(18, OPAQUE_RECORD, acl.applyTokenDelete, demand.nothing, "fsm.acl.token", { op: "delete" }),
+  ACLPolicySet: row(19, OPAQUE_RECORD, acl.applyPolicySet,
+    demand.ofAcls("aclPolicies", "Policies"), "fsm.acl.policy", { op: "upsert" }),
+  ACLPolicyDelete: row(20, OPAQUE_RECORD, acl.applyPolicyDelete, demand.nothing, "fsm.acl.policy", { op: "delete" }),
+  ConnectCALeaf: row(21, OPAQUE_RECORD, applyConnectCaLeaf, demand.nothing, "fsm.ca.leaf", { isIgnorable: true }),
+  ConfigEntry: row(22, CONFIG_ENTRY_REQUEST, applyConfigEntry, demand.ofConfigEntry, "fsm.config_entry"),
+  ACLRoleSet: row(23, OPAQUE_RECORD, acl.applyRoleSet,
+    demand.ofAcls("aclRoles", "Roles"), "fsm.acl.role", { op: "upsert" }),
+  ACLRoleDelete: row(24, OPAQUE_RECORD, acl.applyRoleDelete, demand.nothing, "fsm.acl.role", { op: "delete" }),
+  ACLBindingRuleSet: row(25, OPAQUE_RECORD, acl.applyBindingRuleSet,
+    demand.ofAcls("aclBindingRules", "BindingRules"), "fsm.acl.bindingrule", { op: "upsert" }),
+  ACLBindingRuleDelete: row(26, OPAQUE_RECORD, acl.applyBindingRuleDelete,
+    demand.nothing, "fsm.acl.bindingrule", { op: "delete" }),
+  ACLAuthMethodSet: row(27, OPAQUE_RECORD, acl.applyAuthMethodSet,
+    demand.ofAcls("aclAuthMethods", "AuthMethods"), "fsm.acl.authmethod", { op: "upsert" }),
+  ACLAuthMethodDelete: row(28, OPAQUE_RECORD, acl.applyAuthMethodDelete,
+    demand.nothing, "fsm.acl.authmethod", { op: "delete" }),
+  FederationState: row(30, OPAQUE_RECORD, applyFederationState, demand.ofFederationState, "fsm.federation_state"),
+  SystemMetadata: row(31, msgpackCodec(SystemMetadataRequest), applySystemMetadata,
+    demand.nothing, "fsm.system_metadata"),
+  PeeringWrite: row(35, protobufBody(PeeringWriteRequest), peering.writePeering,
+    demand.ofPeering, "fsm.peering", { op: "write" }),
+  PeeringDelete: row(36, protobufBody(PeeringKey), peering.deletePeering,
+    demand.nothing, "fsm.peering", { op: "delete" }),
+  PeeringTerminate: row(37, protobufBody(PeeringKey), peering.terminatePeering,
+    demand.nothing, "fsm.peering", { op: "terminate" }),
+  TrustBundleWrite: row(38, protobufBody(TrustBundleWriteRequest), peering.writeTrustBundle,
+    demand.nothing, "fsm.peering_trust_bundle", { op: "write" }),
+  TrustBundleDelete: row(39, protobufBody(PeeringKey), peering.deleteTrustBundle,
+    demand.nothing, "fsm.peering_trust_bundle", { op: "delete" }),
+  PeeringSecretsWrite: row(40, protobufBody(SecretsWriteRequest), peering.writePeeringSecrets,
+    demand.nothing, "fsm.peering_secrets", { op: "write" }),
+  Resource: row(42, protobufBody(ResourceRequest), peering.applyResource, demand.ofResource, "fsm.resource"),
+  UpdateVirtualIP: row(43, msgpackCodec(ServiceVirtualIp), setManualVirtualIps, demand.ofVirtualIp, "fsm.virtual_ip"),
+  ExpireKeys: row(120, msgpackCodec(ExpireKeysRequest), expireKeys, demand.nothing, "fsm.kvs", { op: "expire" }),
 };
+
+/** @throws {RollcallError} if the command is refused; the caller then rolls back */
+export const applyCommand = (tx: WriteTx, { type, body }: Command): ApplyValue =>
+  (COMMANDS[type] as CommandRow<unknown>).apply(tx, body) ?? null;
+
+/** Returns one demand for each record that the command adds or enlarges. */
+export function storageDemandsOf(given: Command, tables: Tables): readonly demand.StorageDemand[] {
+  // The sizes of equal records are equal only if both were decoded from the log.
+  const { type, body } =
+    given.type === "KVS" ? given : (decodeCommand(encodeCommand(given)) ?? given);
+  const { demands } = COMMANDS[type] as CommandRow<unknown>;
+  return demands(body, tables).filter(({ bytes }) => bytes > 0);
+}
 
 const IGNORE_FLAG = 0x80;
 const TYPE_BY_CODE: ReadonlyMap<number, Command["type"]> = new Map(
-  (Object.keys(KINDS) as Command["type"][]).map((type) => [KINDS[type].code, type]),
+  (Object.keys(COMMANDS) as Command["type"][]).map((type) => [COMMANDS[type].code, type]),
 );
 
 /** Raft keeps the encoded commands in memory and drops the oldest first. */
@@ -134,7 +199,7 @@ const decodedBytes = new ByteArena();
 const writer = new MsgpackWriter();
 
 export function encodeCommand(command: Command): Uint8Array {
-  const { code, codec, isIgnorable } = KINDS[command.type];
+  const { code, codec, isIgnorable } = COMMANDS[command.type] as CommandRow<unknown>;
   const into = writer.reset();
   into.byte(isIgnorable ? code | IGNORE_FLAG : code);
   codec.write(into, command.body);
@@ -184,5 +249,5 @@ export function decodeCommand(encoded: Uint8Array, skipsType?: SkipsType): Comma
   if (type === undefined) return undefined;
   const from = new MsgpackReader(encoded, 1, ELEMENTS_MAX, decodedBytes);
   from.returnsViews = type === "KVS" || type === "Txn";
-  return { type, body: KINDS[type].codec.read(from) } as Command;
+  return { type, body: COMMANDS[type].codec.read(from) } as Command;
 }

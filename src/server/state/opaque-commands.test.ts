@@ -37,7 +37,7 @@ test("Consul's log gives the same state as in Consul", () => {
   replay(store, "13-ConnectCA-set-provider-state", "13-ConnectCA-increment-provider-serial");
   expect(store.indexes.index("connect-ca-builtin-serial")).toBe(10);
   replay(store, "13-ConnectCA-set-roots", "21-ConnectCALeaf-increment-index");
-  const policies = recorded.tables.opaque.aclPolicies.rows.values().slice(1);
+  const policies = recorded.tables.aclPolicies.rows.values().slice(1);
   store.apply(24, { type: "ACLPolicySet", body: { Policies: policies } });
   replay(store, "23-ACLRoleSet", "27-ACLAuthMethodSet", "25-ACLBindingRuleSet");
   replay(store, "22-ConfigEntry-upsert-proxy-defaults");
@@ -45,8 +45,8 @@ test("Consul's log gives the same state as in Consul", () => {
   replay(store, "22-ConfigEntry-upsert-service-router", "22-ConfigEntry-upsert-ingress-gateway");
   replay(store, "22-ConfigEntry-upsert-terminating-gateway", "12-Intention-create");
 
-  const ours = store.snapshot().opaque;
-  const theirs = recorded.tables.opaque;
+  const ours = store.snapshot();
+  const theirs = recorded.tables;
   for (const name of [
     "aclPolicies",
     "aclRoles",
@@ -87,7 +87,7 @@ describe("tokens and their links", () => {
     return store;
   };
   const tokensOf = (store: Store): readonly OpaqueRecord[] =>
-    store.snapshot().opaque.aclTokens.rows.values();
+    store.snapshot().aclTokens.rows.values();
 
   test("a link is stored with the name of its target, which must exist unless missing links are allowed", () => {
     const store = withPolicy();
@@ -159,7 +159,7 @@ describe("tokens and their links", () => {
     const replicated = token({ AuthMethod: "k8s", AccessorID: "a3", SecretID: "s3" });
     run(store, "ACLTokenSet", { Tokens: [replicated], FromReplication: true });
     run(store, "ACLAuthMethodDelete", { AuthMethodNames: ["K8s"] });
-    const { aclTokens, aclBindingRules, aclAuthMethods } = store.snapshot().opaque;
+    const { aclTokens, aclBindingRules, aclAuthMethods } = store.snapshot();
     expect([aclBindingRules.size, aclAuthMethods.size]).toEqual([0, 0]);
     expect(aclTokens.rows.values()).toMatchObject([{ SecretID: "s3" }]);
   });
@@ -183,7 +183,7 @@ describe("compare and set", () => {
       false,
     ]);
     expect(run(store, "ConfigEntry", { Op: "delete", Entry: entry(0n) })).toBeNull();
-    expect(store.snapshot().opaque.configEntries.size).toBe(0);
+    expect(store.snapshot().configEntries.size).toBe(0);
     expect(run(store, "ConfigEntry", { Op: "bogus", Entry: entry(0n) })).toBe(
       "invalid config entry operation type: bogus",
     );
@@ -210,7 +210,7 @@ describe("compare and set", () => {
     );
     const right = { ...next, ModifyIndex: BigInt(store.lastIndex - 1) };
     expect(run(store, "ConnectCA", { Op: "set-config", Config: right })).toBe(true);
-    expect(store.snapshot().opaque.caConfig.rows.values()).toMatchObject([{ ClusterID: "c" }]);
+    expect(store.snapshot().caConfig.rows.values()).toMatchObject([{ ClusterID: "c" }]);
   });
 
   test.each([
@@ -251,7 +251,7 @@ test("source and destination of an intention are unique, and exact names have a 
   expect(put("4", "*", "*")).toBeNull();
   expect(put("5", "web", "db")).toMatch("duplicate intention found");
   expect(put("", "a", "b")).toBe("Missing Intention ID");
-  const { intentions } = store.snapshot().opaque;
+  const { intentions } = store.snapshot();
   expect(intentions.rows.values().map(({ Precedence, Meta }) => [Precedence, Meta])).toEqual([
     [9n, {}],
     [8n, {}],

@@ -20,7 +20,7 @@ import {
   type TrustBundleWriteRequest,
 } from "../../model/index.ts";
 import { foldCase } from "./keys.ts";
-import { compareTexts } from "./ordered-map.ts";
+import { withSortedMeta } from "./snapshot-codecs.ts";
 import { indexRow } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
@@ -38,12 +38,6 @@ function putPeering(tx: WriteTx, peering: Peering): void {
   tx.put(tx.tables.peerings, withSortedMeta({ ...peering, ModifyIndex: tx.index }));
   tx.bump(indexRow.peerings);
 }
-
-/** Go encodes a map in any order. */
-export const withSortedMeta = (peering: Peering): Peering => ({
-  ...peering,
-  Meta: peering.Meta.toSorted((a, b) => compareTexts(a.key, b.key)),
-});
 
 export function writePeering(tx: WriteTx, request: PeeringWriteRequest): void {
   const { Peering: given = Peering.zero, Secrets } = request;

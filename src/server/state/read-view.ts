@@ -29,7 +29,6 @@ import { ConfigEntryView } from "./config-entry-view.ts";
 import { IntentionView } from "./intention-view.ts";
 import { foldCase, joinKey, startsWith } from "./keys.ts";
 import { decodeFederationState } from "./record-decoder.ts";
-import { OPAQUE_INDEX_ROWS } from "./opaque-tables.ts";
 import { PeeringView } from "./peering-view.ts";
 import { compileQuery, isTemplate } from "./query-template.ts";
 import {
@@ -39,6 +38,7 @@ import {
   indexRow,
   virtualIpKeyOf,
   type ServiceRecord,
+  type IndexedTableName,
   type Tables,
 } from "./tables.ts";
 import { dependency, isOfNode } from "./watch-registry.ts";
@@ -151,8 +151,7 @@ export class ReadView extends IndexView {
 
   /** Finds a node by its complete ID. */
   nodeById(id: string): Node | undefined {
-    this.#dependencies.add(dependency.row(indexRow.nodes));
-    return this.#tables.nodes.index("byId").get(foldCase(id));
+    return this.table("nodes").index("byId").get(foldCase(id));
   }
 
   /**
@@ -179,8 +178,7 @@ export class ReadView extends IndexView {
 
   /** Sorted by name. */
   nodes(): Node[] {
-    this.#dependencies.add(dependency.row(indexRow.nodes));
-    return this.#tables.nodes.rows.values();
+    return this.table("nodes").rows.values();
   }
 
   /** Records no dependency. */
@@ -189,8 +187,7 @@ export class ReadView extends IndexView {
   }
 
   nodeCount(): number {
-    this.#dependencies.add(dependency.row(indexRow.nodes));
-    return this.#tables.nodes.size;
+    return this.table("nodes").size;
   }
 
   /** Returns the names of all services, sorted. */
@@ -228,8 +225,7 @@ export class ReadView extends IndexView {
 
   /** Returns all instances of all services, sorted by node and ID. */
   services(): ServiceRecord[] {
-    this.#dependencies.add(dependency.row(indexRow.services));
-    return this.#tables.services.rows.values();
+    return this.table("services").rows.values();
   }
 
   /** Sorted by node and ID. A service's index row also changes with its checks and nodes, so these need no dependency. */
@@ -245,13 +241,11 @@ export class ReadView extends IndexView {
   }
   /** Returns the instances that serve any service in the mesh. */
   allMeshInstances(): ServiceRecord[] {
-    this.#dependencies.add(dependency.row(indexRow.services));
-    return this.#tables.services.index("byMesh").values();
+    return this.table("services").index("byMesh").values();
   }
   /** Returns the instances with this address or tagged address. The addresses of their nodes do not count. */
   instancesAt(address: string): ServiceRecord[] {
-    this.#dependencies.add(dependency.row(indexRow.services));
-    return this.#tables.services.index("byAddress").values(joinKey(address, ""));
+    return this.table("services").index("byAddress").values(joinKey(address, ""));
   }
   /** Returns the node of an instance from `instances` or `meshInstances`, which recorded the dependency. */
   nodeOf(instance: ServiceRecord): Node | undefined {
@@ -392,19 +386,22 @@ export class ReadView extends IndexView {
     return this.#tables.sessions.get(foldCase(id));
   }
   sessions(): Session[] {
-    this.#dependencies.add(dependency.row(indexRow.sessions));
-    return this.#tables.sessions.rows.values();
+    return this.table("sessions").rows.values();
   }
   sessionsOfNode(node: string): Session[] {
     this.#dependencies.add(dependency.nodeSessions(foldCase(node)));
     return this.#tables.sessions.index("byNode").values(joinKey(foldCase(node), ""));
   }
 
+  /** Returns a table for reading. The result depends on all of its records. */
+  table<N extends IndexedTableName>(name: N): Tables[N] {
+    this.#dependencies.add(dependency.row(indexRow[name]));
+    return this.#tables[name];
+  }
+
   /** Reads of tokens, policies, roles, binding rules and auth methods. */
   get acl(): AclView {
-    return new AclView(this.#tables.opaque, (table) => {
-      for (const row of OPAQUE_INDEX_ROWS[table]) this.#dependencies.add(dependency.row(row));
-    });
+    return new AclView((name) => this.table(name));
   }
 
   /** Reads of the mesh's certificate authority. */
@@ -417,31 +414,24 @@ export class ReadView extends IndexView {
   }
 
   get configEntries(): ConfigEntryView {
-    return new ConfigEntryView(this.#tables.opaque.configEntries, this.intentions, () => {
+    return new ConfigEntryView(this.#tables.configEntries, this.intentions, () => {
       this.#dependencies.add(dependency.row(indexRow.configEntries));
     });
   }
 
   get intentions(): IntentionView {
     const format = (): string | undefined => this.systemMetadata(SYSTEM_METADATA.intentionFormat);
-    return new IntentionView(format, (table) => {
-      this.#dependencies.add(dependency.row(indexRow[table]));
-      return this.#tables.opaque[table];
-    });
+    return new IntentionView(format, (name) => this.table(name));
   }
 
   /** Sorted by datacenter. */
   federationStates(): FederationState[] {
-    for (const row of OPAQUE_INDEX_ROWS.federationStates) {
-      this.#dependencies.add(dependency.row(row));
-    }
-    return this.#tables.opaque.federationStates.rows.values().map(decodeFederationState);
+    return this.table("federationStates").rows.values().map(decodeFederationState);
   }
 
   /** @param key one of `SYSTEM_METADATA` */
   systemMetadata(key: string): string | undefined {
-    this.#dependencies.add(dependency.row(indexRow.systemMetadata));
-    return this.#tables.systemMetadata.get(key)?.Value || undefined;
+    return this.table("systemMetadata").get(key)?.Value || undefined;
   }
   /**
    * Returns the virtual IP of a service, and those that an operator has assigned; undefined if it has none.
@@ -451,34 +441,30 @@ export class ReadView extends IndexView {
     service: string,
     peer = "",
   ): Readonly<{ address: string; manual: readonly string[] }> | undefined {
-    this.#dependencies.add(dependency.row(indexRow.virtualIps));
-    const record = this.#tables.virtualIps.get(virtualIpKeyOf(peer, service));
+    const record = this.table("virtualIps").get(virtualIpKeyOf(peer, service));
     return record && { address: addressOfVirtualIp(record), manual: record.ManualIPs ?? [] };
   }
   /** Returns the local and imported services that have a virtual IP. */
   servicesWithVirtualIp(): PeeredServiceName[] {
-    this.#dependencies.add(dependency.row(indexRow.virtualIps));
-    return this.#tables.virtualIps.rows.values().map(({ Service }) => Service);
+    return this.table("virtualIps")
+      .rows.values()
+      .map(({ Service }) => Service);
   }
   hasSystemMetadata(): boolean {
-    this.#dependencies.add(dependency.row(indexRow.systemMetadata));
-    return this.#tables.systemMetadata.size > 0;
+    return this.table("systemMetadata").size > 0;
   }
 
   autopilot(): AutopilotConfig | undefined {
-    this.#dependencies.add(dependency.row(indexRow.autopilot));
-    return this.#tables.autopilot.get(AUTOPILOT_KEY);
+    return this.table("autopilot").get(AUTOPILOT_KEY);
   }
 
   /** Sorted by node and segment. */
   coordinates(): NodeCoordinate[] {
-    this.#dependencies.add(dependency.row(indexRow.coordinates));
-    return this.#tables.coordinates.rows.values();
+    return this.table("coordinates").rows.values();
   }
   /** Returns one coordinate per network segment. */
   coordinatesOfNode(node: string): NodeCoordinate[] {
-    this.#dependencies.add(dependency.row(indexRow.coordinates));
-    return this.#tables.coordinates.rows.values(joinKey(foldCase(node), ""));
+    return this.table("coordinates").rows.values(joinKey(foldCase(node), ""));
   }
 
   preparedQuery(id: string): PreparedQuery | undefined {
@@ -487,8 +473,7 @@ export class ReadView extends IndexView {
   }
   /** Sorted by ID. */
   preparedQueries(): PreparedQuery[] {
-    this.#dependencies.add(dependency.row(indexRow.preparedQueries));
-    return this.#tables.preparedQueries.rows.values();
+    return this.table("preparedQueries").rows.values();
   }
   /**
    * Finds a query by ID, else by exact name, else renders the template whose name is the longest prefix of the given

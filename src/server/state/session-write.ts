@@ -89,7 +89,7 @@ export function deleteSession(tx: WriteTx, id: string): void {
 
 function releaseLock(tx: WriteTx, entry: DirEntry): void {
   tx.put(tx.tables.kv, { ...entry, Session: "", ModifyIndex: tx.index });
-  tx.bump(indexRow.kvs);
+  tx.bump(indexRow.kv);
   tx.invalidateKey(entry.Key);
 }
 

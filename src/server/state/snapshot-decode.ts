@@ -3,13 +3,7 @@
  * invalid snapshot leaves the store unchanged.
  */
 import { RollcallError } from "../../errors/index.ts";
-import {
-  CONFIG_ENTRY_REQUEST,
-  type HealthCheck,
-  type RegisterRequest,
-  type ServiceVirtualIp,
-  type SkipsType,
-} from "../../model/index.ts";
+import type { HealthCheck, RegisterRequest, SkipsType } from "../../model/index.ts";
 import {
   any,
   codecOf,
@@ -22,25 +16,19 @@ import { tokenOfLegacy } from "./acl-write.ts";
 import { nodeOf } from "./catalog-write.ts";
 import { concatBytes, readChunkingState } from "./command-chunks.ts";
 import { foldCase, joinKey } from "./keys.ts";
-import { compactEntry } from "./kv-write.ts";
-import { getIndex, getRecord, getText, OPAQUE_RECORD } from "./opaque-record.ts";
-import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
-import {
-  CODEC,
-  OPAQUE_AFTER_AUTOPILOT,
-  OPAQUE_BEFORE_KEYS,
-  RECORD_TYPE,
-  type RecordCodec,
-  type SnapshotContent,
-} from "./snapshot-encode.ts";
+import { getIndex, OPAQUE_RECORD } from "./opaque-record.ts";
+import { CODEC, RECORD_TYPE, type SnapshotContent } from "./snapshot-encode.ts";
 import { restoreIndexRow } from "./snapshot-index-rows.ts";
-import { withSortedMeta } from "./peering-write.ts";
+import type { Table } from "./table.ts";
 import {
   emptyTables,
   indexRow,
   listTables,
   sizeOfTables,
+  storedTable,
+  TABLE_NAMES,
   tablesOfPeer,
+  type TableName,
   type Tables,
 } from "./tables.ts";
 import { VALUE_CHUNK_BYTES } from "./value-arena.ts";
@@ -180,28 +168,24 @@ function skipRecord(from: MsgpackReader): void {
   throw new RollcallError("wire/malformed", "a record of a skipped type is not msgpack");
 }
 
-/** Returns the reader of a record that a table stores as it is. */
-function tableReader<R extends object>(
-  codec: Pick<RecordCodec<R>, "read">,
-  table: {
-    [K in keyof Tables]: Tables[K] extends { put(record: R): unknown } ? K : never;
-  }[keyof Tables],
-  ...rows: readonly string[]
-): ReadRecord {
-  return (from, { tables }) => {
-    const record = codec.read(from);
-    (tables[table] as { put(record: R): unknown }).put(record);
-    if ("ModifyIndex" in record) raiseIndex(tables, record.ModifyIndex as number, ...rows);
-  };
-}
+const ownIndexOf = ({ ModifyIndex = 0 }: { readonly ModifyIndex?: number }): number => ModifyIndex;
 
-const opaqueReader =
-  (name: OpaqueTableName): ReadRecord =>
-  (from, { tables }) => {
-    const record = OPAQUE_RECORD.read(from);
-    tables.opaque[name].put(record);
-    raiseIndex(tables, getIndex(record, "ModifyIndex"), ...OPAQUE_INDEX_ROWS[name]);
+/** Returns the type byte and the reader of a table's records, if they have a type of their own. */
+function readersOfTable(name: TableName): readonly (readonly [number, ReadRecord])[] {
+  const row = storedTable(name);
+  if (row === undefined) return [];
+  const { code, codec, indexRow: raised, modifyIndexOf = ownIndexOf } = row;
+  const put = (tables: Tables, record: object): void => {
+    (tables[name] as Pick<Table<object>, "put">).put(record);
+    if (raised !== undefined) raiseIndex(tables, modifyIndexOf(record), raised);
   };
+  const read: ReadRecord = (from, { tables }) => {
+    const value = codec.read(from);
+    if (Array.isArray(value)) for (const record of value) put(tables, record as object);
+    else put(tables, value);
+  };
+  return [[code, read]];
+}
 
 const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
   [
@@ -209,77 +193,17 @@ const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
     (from, content) => putRegistration(content, CODEC.registration.read(from)),
   ],
   [
-    RECORD_TYPE.coordinates,
-    (from, { tables }) => {
-      for (const coordinate of CODEC.coordinates.read(from) ?? []) {
-        tables.coordinates.put(coordinate);
-      }
-    },
-  ],
-  [RECORD_TYPE.session, tableReader(CODEC.session, "sessions", indexRow.sessions)],
-  [
-    RECORD_TYPE.entry,
-    (from, { tables }) => {
-      const entry = CODEC.entry.read(from);
-      tables.kv.put(compactEntry(entry, entry));
-      raiseIndex(tables, entry.ModifyIndex, indexRow.kvs);
-    },
-  ],
-  [
-    RECORD_TYPE.tombstone,
-    (from, { tables }) => {
-      const { Key, ModifyIndex } = CODEC.entry.read(from);
-      tables.tombstones.put({ Key, Index: ModifyIndex });
-      raiseIndex(tables, ModifyIndex, indexRow.tombstones);
-    },
-  ],
-  [RECORD_TYPE.query, tableReader(CODEC.query, "preparedQueries", indexRow.preparedQueries)],
-  [RECORD_TYPE.autopilot, tableReader(CODEC.autopilot, "autopilot", indexRow.autopilot)],
-  [
-    RECORD_TYPE.systemMetadata,
-    tableReader(CODEC.systemMetadata, "systemMetadata", indexRow.systemMetadata),
-  ],
-  [RECORD_TYPE.virtualIp, tableReader({ read: readVirtualIp }, "virtualIps", indexRow.virtualIps)],
-  [RECORD_TYPE.freeVirtualIp, tableReader(CODEC.freeVirtualIp, "freeVirtualIps")],
-  [
-    RECORD_TYPE.peering,
-    tableReader(
-      { read: (from) => withSortedMeta(CODEC.peering.read(from)) },
-      "peerings",
-      indexRow.peerings,
-    ),
-  ],
-  [RECORD_TYPE.trustBundle, tableReader(CODEC.trustBundle, "trustBundles", indexRow.trustBundles)],
-  [RECORD_TYPE.peeringSecrets, tableReader(CODEC.peeringSecrets, "peeringSecrets")],
-  [RECORD_TYPE.resource, tableReader(CODEC.resource, "resources")],
-  [
     RECORD_TYPE.legacyAcl,
     (from, { tables }) => {
       const token = tokenOfLegacy(OPAQUE_RECORD.read(from));
-      tables.opaque.aclTokens.put(token);
-      raiseIndex(tables, getIndex(token, "ModifyIndex"), ...OPAQUE_INDEX_ROWS.aclTokens);
+      tables.aclTokens.put(token);
+      raiseIndex(tables, getIndex(token, "ModifyIndex"), indexRow.aclTokens);
     },
   ],
   [
     RECORD_TYPE.aclBootstrap,
     (from, { tables }) =>
       raiseIndex(tables, getIndex(OPAQUE_RECORD.read(from), "ModifyIndex"), indexRow.aclBootstrap),
-  ],
-  [
-    RECORD_TYPE.configEntry,
-    (from, { tables }) => {
-      const entry = getRecord(CONFIG_ENTRY_REQUEST.read(from), "Entry");
-      tables.opaque.configEntries.put(entry);
-      raiseIndex(tables, getIndex(entry, "ModifyIndex"), ...OPAQUE_INDEX_ROWS.configEntries);
-    },
-  ],
-  [
-    RECORD_TYPE.federationState,
-    (from, { tables }) => {
-      const state = getRecord(OPAQUE_RECORD.read(from), "State");
-      tables.opaque.federationStates.put(state);
-      raiseIndex(tables, getIndex(state, "ModifyIndex"), ...OPAQUE_INDEX_ROWS.federationStates);
-    },
   ],
   [
     RECORD_TYPE.index,
@@ -294,9 +218,7 @@ const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
       content.chunks = readChunkingState(from);
     },
   ],
-  ...[...OPAQUE_BEFORE_KEYS, ...OPAQUE_AFTER_AUTOPILOT].map(
-    ([name, type]) => [type, opaqueReader(name)] as const,
-  ),
+  ...TABLE_NAMES.flatMap(readersOfTable),
 ]);
 
 export const isKnownRecordType = (type: number): boolean => READERS.has(type);
@@ -304,16 +226,6 @@ export const isKnownRecordType = (type: number): boolean => READERS.has(type);
 /** Derives the index rows from the newest record. The snapshot's own index table, which follows, overrides them. */
 function raiseIndex({ indexes }: Tables, index: number, ...rows: readonly string[]): void {
   for (const name of rows) if (index > (indexes.get(name) ?? 0)) indexes.set(name, index);
-}
-
-/** Snapshots of Consul 1.11 and 1.12 have the name without a peer. */
-function readVirtualIp(from: MsgpackReader): ServiceVirtualIp {
-  const start = from.offset;
-  const record = CODEC.virtualIp.read(from);
-  if (record.Service.ServiceName.Name !== "") return record;
-  from.offset = start;
-  const Name = getText(getRecord(OPAQUE_RECORD.read(from), "Service"), "Name");
-  return { ...record, Service: { Peer: "", ServiceName: { Name } } };
 }
 
 function putRegistration(content: SnapshotContent, request: RegisterRequest): void {

@@ -5,6 +5,7 @@ import {
   CoordinateBatch,
   DirEntry,
   jsonEncoder,
+  msgpackCodec,
   PreparedQuery,
   RegisterRequest,
   Session,
@@ -14,6 +15,7 @@ import {
 import { any, codecOf, type MsgpackReader } from "../../msgpack/index.ts";
 import { isKnownRecordType, RecordStream } from "./snapshot-decode.ts";
 import { CODEC, RECORD_TYPE } from "./snapshot-encode.ts";
+import { storedTable, TABLE_NAMES, TABLES } from "./tables.ts";
 
 export interface SnapshotRecord {
   /** Consul's name of the type, such as `KVS`. */
@@ -31,53 +33,32 @@ export interface SnapshotRecord {
 }
 
 /** Consul's names, by type byte (`requestTypeStrings`). `Census` is from Consul 1.22, and cannot be restored. */
-const TYPE_NAMES = [
-  "Register",
-  "Deregister",
-  "KVS",
-  "Session",
-  "ACL",
-  "Tombstone",
-  "CoordinateBatchUpdate",
-  "PreparedQuery",
-  "Txn",
-  "Autopilot",
-  "Area",
-  "ACLBootstrap",
-  "Intention",
-  "ConnectCA",
-  "ConnectCAProviderState",
-  "ConnectCAConfig",
-  "Index",
-  "ACLToken",
-  "ACLTokenDelete",
-  "ACLPolicy",
-  "ACLPolicyDelete",
-  "ConnectCALeaf",
-  "ConfigEntry",
-  "ACLRole",
-  "ACLRoleDelete",
-  "ACLBindingRule",
-  "ACLBindingRuleDelete",
-  "ACLAuthMethod",
-  "ACLAuthMethodDelete",
-  "ChunkingState",
-  "FederationState",
-  "SystemMetadata",
-  "ServiceVirtualIP",
-  "FreeVirtualIP",
-  "KindServiceNames",
-  "Peering",
-  "PeeringDelete",
-  "PeeringTerminateByID",
-  "PeeringTrustBundle",
-  "PeeringTrustBundleDelete",
-  "PeeringSecrets",
-  "RaftLogVerifierCheckpoint",
-  "Resource",
-  "UpdateVirtualIP",
-  "Census",
-] as const;
+const TYPE_NAMES: Readonly<Record<number, string>> = {
+  0: "Register",
+  1: "Deregister",
+  4: "ACL",
+  8: "Txn",
+  10: "Area",
+  11: "ACLBootstrap",
+  16: "Index",
+  18: "ACLTokenDelete",
+  20: "ACLPolicyDelete",
+  21: "ConnectCALeaf",
+  24: "ACLRoleDelete",
+  26: "ACLBindingRuleDelete",
+  28: "ACLAuthMethodDelete",
+  29: "ChunkingState",
+  34: "KindServiceNames",
+  36: "PeeringDelete",
+  37: "PeeringTerminateByID",
+  39: "PeeringTrustBundleDelete",
+  41: "RaftLogVerifierCheckpoint",
+  43: "UpdateVirtualIP",
+  44: "Census",
+  ...Object.fromEntries(
+    TABLE_NAMES.flatMap((name) => storedTable(name) ?? []).map((row) => [row.code, row.name]),
+  ),
+};
 
 interface Format {
   readonly codec: { read(from: MsgpackReader): unknown };
@@ -85,15 +66,17 @@ interface Format {
 }
 
 const ANY: Format = { codec: codecOf(any), schema: anyJson() };
+const typed = (schema: TSchema): Format => ({ codec: msgpackCodec(schema), schema });
+/** Records of the other types are shown as they are stored. */
 const FORMATS: ReadonlyMap<number, Format> = new Map<number, Format>([
-  [RECORD_TYPE.registration, { codec: CODEC.registration, schema: RegisterRequest }],
-  [RECORD_TYPE.entry, { codec: CODEC.entry, schema: DirEntry }],
-  [RECORD_TYPE.tombstone, { codec: CODEC.entry, schema: DirEntry }],
-  [RECORD_TYPE.session, { codec: CODEC.session, schema: Session }],
-  [RECORD_TYPE.coordinates, { codec: CODEC.coordinates, schema: CoordinateBatch }],
-  [RECORD_TYPE.query, { codec: CODEC.query, schema: PreparedQuery }],
-  [RECORD_TYPE.autopilot, { codec: CODEC.autopilot, schema: AutopilotConfig }],
-  [RECORD_TYPE.configEntry, { codec: CONFIG_ENTRY_REQUEST, schema: anyJson() }],
+  [RECORD_TYPE.registration, typed(RegisterRequest)],
+  [TABLES.kv.code, typed(DirEntry)],
+  [TABLES.tombstones.code, typed(DirEntry)],
+  [TABLES.sessions.code, typed(Session)],
+  [TABLES.coordinates.code, typed(CoordinateBatch)],
+  [TABLES.preparedQueries.code, typed(PreparedQuery)],
+  [TABLES.autopilot.code, typed(AutopilotConfig)],
+  [TABLES.configEntries.code, { codec: CONFIG_ENTRY_REQUEST, schema: anyJson() }],
 ]);
 
 /**
@@ -120,7 +103,7 @@ export function snapshotRecords(visit: (record: SnapshotRecord) => void): {
       type: TYPE_NAMES[code] ?? `Unknown(${code})`,
       code,
       sizeBytes: from.offset - start,
-      key: code === RECORD_TYPE.entry ? (value as DirEntry).Key : undefined,
+      key: code === TABLES.kv.code ? (value as DirEntry).Key : undefined,
       isKnown: isKnownRecordType(code),
       body: from.bytes.subarray(start + 1, from.offset),
       toJson: () => jsonEncoder(schema)(value),

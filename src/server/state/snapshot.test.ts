@@ -75,7 +75,7 @@ function recordsIn(bytes: Uint8Array): Backup {
 
 /** Returns the rows of all tables in order. */
 function contentOf(tables: Tables): unknown {
-  const { indexes, opaque, services, imported, ...others } = tables;
+  const { indexes, services, imported, ...others } = tables;
   return {
     imported: [...imported.values()].map(contentOf),
     indexes: [...indexes.entries()],
@@ -85,9 +85,6 @@ function contentOf(tables: Tables): unknown {
       .map((service) => ({ ...service, Node: foldCase(service.Node) })),
     ...Object.fromEntries(
       Object.entries(others).map(([name, table]) => [name, table.rows.values()]),
-    ),
-    ...Object.fromEntries(
-      Object.entries(opaque).map(([name, table]) => [name, table.rows.values()]),
     ),
   };
 }
@@ -228,7 +225,7 @@ test.each(["service-defaults", "proxy-defaults"])(
       const store = new Store();
       store.apply(1, decodeCommand(encodeCommand({ type: "ConfigEntry", body })) as Command);
       const copy = await restored(encoded(store));
-      expect(copy.snapshot().opaque.configEntries.rows.values()).toHaveLength(1);
+      expect(copy.snapshot().configEntries.rows.values()).toHaveLength(1);
     }
   },
 );

@@ -11,24 +11,28 @@ import {
   isKvWrite,
   sameRecord,
   VIRTUAL_IP_TAG,
-  type Command,
+  type CoordinateBatch,
   type DirEntry,
   type HealthCheck,
+  type KvsRequest,
   type Node,
   type NodeService,
   type OpaqueRecord,
+  type PeeringWriteRequest,
+  type PreparedQueryRequest,
   type RegisterRequest,
+  type ServiceVirtualIp,
+  type SessionRequest,
   type TxnOp,
+  type TxnRequest,
 } from "../../model/index.ts";
 import { nodeOf } from "./catalog-write.ts";
 import { joinKey } from "./keys.ts";
-import { decodeCommand, encodeCommand } from "./log-command.ts";
 import { getRecord, getRecords, getText } from "./opaque-record.ts";
-import type { OpaqueTableName } from "./opaque-tables.ts";
 import { ReadView } from "./read-view.ts";
 import { recordDecoder } from "./record-decoder.ts";
 import { sizeOfEntry, sizeOfKey, sizeOfRecord } from "./record-size.ts";
-import type { Tables } from "./tables.ts";
+import type { OpaqueTableName, Tables } from "./tables.ts";
 
 /** In the order in which a cluster stops accepting them. */
 export const STORAGE_USES = [
@@ -52,85 +56,61 @@ export interface StorageDemand {
   readonly record?: Readonly<{ kind: "key" | "session"; name: string; sizeBytes: number }>;
 }
 
-type BodyOf<T, C = Command> = C extends Command ? (T extends C["type"] ? C["body"] : never) : never;
-type Rule<B> = (body: B, tables: Tables) => readonly StorageDemand[];
+/** Returns a demand for each record that a command writes. Its row in log-command.ts names the rule. */
+export type StorageRule<B> = (body: B, tables: Tables) => readonly StorageDemand[];
 
-const nothing = (): readonly StorageDemand[] => [];
+/** For commands that a full storage accepts: they delete, or write the few records that a cluster needs. */
+export const nothing = (): readonly StorageDemand[] => [];
 const isDelete = (body: OpaqueRecord): boolean => getText(body, "Op").startsWith("delete");
 
-const RULES: { readonly [T in Command["type"]]: Rule<BodyOf<T>> } = {
-  Register: demandsOfRegistration,
-  Deregister: nothing,
-  KVS: ({ Op, DirEnt }, tables) => demandsOfKey(Op, DirEnt, tables),
-  Session: ({ Op, Session }) => {
-    const record = { kind: "session", name: Session.ID, sizeBytes: 0 } as const;
-    return Op === "destroy" ? [] : [{ use: "lock", bytes: growthOf(Session), record }];
-  },
-  Tombstone: nothing,
-  ExpireKeys: nothing,
-  Txn: ({ Ops }, tables) => (Ops ?? []).flatMap((op) => demandsOfOperation(op, tables)),
-  CoordinateBatchUpdate: (batch, tables) =>
-    (batch ?? []).map((given) => {
-      const known = new ReadView(tables).coordinatesOfNode(given.Node);
-      const isKnown = known.some(({ Segment }) => Segment === given.Segment);
-      return { use: "cluster", bytes: isKnown ? 0 : growthOf(given) };
-    }),
-  PreparedQuery: ({ Op, Query }, tables) => {
-    if (Op === "delete" || Query === null) return [];
-    const bytes = growthOf(Query, new ReadView(tables).preparedQuery(Query.ID));
-    return [{ use: "cluster", bytes }];
-  },
-  Intention: demandsOfIntention,
-  ConfigEntry: (body, tables) =>
-    isDelete(body) ? [] : [demandOfEntry(getRecord(body, "Entry"), tables)],
-  FederationState: (body, tables) => {
-    const state = getRecord(body, "State");
-    const bytes = opaqueGrowthOf(state, stored(tables, "federationStates", state));
-    return isDelete(body) ? [] : [{ use: "cluster", bytes }];
-  },
-  UpdateVirtualIP: ({ Service, ManualIPs }, tables) => {
-    const known = new ReadView(tables).virtualIp(Service.ServiceName.Name, Service.Peer);
-    return [{ use: "cluster", bytes: growthOf(ManualIPs ?? [], known?.manual ?? []) }];
-  },
-  // These have few records, and certificates must not expire.
-  Autopilot: nothing,
-  SystemMetadata: nothing,
-  ConnectCA: nothing,
-  ConnectCALeaf: nothing,
-  // An operator may need this token to delete data.
-  ACLBootstrap: nothing,
-  ACLTokenSet: demandsOfAcls("aclTokens", "Tokens"),
-  ACLTokenDelete: nothing,
-  ACLPolicySet: demandsOfAcls("aclPolicies", "Policies"),
-  ACLPolicyDelete: nothing,
-  ACLRoleSet: demandsOfAcls("aclRoles", "Roles"),
-  ACLRoleDelete: nothing,
-  ACLBindingRuleSet: demandsOfAcls("aclBindingRules", "BindingRules"),
-  ACLBindingRuleDelete: nothing,
-  ACLAuthMethodSet: demandsOfAcls("aclAuthMethods", "AuthMethods"),
-  ACLAuthMethodDelete: nothing,
-  // Existing peerings continue, so that their deletions and the health of their instances arrive.
-  PeeringWrite: ({ Peering }, tables) =>
-    new ReadView(tables).peerings.byId(Peering?.ID ?? "") === undefined
-      ? [{ use: "cluster", bytes: growthOf(Peering) }]
-      : [],
-  PeeringDelete: nothing,
-  PeeringTerminate: nothing,
-  PeeringSecretsWrite: nothing,
-  TrustBundleWrite: nothing,
-  TrustBundleDelete: nothing,
-  // Only Consul servers propose these.
-  ACL: (body) => (isDelete(body) ? [] : [{ use: "cluster", bytes: growthOf(body) }]),
-  Resource: (body) => [{ use: "data", bytes: growthOf(body) }],
+export const ofKvs: StorageRule<KvsRequest> = ({ Op, DirEnt }, tables) =>
+  demandsOfKey(Op, DirEnt, tables);
+
+export const ofSession: StorageRule<SessionRequest> = ({ Op, Session }) => {
+  const record = { kind: "session", name: Session.ID, sizeBytes: 0 } as const;
+  return Op === "destroy" ? [] : [{ use: "lock", bytes: growthOf(Session), record }];
 };
 
-/** Returns one demand for each record that the command adds or enlarges. */
-export function storageDemandsOf(given: Command, tables: Tables): readonly StorageDemand[] {
-  // The sizes of equal records are equal only if both were decoded from the log.
-  const { type, body } =
-    given.type === "KVS" ? given : (decodeCommand(encodeCommand(given)) ?? given);
-  return (RULES[type] as Rule<Command["body"]>)(body, tables).filter(({ bytes }) => bytes > 0);
-}
+export const ofTxn: StorageRule<TxnRequest> = ({ Ops }, tables) =>
+  (Ops ?? []).flatMap((op) => demandsOfOperation(op, tables));
+
+export const ofCoordinates: StorageRule<CoordinateBatch> = (batch, tables) =>
+  (batch ?? []).map((given) => {
+    const known = new ReadView(tables).coordinatesOfNode(given.Node);
+    const isKnown = known.some(({ Segment }) => Segment === given.Segment);
+    return { use: "cluster", bytes: isKnown ? 0 : growthOf(given) };
+  });
+
+export const ofQuery: StorageRule<PreparedQueryRequest> = ({ Op, Query }, tables) => {
+  if (Op === "delete" || Query === null) return [];
+  const bytes = growthOf(Query, new ReadView(tables).preparedQuery(Query.ID));
+  return [{ use: "cluster", bytes }];
+};
+
+export const ofConfigEntry: StorageRule<OpaqueRecord> = (body, tables) =>
+  isDelete(body) ? [] : [demandOfEntry(getRecord(body, "Entry"), tables)];
+
+export const ofFederationState: StorageRule<OpaqueRecord> = (body, tables) => {
+  const state = getRecord(body, "State");
+  const bytes = opaqueGrowthOf(state, stored(tables, "federationStates", state));
+  return isDelete(body) ? [] : [{ use: "cluster", bytes }];
+};
+
+export const ofVirtualIp: StorageRule<ServiceVirtualIp> = ({ Service, ManualIPs }, tables) => {
+  const known = new ReadView(tables).virtualIp(Service.ServiceName.Name, Service.Peer);
+  return [{ use: "cluster", bytes: growthOf(ManualIPs ?? [], known?.manual ?? []) }];
+};
+
+/** Existing peerings continue, so that their deletions and the health of their instances arrive. */
+export const ofPeering: StorageRule<PeeringWriteRequest> = ({ Peering }, tables) =>
+  new ReadView(tables).peerings.byId(Peering?.ID ?? "") === undefined
+    ? [{ use: "cluster", bytes: growthOf(Peering) }]
+    : [];
+
+export const ofLegacyAcl: StorageRule<OpaqueRecord> = (body) =>
+  isDelete(body) ? [] : [{ use: "cluster", bytes: growthOf(body) }];
+
+export const ofResource: StorageRule<unknown> = (body) => [{ use: "data", bytes: growthOf(body) }];
 
 /** Index entries double the size of most records. */
 const growthOf = (next: unknown, known?: unknown): number =>
@@ -178,8 +158,7 @@ function demandsOfOperation(op: TxnOp, tables: Tables): readonly StorageDemand[]
   const { KV, Node, Service, Check } = op;
   if (KV !== null) return demandsOfKey(KV.Verb, KV.DirEnt, tables);
   const verb = (Node ?? Service ?? Check ?? op.Session)?.Verb;
-  if (verb === undefined)
-    return demandsOfIntention(getRecord(op as OpaqueRecord, "Intention"), tables);
+  if (verb === undefined) return ofIntention(getRecord(op as OpaqueRecord, "Intention"), tables);
   if (verb === "get" || verb.startsWith("delete")) return [];
   const peer = (Node?.Node ?? Service?.Service ?? Check?.Check)?.PeerName;
   const view = new ReadView(tables).ofPeer(peer);
@@ -190,7 +169,7 @@ function demandsOfOperation(op: TxnOp, tables: Tables): readonly StorageDemand[]
   return Check === null ? [] : [{ use, bytes: growthOfCheck(Check.Check, view) }];
 }
 
-function demandsOfRegistration(request: RegisterRequest, tables: Tables): StorageDemand[] {
+export function ofRegistration(request: RegisterRequest, tables: Tables): StorageDemand[] {
   const { Service, Check, Checks, PeerName } = request;
   const view = new ReadView(tables).ofPeer(PeerName);
   return [
@@ -247,8 +226,8 @@ const opaqueGrowthOf = (next: OpaqueRecord, known: OpaqueRecord | undefined): nu
     ? growthOf(next)
     : growthOf({ ...next, ...ADDED_FIELDS }, { ...known, ...ADDED_FIELDS });
 
-const stored = ({ opaque }: Tables, name: OpaqueTableName, given: OpaqueRecord) =>
-  opaque[name].get(opaque[name].keyOf(given));
+const stored = (tables: Tables, name: OpaqueTableName, given: OpaqueRecord) =>
+  tables[name].get(tables[name].keyOf(given));
 
 function demandOfEntry(entry: OpaqueRecord, tables: Tables): StorageDemand {
   const known = stored(tables, "configEntries", entry);
@@ -265,7 +244,7 @@ function demandOfEntry(entry: OpaqueRecord, tables: Tables): StorageDemand {
 
 const decodeMutation = recordDecoder(IntentionMutation);
 
-function demandsOfIntention(body: OpaqueRecord, tables: Tables): readonly StorageDemand[] {
+export function ofIntention(body: OpaqueRecord, tables: Tables): readonly StorageDemand[] {
   if (isDelete(body)) return [];
   if ((body["Mutation"] ?? null) === null) {
     const next = getRecord(body, "Intention");
@@ -294,7 +273,7 @@ function countAllows(value: unknown): number {
 }
 
 /** Any update of an ACL record can take access away, and so can a new policy that denies. */
-function demandsOfAcls(table: OpaqueTableName, field: string): Rule<OpaqueRecord> {
+export function ofAcls(table: OpaqueTableName, field: string): StorageRule<OpaqueRecord> {
   return (body, tables) =>
     getRecords(body, field).map((next) => {
       const known = stored(tables, table, next);

@@ -11,46 +11,18 @@
  *   3. No index that a read returns ever decreases, except after tombstones were reaped or a snapshot was restored.
  *   4. A command makes exactly those cached results stale whose dependencies it changed.
  */
-import { RollcallError, unreachable } from "../../errors/index.ts";
-import type {
-  AutopilotRequest,
-  Command,
-  ManualVirtualIpsResult,
-  OpaqueCommandType,
-  OpaqueRecord,
-  TxnOp,
-  TxnResponse,
-} from "../../model/index.ts";
-import * as acl from "./acl-write.ts";
-import { applyConnectCa, applyConnectCaLeaf } from "./ca-write.ts";
-import { applyCoordinates, deregister, register } from "./catalog-write.ts";
-import { applyConfigEntry, applyFederationState } from "./config-entry-write.ts";
-import { applyIntention } from "./intention-write.ts";
-import { applyKvs, expireKeys, reapTombstones } from "./kv-write.ts";
-import * as peering from "./peering-write.ts";
-import { applyPreparedQuery } from "./prepared-query-write.ts";
+import { RollcallError } from "../../errors/index.ts";
+import type { Command, TxnOp, TxnResponse } from "../../model/index.ts";
+import { applyCommand, type ApplyValue } from "./log-command.ts";
 import { IndexView, ReadView } from "./read-view.ts";
 import { CachedResult, ResultCache, estimateResultBytes } from "./result-cache.ts";
 import { updateSessionChecks } from "./session-checks.ts";
-import { applySession } from "./session-write.ts";
-import { applySystemMetadata } from "./system-metadata-write.ts";
-import {
-  AUTOPILOT_KEY,
-  cloneTables,
-  emptyTables,
-  indexRow,
-  listTables,
-  sizeOfTables,
-  type Tables,
-} from "./tables.ts";
+import { cloneTables, emptyTables, listTables, sizeOfTables, type Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
 import { ValueArena } from "./value-arena.ts";
-import { setManualVirtualIps } from "./virtual-ip-write.ts";
 import { dependency, WatchRegistry } from "./watch-registry.ts";
 import { WriteTx, type ApplyEffects, type RecordChange } from "./write-tx.ts";
 
-/** The value that Consul's FSM returns for the command. */
-type ApplyValue = null | boolean | number | string | TxnResponse | ManualVirtualIpsResult;
 export type ApplyResult =
   | Readonly<{ kind: "done"; value: ApplyValue; effects: ApplyEffects }>
   | Readonly<{ kind: "refused"; error: RollcallError }>;
@@ -131,7 +103,7 @@ export class Store {
     const tx = new WriteTx(this.#tables, this.#values, this.#watches, index);
     let value: ApplyValue;
     try {
-      value = run(tx, command);
+      value = applyCommand(tx, command);
       updateSessionChecks(tx);
     } catch (error) {
       tx.rollback();
@@ -215,118 +187,4 @@ export class Store {
 
 function rethrow(error: unknown): never {
   throw error;
-}
-
-type OpaqueCommand = Extract<Command, { type: OpaqueCommandType }>;
-
-const OPAQUE_COMMANDS: Readonly<
-  Record<OpaqueCommandType, (tx: WriteTx, request: OpaqueRecord) => ApplyValue>
-> = {
-  ACL: acl.applyLegacyAcl,
-  ACLBootstrap: acl.applyAclBootstrap,
-  ACLTokenSet: acl.applyTokenSet,
-  ACLTokenDelete: acl.applyTokenDelete,
-  ACLPolicySet: acl.applyPolicySet,
-  ACLPolicyDelete: acl.applyPolicyDelete,
-  ACLRoleSet: acl.applyRoleSet,
-  ACLRoleDelete: acl.applyRoleDelete,
-  ACLBindingRuleSet: acl.applyBindingRuleSet,
-  ACLBindingRuleDelete: acl.applyBindingRuleDelete,
-  ACLAuthMethodSet: acl.applyAuthMethodSet,
-  ACLAuthMethodDelete: acl.applyAuthMethodDelete,
-  Intention: applyIntention,
-  ConnectCA: applyConnectCa,
-  ConnectCALeaf: applyConnectCaLeaf,
-  ConfigEntry: applyConfigEntry,
-  FederationState: applyFederationState,
-};
-
-const isOpaque = (command: Command): command is OpaqueCommand =>
-  Object.hasOwn(OPAQUE_COMMANDS, command.type);
-
-function run(tx: WriteTx, command: Command): ApplyValue {
-  if (isOpaque(command)) return OPAQUE_COMMANDS[command.type](tx, command.body);
-  switch (command.type) {
-    case "Register":
-      register(tx, command.body);
-      return null;
-    case "Deregister":
-      deregister(tx, command.body);
-      return null;
-    case "KVS":
-      return applyKvs(tx, command.body);
-    case "Session":
-      return applySession(tx, command.body);
-    case "Tombstone":
-      reapTombstones(tx, command.body);
-      return null;
-    case "Autopilot":
-      return applyAutopilot(tx, command.body);
-    case "CoordinateBatchUpdate":
-      applyCoordinates(tx, command.body);
-      return null;
-    case "PreparedQuery":
-      applyPreparedQuery(tx, command.body);
-      return null;
-    case "Txn":
-      return applyTxn(tx, command.body.Ops ?? []);
-    case "SystemMetadata":
-      return applySystemMetadata(tx, command.body);
-    case "UpdateVirtualIP":
-      return setManualVirtualIps(tx, command.body);
-    case "ExpireKeys":
-      expireKeys(tx, command.body);
-      return null;
-    case "PeeringWrite":
-    case "PeeringDelete":
-    case "PeeringTerminate":
-    case "PeeringSecretsWrite":
-    case "TrustBundleWrite":
-    case "TrustBundleDelete":
-    case "Resource":
-      applyLaterCommand(tx, command);
-      return null;
-    default:
-      return unreachable(command);
-  }
-}
-
-type LaterCommand = Extract<
-  Command,
-  { type: `${"Peering" | "TrustBundle" | "Resource"}${string}` }
->;
-
-/** Applies the commands whose bodies are protobuf. */
-function applyLaterCommand(tx: WriteTx, command: LaterCommand): void {
-  switch (command.type) {
-    case "PeeringWrite":
-      return peering.writePeering(tx, command.body);
-    case "PeeringDelete":
-      return peering.deletePeering(tx, command.body);
-    case "PeeringTerminate":
-      return peering.terminatePeering(tx, command.body);
-    case "PeeringSecretsWrite":
-      return peering.writePeeringSecrets(tx, command.body);
-    case "TrustBundleWrite":
-      return peering.writeTrustBundle(tx, command.body);
-    case "TrustBundleDelete":
-      return peering.deleteTrustBundle(tx, command.body);
-    case "Resource":
-      return peering.applyResource(tx, command.body);
-    default:
-      return unreachable(command);
-  }
-}
-
-/** @returns false if the compare of a compare-and-set failed */
-function applyAutopilot(tx: WriteTx, { Config, CAS }: AutopilotRequest): boolean {
-  const known = tx.tables.autopilot.get(AUTOPILOT_KEY);
-  if (CAS && known?.ModifyIndex !== Config.ModifyIndex) return false;
-  tx.put(tx.tables.autopilot, {
-    ...Config,
-    CreateIndex: known?.CreateIndex ?? tx.index,
-    ModifyIndex: tx.index,
-  });
-  tx.bump(indexRow.autopilot);
-  return true;
 }

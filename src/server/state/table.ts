@@ -22,12 +22,12 @@ interface PropertyCount {
 export interface TableSchema<R, I extends string> {
   readonly key: (record: R) => string;
   /** The keys of a record in each secondary index: any number of distinct ones. */
-  readonly indexes: Readonly<Record<I, (record: R) => readonly string[]>>;
+  readonly indexes?: Readonly<Record<I, (record: R) => readonly string[]>>;
   /** The properties of a record. The table counts the records that have each. */
   readonly counted?: (record: R) => readonly Property[];
   /** The memory of a record without its keys, in bytes; default: `sizeOfRecord`. */
   readonly sizeOf?: (record: R) => number;
-  readonly onPut?: ((record: R) => void) | undefined;
+  readonly onPut?: (record: R) => void;
   readonly keyOrder?: KeyOrder;
   /** Selects and orders the records of `Table.queue`. */
   readonly queued?: { readonly includes: (record: R) => boolean; readonly compare: Compare<R> };
@@ -55,9 +55,10 @@ export class Table<R, I extends string = never> {
     this.#sizeBytes = copyOf?.sizeBytes ?? 0;
     this.#primary =
       copyOf === undefined ? new OrderedMap(schema.keyOrder) : copyOf.#primary.clone();
-    this.#indexes = (Object.keys(schema.indexes) as I[]).map((name) => ({
+    const indexes = Object.entries(schema.indexes ?? {}) as [I, SecondaryIndex<R, I>["keys"]][];
+    this.#indexes = indexes.map(([name, keys]) => ({
       name,
-      keys: schema.indexes[name],
+      keys,
       map: copyOf === undefined ? new OrderedMap(schema.keyOrder) : copyOf.index(name).clone(),
     }));
     this.#counts = copyOf === undefined ? new OrderedMap() : copyOf.#counts.clone();
@@ -160,7 +161,7 @@ export class Table<R, I extends string = never> {
   }
   /** Returns the keys of a record in a secondary index, whether or not the table has the record. */
   indexKeysOf(index: I, record: R): readonly string[] {
-    return this.#schema.indexes[index](record);
+    return this.#schema.indexes?.[index](record) ?? [];
   }
 
   /** Builds the table again from its records, and returns the name of the first part that differs. For simulations. */

@@ -1,71 +1,141 @@
 /**
  * The tables of the state store, and the index table with the Raft index at which each last changed. KV keys sort by
- * their bytes, all others by UTF-16 code units.
+ * their bytes, all others by UTF-16 code units. Snapshots, restores, sizes and verification loop over the rows of `TABLES`.
  */
+import { intentionsOf } from "../../connect/intentions/index.ts";
 import { KeyComparator } from "../../go/index.ts";
 import {
+  AutopilotConfig,
   CONNECT_NATIVE,
-  type AutopilotConfig,
-  type DirEntry,
-  type FreeVirtualIp,
+  foldedNamesOf,
+  FreeVirtualIp,
+  msgpackCodec,
+  PeeringSecrets,
+  PreparedQuery,
+  Resource,
+  Session,
+  SystemMetadataEntry,
+  TrustBundle,
   type HealthCheck,
-  type Peering,
-  type PeeringSecrets,
-  type Resource,
-  type ServiceVirtualIp,
-  type TrustBundle,
   type Node,
-  type NodeCoordinate,
   type NodeService,
-  type PreparedQuery,
-  type Session,
-  type SystemMetadataEntry,
+  type OpaqueRecord,
+  type ServiceIntentions,
 } from "../../model/index.ts";
 import { foldCase, joinKey, shortenKey, shortNodeKeyOf } from "./keys.ts";
-import { cloneOpaqueTables, emptyOpaqueTables, type OpaqueTables } from "./opaque-tables.ts";
+import { getIndex, getRecords, getText, OPAQUE_RECORD } from "./opaque-record.ts";
 import { compareTexts, OrderedMap } from "./ordered-map.ts";
-import { sizeOfEntry, sizeOfRecord } from "./record-size.ts";
-import { Table, type Property } from "./table.ts";
+import { decodeInAdvance, decodeIntention, decodeStoredEntry } from "./record-decoder.ts";
+import { sizeOfEntry, sizeOfOpaqueRecord, sizeOfRecord } from "./record-size.ts";
+import * as codecs from "./snapshot-codecs.ts";
+import { Table, type Property, type TableSchema } from "./table.ts";
 
 /** A service instance. `Node` has the same spelling as in the node's record. */
 export interface ServiceRecord {
   readonly Node: string;
   readonly Service: NodeService;
 }
-/** Remains of a deleted key, or of a deleted tree under its prefix, so that indexes never decrease. */
-export interface TombstoneRecord {
-  readonly Key: string;
-  readonly Index: number;
+
+interface TableRow<R, I extends string, X = string | undefined> extends TableSchema<R, I> {
+  /** The row of the index table that a change bumps, by its name in Consul's snapshots; undefined if there is none. */
+  readonly indexRow: X;
+  /** Returns the index to which a restored record raises that row. Default: its `ModifyIndex`. */
+  readonly modifyIndexOf?: (record: R) => number;
 }
 
-const nodeTable = (): Table<Node, "byId"> =>
-  new Table({
-    key: (node) => foldCase(node.Node),
-    indexes: { byId: (node) => (node.ID === "" ? [] : [foldCase(node.ID)]) },
-  });
-const serviceTable = (): Table<ServiceRecord, "byName" | "byMesh" | "byAddress"> =>
-  new Table({
-    key: ({ Node, Service }) => joinKey(foldCase(Node), foldCase(Service.ID)),
-    indexes: {
-      byName: ({ Node, Service }) => [
-        joinKey(foldCase(Service.Service), foldCase(Node), foldCase(Service.ID)),
-      ],
-      byMesh: ({ Node, Service }) =>
-        meshNames(Service).map((name) =>
-          joinKey(foldCase(name), foldCase(Node), foldCase(Service.ID)),
-        ),
-      byAddress: ({ Node, Service }) => {
-        const addresses = addressesOf(Service);
-        if (addresses.length === 0) return addresses;
-        const instance = shortenKey(joinKey(foldCase(Node), foldCase(Service.ID)));
-        return addresses.map((address) => `${joinKey(address, "")}${instance}`);
-      },
-    },
-    counted: ({ Service: { Service, Kind, Connect, Tags } }) => [
-      [counted.kind, Service, Connect.Native ? CONNECT_NATIVE : Kind],
-      ...tagProperties(Service, Tags ?? []),
+/** A table whose records have a type of their own in snapshots. */
+export interface StoredTable<R, I extends string, X = string | undefined> extends TableRow<
+  R,
+  I,
+  X
+> {
+  /** The type byte, and Consul's name of it (`requestTypeStrings`). */
+  readonly code: number;
+  readonly name: string;
+  readonly codec: codecs.RecordCodec<R>;
+}
+
+const table = <R, X extends string | undefined, I extends string = never>(
+  code: number,
+  name: string,
+  codec: codecs.RecordCodec<R>,
+  row: TableRow<NoInfer<R>, I, X>,
+): StoredTable<R, I, X> => ({ code, name, codec, ...row });
+
+/** Returns the schema of a table of `OpaqueRecord`s. @param secondaryKeyOf returns the keys in the secondary index, which leaves out "" */
+const opaque = (
+  key: (record: OpaqueRecord) => string,
+  secondaryKeyOf: (record: OpaqueRecord) => string | readonly string[] = () => "",
+) => ({
+  key,
+  indexes: {
+    secondary: (record: OpaqueRecord) =>
+      [secondaryKeyOf(record)].flat().filter((one) => one !== ""),
+  },
+  sizeOf: sizeOfOpaqueRecord,
+  modifyIndexOf: (record: OpaqueRecord) => getIndex(record, "ModifyIndex"),
+});
+
+const folded =
+  (field: string) =>
+  (record: OpaqueRecord): string =>
+    foldCase(getText(record, field));
+
+/** Source and destination: unique among intentions. */
+const intentionEnds = (intention: OpaqueRecord): string =>
+  ["SourceNS", "SourceName", "DestinationNS", "DestinationName"]
+    .map((field) => joinKey(folded(field)(intention), ""))
+    .join("");
+
+const NONE: readonly string[] = [];
+const TOMBSTONE_BYTES = 56;
+/** Keys of the only records in their tables. */
+export const AUTOPILOT_KEY = "autopilot";
+export const CA_CONFIG_KEY = "";
+
+/** @param peer "" for a local service */
+export const virtualIpKeyOf = (peer: string, service: string): string =>
+  joinKey(foldCase(peer), foldCase(service));
+
+/** Returns the IDs of the checks in any of the session's three lists. */
+export function checksOfSession(session: Session): readonly string[] {
+  return [
+    ...new Set([
+      ...(session.Checks ?? []),
+      ...(session.NodeChecks ?? []),
+      ...(session.ServiceChecks ?? []).map((check) => check.ID),
+    ]),
+  ];
+}
+
+const NODES: TableRow<Node, "byId", string> = {
+  indexRow: "nodes",
+  key: (node) => foldCase(node.Node),
+  indexes: { byId: (node) => (node.ID === "" ? [] : [foldCase(node.ID)]) },
+};
+const SERVICES: TableRow<ServiceRecord, "byName" | "byMesh" | "byAddress", string> = {
+  indexRow: "services",
+  key: ({ Node, Service }) => joinKey(foldCase(Node), foldCase(Service.ID)),
+  indexes: {
+    byName: ({ Node, Service }) => [
+      joinKey(foldCase(Service.Service), foldCase(Node), foldCase(Service.ID)),
     ],
-  });
+    byMesh: ({ Node, Service }) =>
+      meshNames(Service).map((name) =>
+        joinKey(foldCase(name), foldCase(Node), foldCase(Service.ID)),
+      ),
+    byAddress: ({ Node, Service }) => {
+      const addresses = addressesOf(Service);
+      if (addresses.length === 0) return addresses;
+      const instance = shortenKey(joinKey(foldCase(Node), foldCase(Service.ID)));
+      return addresses.map((address) => `${joinKey(address, "")}${instance}`);
+    },
+  },
+  counted: ({ Service: { Service, Kind, Connect, Tags } }) => [
+    [counted.kind, Service, Connect.Native ? CONNECT_NATIVE : Kind],
+    ...tagProperties(Service, Tags ?? []),
+  ],
+};
 /** Kinds of the properties of instances: how many have a name and a kind, a name and a tag, or a name and a long list of tags, as JSON. */
 export const counted = { kind: "kind", tag: "tag", tagList: "list of tags" };
 /** Counting a tag takes a microsecond. One write can delete instances with millions of them. */
@@ -86,8 +156,9 @@ function meshNames({ Kind, Service, Connect, Proxy }: NodeService): readonly str
   if (Connect.Native) return [Service];
   return Kind === "connect-proxy" ? [Proxy.DestinationServiceName] : [];
 }
-const checkTable = (): Table<HealthCheck, "byInstance" | "byService" | "byStatus" | "bySession"> =>
-  new Table({
+const CHECKS: TableRow<HealthCheck, "byInstance" | "byService" | "byStatus" | "bySession", string> =
+  {
+    indexRow: "checks",
     key: (check) => joinKey(foldCase(check.Node), foldCase(check.CheckID)),
     indexes: {
       byInstance: (check) => [
@@ -105,11 +176,61 @@ const checkTable = (): Table<HealthCheck, "byInstance" | "byService" | "byStatus
     },
     // A check shares the tags of its service, until the service gets other ones.
     sizeOf: (check) => sizeOfRecord(check) - Math.floor(sizeOfRecord(check.ServiceTags) / 2),
-  });
-const NONE: readonly string[] = [];
-/** Its queue has the keys with a TTL, in the order of their expiry. */
-const kvTable = (): Table<DirEntry, "bySession" | "locked"> =>
-  new Table({
+  };
+
+/** In the order of a snapshot, which is that of Consul (agent/consul/fsm/snapshot_oss.go). */
+export const TABLES = {
+  virtualIps: table(32, "ServiceVirtualIP", codecs.VIRTUAL_IP, {
+    indexRow: "service-virtual-ips",
+    key: ({ Service }) => virtualIpKeyOf(Service.Peer, Service.ServiceName.Name),
+  }),
+  freeVirtualIps: table(33, "FreeVirtualIP", msgpackCodec(FreeVirtualIp), {
+    indexRow: undefined,
+    key: ({ IsCounter }) => (IsCounter ? "counter" : "freed"),
+  }),
+  // A snapshot has these three together, as registrations.
+  nodes: NODES,
+  services: SERVICES,
+  checks: CHECKS,
+  coordinates: table(6, "CoordinateBatchUpdate", codecs.COORDINATE, {
+    indexRow: "coordinates",
+    key: ({ Node, Segment }) => joinKey(foldCase(Node), Segment),
+  }),
+  sessions: table(3, "Session", msgpackCodec(Session), {
+    indexRow: "sessions",
+    key: (session) => foldCase(session.ID),
+    indexes: {
+      byNode: (session) => [joinKey(foldCase(session.Node), session.ID)],
+      byCheck: (session) =>
+        checksOfSession(session).map((id) =>
+          joinKey(shortNodeKeyOf(session.Node), foldCase(id), session.ID),
+        ),
+    },
+  }),
+  /** By secret: legacy tokens have no accessor. */
+  aclTokens: table(17, "ACLToken", OPAQUE_RECORD, {
+    indexRow: "acl-tokens",
+    ...opaque((token) => getText(token, "SecretID"), folded("AccessorID")),
+  }),
+  aclPolicies: table(19, "ACLPolicy", OPAQUE_RECORD, {
+    indexRow: "acl-policies",
+    ...opaque(folded("ID"), folded("Name")),
+  }),
+  aclRoles: table(23, "ACLRole", OPAQUE_RECORD, {
+    indexRow: "acl-roles",
+    ...opaque(folded("ID"), folded("Name")),
+  }),
+  aclBindingRules: table(25, "ACLBindingRule", OPAQUE_RECORD, {
+    indexRow: "acl-binding-rules",
+    ...opaque(folded("ID"), (rule) => joinKey(folded("AuthMethod")(rule), folded("ID")(rule))),
+  }),
+  aclAuthMethods: table(27, "ACLAuthMethod", OPAQUE_RECORD, {
+    indexRow: "acl-auth-methods",
+    ...opaque(folded("Name")),
+  }),
+  /** Its queue has the keys with a TTL, in the order of their expiry. */
+  kv: table(2, "KVS", codecs.KV_ENTRY, {
+    indexRow: "kvs",
     key: (entry) => entry.Key,
     indexes: {
       bySession: (entry) =>
@@ -122,68 +243,22 @@ const kvTable = (): Table<DirEntry, "bySession" | "locked"> =>
       includes: (entry) => entry.ExpiresAt !== undefined,
       compare: (a, b) => (a.ExpiresAt ?? 0) - (b.ExpiresAt ?? 0) || compareTexts(a.Key, b.Key),
     },
-  });
-const TOMBSTONE_BYTES = 56;
-/** Its queue has all tombstones, the oldest first. */
-const tombstoneTable = (): Table<TombstoneRecord> =>
-  new Table({
+  }),
+  /** Its queue has all tombstones, the oldest first. */
+  tombstones: table(5, "Tombstone", codecs.TOMBSTONE, {
+    indexRow: "tombstones",
     key: (tombstone) => tombstone.Key,
-    indexes: {},
+    modifyIndexOf: (tombstone) => tombstone.Index,
     sizeOf: () => TOMBSTONE_BYTES,
     keyOrder: new KeyComparator(),
     queued: {
       includes: () => true,
       compare: (a, b) => a.Index - b.Index || compareTexts(a.Key, b.Key),
     },
-  });
-const sessionTable = (): Table<Session, "byNode" | "byCheck"> =>
-  new Table({
-    key: (session) => foldCase(session.ID),
-    indexes: {
-      byNode: (session) => [joinKey(foldCase(session.Node), session.ID)],
-      byCheck: (session) =>
-        checksOfSession(session).map((id) =>
-          joinKey(shortNodeKeyOf(session.Node), foldCase(id), session.ID),
-        ),
-    },
-  });
-
-const coordinateTable = (): Table<NodeCoordinate> =>
-  new Table({ key: ({ Node, Segment }) => joinKey(foldCase(Node), Segment), indexes: {} });
-/** Key of the only record in the Autopilot table. */
-export const AUTOPILOT_KEY = "autopilot";
-const autopilotTable = (): Table<AutopilotConfig> =>
-  new Table({ key: () => AUTOPILOT_KEY, indexes: {} });
-const systemMetadataTable = (): Table<SystemMetadataEntry> =>
-  new Table({ key: ({ Key }) => foldCase(Key), indexes: {} });
-/** @param peer "" for a local service */
-export const virtualIpKeyOf = (peer: string, service: string): string =>
-  joinKey(foldCase(peer), foldCase(service));
-const virtualIpTable = (): Table<ServiceVirtualIp> =>
-  new Table({
-    key: ({ Service }) => virtualIpKeyOf(Service.Peer, Service.ServiceName.Name),
-    indexes: {},
-  });
-const freeVirtualIpTable = (): Table<FreeVirtualIp> =>
-  new Table({ key: ({ IsCounter }) => (IsCounter ? "counter" : "freed"), indexes: {} });
-const peeringTable = (): Table<Peering, "byName"> =>
-  new Table({ key: ({ ID }) => foldCase(ID), indexes: { byName: ({ Name }) => [foldCase(Name)] } });
-const peeringSecretsTable = (): Table<PeeringSecrets> =>
-  new Table({ key: ({ PeerID }) => foldCase(PeerID), indexes: {} });
-const trustBundleTable = (): Table<TrustBundle> =>
-  new Table({ key: ({ PeerName }) => foldCase(PeerName), indexes: {} });
-const resourceTable = (): Table<Resource> =>
-  new Table({
-    key: ({ id }) => {
-      const { name, type, tenancy } = id ?? {};
-      const scope = [tenancy?.partition, tenancy?.peer, tenancy?.namespace];
-      return [type?.group, type?.kind, ...scope, name].join("\0");
-    },
-    indexes: {},
-  });
-/** `byPrefix` has only the templates. */
-const queryTable = (): Table<PreparedQuery, "byName" | "byPrefix" | "bySession"> =>
-  new Table({
+  }),
+  /** `byPrefix` has only the templates. */
+  preparedQueries: table(7, "PreparedQuery", msgpackCodec(PreparedQuery), {
+    indexRow: "prepared-queries",
     key: (query) => foldCase(query.ID),
     indexes: {
       byName: (query) => (query.Name === "" ? [] : [foldCase(query.Name)]),
@@ -191,74 +266,106 @@ const queryTable = (): Table<PreparedQuery, "byName" | "byPrefix" | "bySession">
       bySession: (query) =>
         query.Session === "" ? [] : [joinKey(foldCase(query.Session), query.ID)],
     },
-  });
+  }),
+  autopilot: table(9, "Autopilot", msgpackCodec(AutopilotConfig), {
+    indexRow: "autopilot-config",
+    key: () => AUTOPILOT_KEY,
+  }),
+  intentions: table(12, "Intention", OPAQUE_RECORD, {
+    indexRow: "connect-intentions",
+    ...opaque(folded("ID"), intentionEnds),
+    onPut: decodeInAdvance((record) => foldedNamesOf(decodeIntention(record))),
+  }),
+  caRoots: table(13, "ConnectCA", OPAQUE_RECORD, {
+    indexRow: "connect-ca-roots",
+    ...opaque((root) => getText(root, "ID")),
+  }),
+  caProviderStates: table(14, "ConnectCAProviderState", OPAQUE_RECORD, {
+    indexRow: "connect-ca-builtin",
+    ...opaque((state) => getText(state, "ID")),
+  }),
+  caConfig: table(15, "ConnectCAConfig", OPAQUE_RECORD, {
+    indexRow: undefined,
+    ...opaque(() => CA_CONFIG_KEY),
+  }),
+  configEntries: table(22, "ConfigEntry", codecs.CONFIG_ENTRY, {
+    indexRow: "config-entries",
+    ...opaque(
+      (entry) => joinKey(foldCase(getText(entry, "Kind")), foldCase(getText(entry, "Name"))),
+      (entry) => getRecords(entry, "Sources").map((source) => getText(source, "LegacyID")),
+    ),
+    onPut: decodeInAdvance((record) => {
+      const entry = decodeStoredEntry(record);
+      if (entry?.Kind === "service-intentions")
+        intentionsOf(entry as ServiceIntentions).map(foldedNamesOf);
+    }),
+  }),
+  federationStates: table(30, "FederationState", codecs.FEDERATION_STATE, {
+    indexRow: "federation-states",
+    ...opaque(folded("Datacenter")),
+  }),
+  systemMetadata: table(31, "SystemMetadata", msgpackCodec(SystemMetadataEntry), {
+    indexRow: "system-metadata",
+    key: ({ Key }) => foldCase(Key),
+  }),
+  // A snapshot has the index table here.
+  peerings: table(35, "Peering", codecs.PEERING, {
+    indexRow: "peering",
+    key: ({ ID }) => foldCase(ID),
+    indexes: { byName: ({ Name }) => [foldCase(Name)] },
+  }),
+  trustBundles: table(38, "PeeringTrustBundle", codecs.embedded(TrustBundle), {
+    indexRow: "peering-trust-bundles",
+    key: ({ PeerName }) => foldCase(PeerName),
+  }),
+  peeringSecrets: table(40, "PeeringSecrets", codecs.embedded(PeeringSecrets), {
+    indexRow: undefined,
+    key: ({ PeerID }) => foldCase(PeerID),
+  }),
+  resources: table(42, "Resource", codecs.embedded(Resource), {
+    indexRow: undefined,
+    key: ({ id }) => {
+      const { name, type, tenancy } = id ?? {};
+      const scope = [tenancy?.partition, tenancy?.peer, tenancy?.namespace];
+      return [type?.group, type?.kind, ...scope, name].join("\0");
+    },
+  }),
+} as const;
 
-/** Returns the IDs of the checks in any of the session's three lists. */
-export function checksOfSession(session: Session): readonly string[] {
-  return [
-    ...new Set([
-      ...(session.Checks ?? []),
-      ...(session.NodeChecks ?? []),
-      ...(session.ServiceChecks ?? []).map((check) => check.ID),
-    ]),
-  ];
+type Rows = typeof TABLES;
+export type TableName = keyof Rows;
+type NameWith<P> = { [N in TableName]: Rows[N] extends P ? N : never }[TableName];
+export type IndexedTableName = NameWith<{ indexRow: string }>;
+export type OpaqueTableName = NameWith<{ indexes?: { secondary: unknown } }>;
+type NamedTables = {
+  readonly [N in TableName]: Rows[N] extends TableSchema<infer R, infer I> ? Table<R, I> : never;
+};
+
+export const TABLE_NAMES = Object.keys(TABLES) as TableName[];
+
+/** Returns the row of a table, for code that treats all records alike; undefined for the tables of registrations. */
+export function storedTable(name: TableName): StoredTable<object, string> | undefined {
+  if (name === "nodes" || name === "services" || name === "checks") return undefined;
+  const row: { readonly codec: object } = TABLES[name];
+  return row as StoredTable<object, string>;
 }
+
+const byName = (create: (name: TableName) => unknown): object =>
+  Object.fromEntries(TABLE_NAMES.map((name) => [name, create(name)]));
 
 /** Names of rows in the index table, as in Consul's snapshots (`IndexEntry` in agent/consul/state/state_store.go). */
 export const indexRow = {
-  nodes: "nodes",
-  services: "services",
-  checks: "checks",
-  sessions: "sessions",
-  kvs: "kvs",
-  tombstones: "tombstones",
-  autopilot: "autopilot-config",
-  coordinates: "coordinates",
+  ...(byName((name) => TABLES[name].indexRow) as Record<IndexedTableName, string>),
   aclBootstrap: "acl-token-bootstrap",
-  caRoots: "connect-ca-roots",
   /** Its value is not an index, but the last assigned serial number. */
   caSerial: "connect-ca-builtin-serial",
-  configEntries: "config-entries",
   gatewayServices: "gateway-services",
-  intentions: "connect-intentions",
-  aclTokens: "acl-tokens",
-  aclPolicies: "acl-policies",
-  aclRoles: "acl-roles",
-  aclBindingRules: "acl-binding-rules",
-  aclAuthMethods: "acl-auth-methods",
-  preparedQueries: "prepared-queries",
-  systemMetadata: "system-metadata",
-  virtualIps: "service-virtual-ips",
-  peerings: "peering",
-  trustBundles: "peering-trust-bundles",
   extinction: "service_last_extinction",
   service: (name: string): string => `service.${foldCase(name)}`,
   serviceKind: (kind: string): string => `service_kind.${kind === "" ? "typical" : kind}`,
 };
 
-const TYPED_TABLES = {
-  nodes: nodeTable,
-  services: serviceTable,
-  checks: checkTable,
-  kv: kvTable,
-  tombstones: tombstoneTable,
-  sessions: sessionTable,
-  preparedQueries: queryTable,
-  coordinates: coordinateTable,
-  autopilot: autopilotTable,
-  systemMetadata: systemMetadataTable,
-  virtualIps: virtualIpTable,
-  freeVirtualIps: freeVirtualIpTable,
-  peerings: peeringTable,
-  peeringSecrets: peeringSecretsTable,
-  trustBundles: trustBundleTable,
-  resources: resourceTable,
-} as const;
-type TypedName = keyof typeof TYPED_TABLES;
-type TypedTables = { readonly [N in TypedName]: ReturnType<(typeof TYPED_TABLES)[N]> };
-
-export interface Tables extends TypedTables {
-  readonly opaque: OpaqueTables;
+export interface Tables extends NamedTables {
   /** Consul's index table: the index of the last change by the name of the row (`indexRow`). */
   readonly indexes: OrderedMap<number>;
   /**
@@ -268,32 +375,22 @@ export interface Tables extends TypedTables {
   readonly imported: Map<string, Tables>;
 }
 
-const TYPED_NAMES = Object.keys(TYPED_TABLES) as TypedName[];
-
-const typedTablesBy = (create: (name: TypedName) => unknown): TypedTables =>
-  Object.fromEntries(TYPED_NAMES.map((name) => [name, create(name)])) as TypedTables;
-
 export const emptyTables = (): Tables => ({
-  ...typedTablesBy((name) => TYPED_TABLES[name]()),
-  opaque: emptyOpaqueTables(),
+  ...(byName((name) => new Table<never, string>(TABLES[name])) as NamedTables),
   indexes: new OrderedMap(),
   imported: new Map(),
 });
 
 /** Returns a copy that later writes do not change, in constant time for each peer. */
 export const cloneTables = (tables: Tables): Tables => ({
-  ...typedTablesBy((name) => tables[name].clone()),
-  opaque: cloneOpaqueTables(tables.opaque),
+  ...(byName((name) => tables[name].clone()) as NamedTables),
   indexes: tables.indexes.clone(),
   imported: new Map([...tables.imported].map(([peer, catalog]) => [peer, cloneTables(catalog)])),
 });
 
 type Sized = readonly Pick<Table<unknown>, "sizeBytes">[];
 
-export const listTables = (tables: Tables): Sized => [
-  ...TYPED_NAMES.map((name) => tables[name]),
-  ...Object.values(tables.opaque),
-];
+export const listTables = (tables: Tables): Sized => TABLE_NAMES.map((name) => tables[name]);
 
 /** Returns the estimated memory of all records, in bytes. @param listed the result of `listTables`, if the caller keeps it */
 export function sizeOfTables(tables: Tables, listed: Sized = listTables(tables)): number {

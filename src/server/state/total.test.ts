@@ -123,7 +123,7 @@ test("updates the rules of a legacy token that has an accessor since its upgrade
   apply(store, { type: "ACLTokenSet", body: { Tokens } });
   const ACL = { ID: "secret", Type: "client", Rules: "" };
   expect(apply(store, { type: "ACL", body: { Op: "set", ACL } })).toBe("");
-  expect(store.snapshot().opaque.aclTokens.get("secret")).toMatchObject({
+  expect(store.snapshot().aclTokens.get("secret")).toMatchObject({
     AccessorID: "accessor",
     Rules: "",
   });

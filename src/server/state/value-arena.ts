@@ -5,7 +5,8 @@
  * One value keeps its whole chunk in memory. So large chunks contain only the values of a snapshot, and those of keys that raise the
  * highest number of keys. Writing or creating the same keys again uses no further chunks.
  */
-import { ByteArena } from "../../msgpack/index.ts";
+import type { DirEntry } from "../../model/index.ts";
+import { ByteArena, KEPT_FIELDS } from "../../msgpack/index.ts";
 
 export const VALUE_CHUNK_BYTES = 65_536;
 /** Longer values use no large chunks: they need few ArrayBuffers for their size. */
@@ -30,4 +31,16 @@ export class ValueArena {
     copy.set(value);
     return copy;
   }
+}
+
+/** Returns an entry for the table. V8 stores the fields of a literal in one object, and those of a copy in two larger ones. */
+export function compactEntry(
+  given: DirEntry,
+  { Value, Session, CreateIndex, ModifyIndex }: Omit<DirEntry, "LockIndex" | "Key" | "Flags">,
+): DirEntry {
+  const { LockIndex, Key, Flags, ExpiresAt } = given;
+  if (KEPT_FIELDS in given) return { ...given, Value, Session, CreateIndex, ModifyIndex };
+  return ExpiresAt === undefined
+    ? { LockIndex, Key, Flags, Value, Session, CreateIndex, ModifyIndex }
+    : { LockIndex, Key, Flags, Value, Session, CreateIndex, ModifyIndex, ExpiresAt };
 }

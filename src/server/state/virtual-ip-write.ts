@@ -41,7 +41,7 @@ const isEnabled = ({ local }: WriteTx, key: string): boolean =>
   Boolean(local.tables.systemMetadata.get(key)?.Value);
 
 const entryOf = ({ local }: WriteTx, kind: string, name: string): OpaqueRecord | undefined =>
-  local.tables.opaque.configEntries.get(joinKey(kind, foldCase(name)));
+  local.tables.configEntries.get(joinKey(kind, foldCase(name)));
 
 const linkedNamesOf = (gateway: OpaqueRecord): readonly string[] =>
   getRecords(gateway, "Services").map((service) => getText(service, "Name"));
@@ -112,7 +112,7 @@ export function releaseVirtualIp(tx: WriteTx, name: string, release: Release = {
 
 /** Returns whether a terminating gateway names the local service, or has included it through its wildcard until this command. */
 function isLinked(tx: WriteTx, name: string, { deleted, replaced }: Release): boolean {
-  const { services, opaque } = tx.local.tables;
+  const { services, configEntries } = tx.local.tables;
   const instances =
     tx.peer === ""
       ? [deleted]
@@ -122,7 +122,7 @@ function isLinked(tx: WriteTx, name: string, { deleted, replaced }: Release): bo
           .map(({ Service }) => Service);
   const matchesWildcard =
     name !== CONSUL_SERVICE && instances.some((one) => one?.Kind === "" && !one.Connect.Native);
-  return opaque.configEntries.rows
+  return configEntries.rows
     .values(joinKey(GATEWAY, ""))
     .filter((gateway) => gateway !== replaced)
     .flatMap(linkedNamesOf)

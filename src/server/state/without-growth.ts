@@ -15,8 +15,9 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import { nodeOf } from "./catalog-write.ts";
+import { storageDemandsOf } from "./log-command.ts";
 import { ReadView } from "./read-view.ts";
-import { SHORT_LENGTH, storageDemandsOf } from "./storage-demand.ts";
+import { SHORT_LENGTH } from "./storage-demand.ts";
 import type { Tables } from "./tables.ts";
 
 /** Returns the command in a form that adds no data; undefined if it has none. Only the texts of checks can differ in its effect. */

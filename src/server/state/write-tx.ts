@@ -4,9 +4,8 @@
  */
 import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { foldCase } from "./keys.ts";
-import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import type { Table } from "./table.ts";
-import { tablesOfPeer, type Tables } from "./tables.ts";
+import { TABLES, tablesOfPeer, type OpaqueTableName, type Tables } from "./tables.ts";
 import type { ValueArena } from "./value-arena.ts";
 import { dependency, type WatchRegistry } from "./watch-registry.ts";
 
@@ -119,21 +118,26 @@ export class WriteTx {
     }
   }
 
-  /** Stores an opaque record with its CreateIndex and ModifyIndex, and bumps its rows of the index table. */
+  /** Stores an opaque record with its CreateIndex and ModifyIndex, and bumps its row of the index table. */
   putOpaque(name: OpaqueTableName, record: OpaqueRecord, index: number = this.index): void {
-    const table = this.tables.opaque[name];
+    const table = this.tables[name];
     this.put(table, {
       ...record,
       CreateIndex: table.get(table.keyOf(record))?.["CreateIndex"] ?? BigInt(index),
       ModifyIndex: BigInt(index),
     });
-    this.bump(...OPAQUE_INDEX_ROWS[name]);
+    this.#bumpTable(name);
   }
 
   /** Does nothing if the record does not exist. */
   deleteOpaque(name: OpaqueTableName, key: string): void {
-    const removed = this.remove(this.tables.opaque[name], key);
-    if (removed !== undefined) this.bump(...OPAQUE_INDEX_ROWS[name]);
+    const removed = this.remove(this.tables[name], key);
+    if (removed !== undefined) this.#bumpTable(name);
+  }
+
+  #bumpTable(name: OpaqueTableName): void {
+    const { indexRow } = TABLES[name];
+    if (indexRow !== undefined) this.bump(indexRow);
   }
 
   /** Sets rows of the index table to this command's index, and invalidates them. */

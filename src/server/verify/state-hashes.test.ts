@@ -5,7 +5,7 @@ import { simPlatform } from "../../platform/sim/index.ts";
 import { randomCommand } from "../endpoints/random-commands.testkit.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
 import { decodeSnapshot, encodeSnapshot, Store, type Tables } from "../state/index.ts";
-import { firstDifference, hashState } from "./state-hashes.ts";
+import { firstDifference, hashOf, hashState } from "./state-hashes.ts";
 import { StateRecording } from "./state-recording.ts";
 
 const { clock, scheduler } = simPlatform({ seed: 1 });
@@ -103,10 +103,21 @@ test("gives other servers the hashes of Rollcall 1.0.0", async () => {
   store.apply(1, { type: "Register", body: registration("n") });
   const { tables } = await hashState(store.snapshot(), scheduler);
   expect(tables.find(({ Name }) => Name === "nodes")?.Pages).toEqual(["d24c64bf2f3c7c39"]);
+  // A leader compares the names and their order too.
+  expect(hashOf(tables.map(({ Name }) => Name).join())).toBe("42823e858bcc98f9");
+});
+
+test("compares a later table only if it has records, so that earlier releases agree", async () => {
+  const { tables } = applyAll([{ type: "Register", body: registration("n") }]);
+  const namesWith = async (later: unknown): Promise<string[]> => {
+    const hashed = await hashState({ ...tables, later } as Tables, scheduler);
+    return hashed.tables.map(({ Name }) => Name);
+  };
+  expect([...(await namesWith(tables.kv)), "later"]).toEqual(await namesWith(tables.nodes));
 });
 
 test("names a token by its accessor, never by its secret", async () => {
   const tables = new Store().snapshot();
-  tables.opaque.aclTokens.put({ SecretID: "secret", AccessorID: "accessor" });
+  tables.aclTokens.put({ SecretID: "secret", AccessorID: "accessor" });
   expect(await differenceOf(new Store().snapshot(), tables)).toMatchObject({ Record: "accessor" });
 });

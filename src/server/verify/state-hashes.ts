@@ -59,13 +59,22 @@ export interface HashOptions {
 
 export const NODE_INDEXES = "indexes of nodes";
 
+/** Rollcall 1.0.0 also compares the names and the order of the tables. So later tables follow these, and only if they have records. */
+const TABLES_OF_RELEASE_1 =
+  `nodes services checks kv tombstones sessions preparedQueries coordinates autopilot
+  systemMetadata virtualIps freeVirtualIps peerings peeringSecrets trustBundles resources
+  aclTokens aclPolicies aclRoles aclBindingRules aclAuthMethods intentions caRoots caProviderStates caConfig
+  configEntries federationStates indexes`.split(/\s+/);
+
 function comparedTablesOf(tables: Tables): Map<string, ComparedTable> {
-  const { opaque, indexes, imported, ...typed } = tables;
-  const maps = Object.entries({ ...typed, ...opaque, indexes: { rows: indexes } });
+  const { indexes, imported, ...named } = tables;
+  const added = Object.entries(named).flatMap(([name, { size }]) => (size > 0 ? name : []));
+  const all = { ...named, indexes: { rows: indexes } };
+  const names = new Set([...TABLES_OF_RELEASE_1, ...added]) as Set<keyof typeof all>;
   const compared = new Map<string, ComparedTable>(
-    maps.map(([name, { rows }]) => [
+    [...names].map((name) => [
       name,
-      { rowsFrom: (key) => rows.entriesFrom(key), ...SPECIAL_TABLES[name] },
+      { rowsFrom: (key) => all[name].rows.entriesFrom(key), ...SPECIAL_TABLES[name] },
     ]),
   );
   for (const [peer, catalog] of imported) {

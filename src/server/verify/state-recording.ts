@@ -21,8 +21,8 @@ const CHANGES_PER_STEP = 256;
 
 type AnyTable = RecordChange["table"];
 function listTables(tables: Tables): readonly AnyTable[] {
-  const { opaque, imported: _, ...others } = tables;
-  return Object.values({ ...others, ...opaque });
+  const { imported: _, ...others } = tables;
+  return Object.values(others);
 }
 
 /** Yields each table of a state with the same table of a copy. */

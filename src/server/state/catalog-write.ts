@@ -25,6 +25,7 @@ import {
 import { keptFieldsOf } from "../../msgpack/index.ts";
 import { deletesMisspelledInstance, MISSING_SERVICE } from "./check-spelling.ts";
 import { foldCase, joinKey } from "./keys.ts";
+import { isOfRelease1 } from "./release-1-commands.ts";
 import { destroySessionsOfCheck, destroySessionsOfNode } from "./session-write.ts";
 import { indexRow, type ServiceRecord, type Tables } from "./tables.ts";
 import { releaseVirtualIp, withVirtualIps } from "./virtual-ip-write.ts";
@@ -259,8 +260,7 @@ export function deregister(local: WriteTx, request: DeregisterRequest): void {
   if (request.ServiceID !== "") deleteService(tx, request.Node, request.ServiceID);
   else if (request.CheckID !== "") deleteCheck(tx, request.Node, request.CheckID);
   else deleteNode(tx, request.Node);
-  // Leaders of Rollcall 1.0.0 have acknowledged such commands, and omit the peer name.
-  if (request.PeerName !== undefined && deletesMisspelledInstance(tx))
+  if (!isOfRelease1.Deregister(request) && deletesMisspelledInstance(tx))
     throw refused(MISSING_SERVICE);
 }
 

@@ -14,6 +14,7 @@ import { foldCase } from "./keys.ts";
 import { getIndex, getRecord, getText } from "./opaque-record.ts";
 import { ReadView } from "./read-view.ts";
 import { decodeStoredEntry } from "./record-decoder.ts";
+import { isOfRelease1 } from "./release-1-commands.ts";
 import { indexRow } from "./tables.ts";
 import { assignVirtualIpsOfEntry, releaseVirtualIp, serviceOfEntry } from "./virtual-ip-write.ts";
 import type { WriteTx } from "./write-tx.ts";
@@ -61,8 +62,7 @@ export function applyConfigEntry(
   putConfigEntry(
     tx,
     keepsStatus ? { ...entry, Status: known?.["Status"] ?? { Conditions: null } } : entry,
-    // Only leaders of Rollcall 1.0.0 wrote a token without a datacenter. Their commands keep their effect when a log is replayed.
-    { isOfRelease1: request["Datacenter"] === "" && request["Token"] !== undefined },
+    { hasRulesOfRelease1: isOfRelease1.ConfigEntry(request) },
   );
   return true;
 }
@@ -100,10 +100,10 @@ function overStored(tx: WriteTx, entry: OpaqueRecord): OpaqueRecord {
 export function putConfigEntry(
   tx: WriteTx,
   entry: OpaqueRecord,
-  { isOfRelease1 = false } = {},
+  { hasRulesOfRelease1 = false } = {},
 ): void {
   if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
-  const addresses = assignVirtualIpsOfEntry(tx, entry, isOfRelease1);
+  const addresses = assignVirtualIpsOfEntry(tx, entry, hasRulesOfRelease1);
   if (addresses !== undefined) setGatewayAddresses(tx, getText(entry, "Name"), addresses);
   tx.putOpaque("configEntries", withProtocol(overStored(tx, entry)));
 }

@@ -9,6 +9,7 @@ import { applyLegacyIntention } from "./legacy-intention-write.ts";
 import { getRecord, getText } from "./opaque-record.ts";
 import { ReadView } from "./read-view.ts";
 import { recordDecoder } from "./record-decoder.ts";
+import { isOfRelease1 } from "./release-1-commands.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 const decodeMutation = recordDecoder(IntentionMutation);
@@ -33,8 +34,7 @@ export function applyIntention(tx: WriteTx, request: OpaqueRecord): null {
     { ...entry, Hash: configEntryHash(entry) },
     { isValidated: false },
   );
-  // Only Rollcall 1.0.0 omits the datacenter. An intention that it has acknowledged must survive the replay of its log.
-  const compile = request["Datacenter"] === undefined ? compileChain : undefined;
+  const compile = isOfRelease1.Intention(request) ? compileChain : undefined;
   applyConfigEntry(tx, body as OpaqueRecord, compile);
   return null;
 }

@@ -103,7 +103,7 @@ const FULL_DEREGISTER = msgpackCodec(
 /** The first byte of a short request: a MessagePack map with five fields. */
 const MAP_OF_FIVE = 0x85;
 
-/** Keeps an empty `PeerName`. Only Consul 1.8 and Rollcall 1.0.0 omit it, and their commands follow another rule (`deregister`). */
+/** Keeps an empty `PeerName`. A command without it follows another rule: see `isOfRelease1`. */
 const DEREGISTER: BodyCodec<DeregisterRequest> = {
   read: (from) =>
     (from.bytes[from.offset] === MAP_OF_FIVE ? SHORT_DEREGISTER : FULL_DEREGISTER).read(from),

@@ -43,6 +43,8 @@ const UNNAMED = [
   // Parts of `CaCertificateProviderInstance`, which Envoy does not implement.
   "InstanceName",
   "CertificateName",
+  // Consul 1.16.4 also stores the regions of a failover policy without reading them.
+  "Regions",
 ];
 
 test("each field is refused, or named in the code that applies entries", () => {

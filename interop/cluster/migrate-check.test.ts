@@ -1,7 +1,15 @@
 /** `migrate check` against a real Consul that has only HTTPS and denies by default, with the least token of the guide. */
 import { expect, test } from "vitest";
 import type { Report } from "../../src/cli/migrate/report.ts";
-import { Certificates, Cluster, eventually, ROLLCALL, run, tagsOf } from "../harness/index.ts";
+import {
+  Certificates,
+  Cluster,
+  eventually,
+  ROLLCALL,
+  run,
+  tagsOf,
+  type AgentProcess,
+} from "../harness/index.ts";
 
 const ROOT = "5f2c6f1e-8a63-4b0e-9d57-0c1a2b3c4d5e";
 const RULES = ['acl = "write"', 'operator = "read"', 'node_prefix "" { policy = "read" }'];
@@ -53,12 +61,17 @@ for (const implementation of ["consul-1.8", "consul-1.16"] as const) {
         expect.stringContaining(RULES[0] ?? ""),
       ]);
 
+      const flags = implementation === "consul-1.8" ? ['-hcl=api_compatibility = "1.8"'] : [];
+      const waitForLog = (agent: AgentProcess, text: string) =>
+        eventually(text, async () => agent.output.includes(text), Boolean);
       const small = cluster.addServer({
-        flags: [
-          "-hcl=limits { storage_max_bytes = 100000 }",
-          ...(implementation === "consul-1.8" ? ['-hcl=api_compatibility = "1.8"'] : []),
-        ],
+        flags: [...flags, "-hcl=limits { storage_max_bytes = 100000 }"],
       });
+      await waitForLog(small, "The storage is nearly full");
+      // Consul gives a vote to a later server with enough memory, and none to the small one.
+      cluster.addServer({ flags });
+      await waitForLog(cluster.agent("s1"), "Promoting server");
+
       const findings = async (): Promise<string> => {
         // Consul takes no snapshot between a change of its servers and the next write.
         await asRoot("kv put", "written");
@@ -71,8 +84,9 @@ for (const implementation of ["consul-1.8", "consul-1.16"] as const) {
           ...blockers.flatMap(({ Subjects }) => Subjects),
         ].join("; ");
       };
-      const expected = `leader; nonvoter; web => vault (intention of Web); ${small.name}: 0.1 of 0.1 MB`;
-      await eventually(expected, findings, (found) => found === expected);
+      const expected =
+        /^leader; nonvoter; follower; web => vault \(intention of Web\); s2: \S+ of 0.1 MB$/;
+      await eventually("both blockers", findings, (found) => expected.test(found));
     },
   );
 }

@@ -336,6 +336,13 @@ module.exports = {
       to: { path: "^src/server/", dynamic: false, dependencyTypesNot: ["type-only"] },
     },
     {
+      name: "only-migrate-check-loads-the-differences",
+      severity: "error",
+      comment: "The table of differences is large, and no other command needs it",
+      from: { path: "^src/", pathNot: ["^src/cli/migrate/", TESTS] },
+      to: { path: "^src/cli/migrate/", dynamic: false },
+    },
+    {
       name: "pure-modules",
       severity: "error",
       comment: "These modules use no Node builtins, except for one SHA-256",

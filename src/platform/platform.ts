@@ -143,8 +143,13 @@ export interface Network {
    * @throws {RollcallError} `net/dial` if the name is unknown
    */
   resolve(host: string): Promise<readonly [string, ...string[]]>;
-  /** Returns the addresses of this machine, including loopback. */
+  /**
+   * Returns the addresses of this machine, by the index of their interface, IPv4 first. Includes loopback, and on Linux also
+   * interfaces that are down or have no carrier.
+   */
   interfaces(): readonly NetworkInterface[];
+  /** Returns the name of the interface of the preferred default route through an IPv4 gateway. */
+  defaultInterface(): string | undefined;
 }
 export interface ClosedConnection {
   /** Address of the client. */
@@ -203,7 +208,20 @@ export interface NetworkInterface {
   readonly address: string;
   /** Length of the network prefix, if known. */
   readonly prefixBits?: number;
+  /** Whether this is the loopback interface. */
   readonly internal: boolean;
+  /** Only on Linux. Without it, the interface is up and has a carrier. */
+  readonly link?: Link;
+}
+/** The names of Go. `running` means that the interface has a carrier. */
+export type LinkFlag = "up" | "broadcast" | "loopback" | "pointtopoint" | "multicast" | "running";
+/** The properties of an interface. Unknown ones are 0 or "". */
+export interface Link {
+  readonly index: number;
+  readonly mtu: number;
+  readonly hardwareAddress: string;
+  /** In the order of `LinkFlag`. */
+  readonly flags: readonly LinkFlag[];
 }
 
 export interface DiskEntry {

@@ -6,7 +6,6 @@
  */
 import type { Socket as UdpSocket } from "node:dgram";
 import type { LookupFunction, Server, Socket } from "node:net";
-import { networkInterfaces } from "node:os";
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
 import { bindError, dialError, errnoOf, lookupError, refusedDatagramError } from "../go-errors.ts";
@@ -17,13 +16,13 @@ import type {
   DatagramSocket,
   IpAddress,
   Network,
-  NetworkInterface,
   Receive,
   SocketPath,
   StreamListener,
 } from "../platform.ts";
 import { ConnectionLimit } from "./connection-limit.ts";
 import { resolveHost, type Addresses } from "./host-resolver.ts";
+import { findDefaultInterface, listInterfaces } from "./interfaces.ts";
 import { setSocketAccess } from "./socket-file.ts";
 import { secure, secureAccepted } from "./tls.ts";
 
@@ -53,7 +52,8 @@ export const nodeNetwork: Network = {
   secureAccepted: (stream, { signal, tls }) => secureAccepted(stream, tls, signal),
   exchangeDatagram,
   resolve: (host) => lookUp(host),
-  interfaces,
+  interfaces: listInterfaces,
+  defaultInterface: findDefaultInterface,
 };
 
 async function bindDatagram(
@@ -307,17 +307,6 @@ async function lookUp(
     signal?.throwIfAborted();
     throw lookupError(host, error, dialing);
   }
-}
-
-function interfaces(): readonly NetworkInterface[] {
-  return Object.entries(networkInterfaces()).flatMap(([name, addresses]) =>
-    (addresses ?? []).map(({ address, internal, cidr }) => ({
-      name,
-      address,
-      internal,
-      ...(cidr === null ? {} : { prefixBits: Number(cidr.split("/")[1]) }),
-    })),
-  );
 }
 
 /** Converts an IPv4-mapped IPv6 address (`::ffff:127.0.0.1`), which IPv4 peers of a socket on `::` have. */

@@ -189,6 +189,11 @@ export class SimNetwork implements Network {
     return [...this.#interfaces];
   }
 
+  /** The first interface after loopback has the default route. */
+  defaultInterface(): string | undefined {
+    return this.#interfaces.find(({ internal }) => !internal)?.name;
+  }
+
   addInterface(added: NetworkInterface): void {
     this.#interfaces.push(added);
   }

@@ -240,5 +240,6 @@ function processNetwork(network: Network, life: ProcessLifetime): Network {
     exchangeDatagram: (remote, bytes, options) => network.exchangeDatagram(remote, bytes, options),
     resolve: (host) => network.resolve(host),
     interfaces: () => network.interfaces(),
+    defaultInterface: () => network.defaultInterface(),
   };
 }

@@ -21,7 +21,8 @@ const MODULES = {
   "model/filter": ["model", "go", "errors"],
   hcl: ["model", "go", "errors"],
   acl: ["hcl", "model", "go", "errors"],
-  config: ["hcl", "model", "go", ...BASE],
+  "address-template": ["model/filter", "go", ...BASE],
+  config: ["address-template", "hcl", "model", "go", ...BASE],
   "rpc/wire": ["gossip/serf/wire", "msgpack", "errors"],
   rpc: ["grpc", "rpc/wire", "gossip/serf/wire", "acl", "config", "model", "go", "msgpack", ...BASE],
   tls: ["rpc", "config", "model", "go", ...BASE],
@@ -254,6 +255,7 @@ const MODULES = {
   embed: ["agent", "config", ...BASE],
   "embed/testing": ["embed", "agent", "config", "model", "go", ...BASE],
   cli: [
+    "address-template",
     "agent",
     "agent/watches",
     "server",

@@ -31,6 +31,12 @@ const KINDS = [
     tests: "crashes the json",
   },
   {
+    kind: "templates",
+    inputs: "address templates",
+    file: "src/address-template/expand-address-template.test.ts",
+    tests: "mutated template",
+  },
+  {
     kind: "acl",
     inputs: "ACL rules",
     file: "src/acl/parse-policy.test.ts",

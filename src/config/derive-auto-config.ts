@@ -29,6 +29,7 @@ const JWT_SETTINGS = {
 /** @param environmentToken the variable `CONSUL_INTRO_TOKEN`, which overrides the configured token */
 export function deriveAutoConfig(
   settings: Settings,
+  serverAddresses: readonly string[],
   environmentToken: string,
   warnings: string[],
 ): AutoConfigSettings {
@@ -44,7 +45,7 @@ export function deriveAutoConfig(
     isEnabled,
     introToken,
     introTokenFile,
-    serverAddresses: settings.texts("auto_config.server_addresses"),
+    serverAddresses,
   };
   if (!settings.flag("auto_config.authorization.enabled")) return client;
   const claimAssertions = settings.texts(`${STATIC}.claim_assertions`);

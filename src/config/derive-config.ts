@@ -2,7 +2,8 @@
 import { goQuote, PORT_MAX, SECOND } from "../go/index.ts";
 import type { CheckDefinition, KvReplication, ServiceDefinition } from "../model/index.ts";
 import type { Platform } from "../platform/index.ts";
-import { deriveAddresses, deriveRecursors } from "./addresses.ts";
+import { AddressSettings, type TemplateExpander } from "./address-settings.ts";
+import { deriveAddresses } from "./addresses.ts";
 import { combineErrors } from "./decode.ts";
 import { deriveAcl } from "./derive-acl.ts";
 import { defaultGrpcPorts, deriveTls, wantsGrpcTls } from "./derive-tls.ts";
@@ -32,13 +33,19 @@ export interface DeriveInput {
   readonly settings: Settings;
   readonly devMode: boolean;
   readonly platform: Pick<Platform, "network" | "host">;
+  readonly expandTemplate: TemplateExpander;
 }
 
 /** @throws {RollcallError} `config/invalid`, with all errors found */
-export function deriveConfig({ settings, devMode, platform }: DeriveInput): LoadedConfig {
+export function deriveConfig({
+  settings,
+  devMode,
+  platform,
+  expandTemplate,
+}: DeriveInput): LoadedConfig {
   const findings: Diagnostics = { errors: [], warnings: [] };
-  const interfaces = platform.network.interfaces();
-  const { pools, ...addresses } = deriveAddresses(settings, interfaces, findings.errors);
+  const expand = new AddressSettings(settings, expandTemplate, findings);
+  const { pools, ...addresses } = deriveAddresses(settings, expand, platform.network);
   const acl = deriveAcl(settings, findings.errors);
   const derived: Derived = {
     devMode,
@@ -58,12 +65,12 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
     connect: deriveConnect(settings, findings.warnings),
     autoConfig: deriveAutoConfig(
       settings,
+      expand.list("auto_config.server_addresses"),
       platform.host.env("CONSUL_INTRO_TOKEN") ?? "",
       findings.warnings,
     ),
   };
   const copied = copySettings(settings, findings.errors);
-  putAt(copied, "dns.recursion.recursors", deriveRecursors(settings, interfaces, findings.errors));
   if (settings.number("http_config.max_header_bytes") <= 0)
     putAt(copied, "http.maxHeaderBytes", keyRow("http_config.max_header_bytes")?.default);
   if (
@@ -73,6 +80,8 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
     findings.warnings.push(
       "primary_gateways has no effect without connect.enable_mesh_gateway_wan_federation",
     );
+  putAt(copied, "dns.recursion.recursors", [...new Set(expand.list("recursors"))]);
+  putAt(copied, "gatewayFederation.primaryGateways", expand.list("primary_gateways"));
   const tls = deriveTls(settings, derived.nodeName);
   if (derived.connect.signsClientAgents && !tls.rpc.verifyIncoming) {
     findings.warnings.push(

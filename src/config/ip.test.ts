@@ -1,13 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  cidrContains,
-  isAnyAddress,
-  isForwardable,
-  isIp,
-  isPrivateIpv4,
-  isPublicIpv6,
-  isSpecial,
-} from "./ip.ts";
+import { cidrContains, isAnyAddress, isIp, isPrivateIpv4, isPublicIpv6 } from "./ip.ts";
 
 test.each([
   ["10.0.0.0/8", "10.255.0.1", true],
@@ -76,29 +68,4 @@ test.each([
   ["100::1", true],
 ])("%s is public: %s", (address, expected) => {
   expect(isPublicIpv6(address)).toBe(expected);
-});
-
-// Results of go-sockaddr's filters `rfc 6890` and `flags forwardable` in Consul 1.8.7.
-test.each([
-  ["10.1.1.1", "special", "forwardable"],
-  ["198.18.0.1", "special", "forwardable"],
-  ["192.88.99.1", "special", "forwardable"],
-  ["192.0.2.2", "special", "not forwardable"],
-  ["198.51.100.1", "special", "not forwardable"],
-  ["203.0.113.5", "special", "not forwardable"],
-  ["240.0.0.1", "special", "not forwardable"],
-  ["0.1.2.3", "special", "not forwardable"],
-  ["224.0.0.5", "common", "forwardable"],
-  ["8.8.8.8", "common", "forwardable"],
-  ["fd00::2", "special", "forwardable"],
-  ["2001::1", "special", "forwardable"],
-  ["2001:db8::1", "special", "not forwardable"],
-  ["fe80::1", "special", "not forwardable"],
-  ["fec0::1", "common", "forwardable"],
-  ["2600::1", "common", "forwardable"],
-])("%s is %s and %s", (address, kind, forwarding) => {
-  expect([isSpecial(address), isForwardable(address)]).toEqual([
-    kind === "special",
-    forwarding === "forwardable",
-  ]);
 });

@@ -213,8 +213,11 @@ test.each<[argv: string, message: string]>([
     "-dev -hcl= -hcl x",
     "failed to parse flags-1.hcl: At 1:3: key 'x' expected start of object ('{') or assignment ('=')",
   ],
-  ["-dev -bind=nope", "bind_addr cannot be empty"],
-  ["-dev -bind={{GetPrivateIPx}}", "bind_addr cannot be empty"],
+  ["-dev -bind=nope", "bind_addr cannot be empty: invalid ip address: nope"],
+  [
+    "-dev -bind={{GetPrivateIPx}}",
+    'bind_addr cannot be empty: error parsing "{{GetPrivateIPx}}": unable to parse template "{{GetPrivateIPx}}": function "GetPrivateIPx" not defined',
+  ],
   ["-data-dir=/file.hcl", 'data_dir "/file.hcl" is not a directory'],
 ])("rejects %s: %s", async (argv, message) => {
   const words = argv.split(" ").filter((word) => word !== "");

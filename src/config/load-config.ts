@@ -6,6 +6,7 @@ import { RollcallError, messageOf } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
 import type { CheckDefinition, ServiceDefinition } from "../model/index.ts";
 import type { Disk, Platform } from "../platform/index.ts";
+import { loadTemplateExpander } from "./address-settings.ts";
 import { agentFlags, CONFIG_PATHS } from "./agent-flags.ts";
 import { combineErrors } from "./decode.ts";
 import {
@@ -112,7 +113,8 @@ interface Sources {
 
 async function mergeAndValidate({ fragments, devMode, platform }: Sources): Promise<LoadedConfig> {
   const settings = mergeFragments([...(devMode ? [DEV_DEFAULTS] : []), ...fragments]);
-  const loaded = deriveConfig({ settings, devMode, platform });
+  const expandTemplate = await loadTemplateExpander(settings, platform.network);
+  const loaded = deriveConfig({ settings, devMode, platform, expandTemplate });
   const error =
     findConfigError(loaded.config, settings) ??
     (await findDataDirError(settings, devMode, platform));

@@ -31,6 +31,7 @@ export const NO_TOKENS: TokenSlots = {
 };
 
 const { config: dev } = deriveConfig({
+  expandTemplate: (text) => ({ text }),
   settings: mergeFragments([DEV_DEFAULTS]),
   devMode: true,
   platform: simPlatform({ seed: "config", hostname: "n1" }),

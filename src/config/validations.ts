@@ -8,7 +8,7 @@ import {
   validateUuid,
   validateMetadata,
 } from "../model/index.ts";
-import { isSocket } from "./addresses.ts";
+import { isSocket } from "./address-settings.ts";
 import { parseBackupLocation } from "./backup-location.ts";
 import { parseLogLevel } from "./derive-config.ts";
 import { wantsGrpcTls } from "./derive-tls.ts";

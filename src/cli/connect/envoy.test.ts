@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from "vitest";
 import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
 import { encodeMessage, parseTyped, typed } from "../../connect/xds/messages.ts";
 import { runCli } from "../run-cli.ts";
-import { createTestHost } from "../testkit.ts";
+import { createTestHost, runScripted } from "../testkit.ts";
 import { bootstrap, type BootstrapOptions } from "./envoy-bootstrap.ts";
 
 // Loading takes real time.
@@ -192,4 +192,25 @@ test("gives Envoy the client certificate, also if the HTTP API has no TLS", asyn
   });
   await clock.until(runCli(["connect", "envoy", ...flags], host));
   expect(json).toMatch(/"certificate_chain".*client-cert.*"private_key".*client-key/s);
+});
+
+test("expands templates in the addresses of a gateway", async () => {
+  const { requests, stderr } = await runScripted({
+    args: [
+      ..."connect envoy -gateway=mesh -register -bootstrap".split(" "),
+      '-address={{ GetInterfaceIP "eth0" }}:443',
+      "-wan-address={{ GetPublicIP }}",
+      "-bind-address=lan={{ GetPrivateIP }}",
+    ],
+  });
+  const registration = requests.find(({ request }) => request.includes("/service/register"));
+  const { TaggedAddresses, Proxy } = JSON.parse(registration?.body ?? "{}") as Record<
+    string,
+    unknown
+  >;
+  expect(TaggedAddresses).toEqual({ lan: { Address: "10.0.0.5", Port: 443 } });
+  expect(Proxy).toMatchObject({
+    Config: { envoy_gateway_bind_addresses: { lan: { Address: "10.0.0.5", Port: 8443 } } },
+  });
+  expect(stderr).toContain("Warning: {{ GetPublicIP }} found no address");
 });

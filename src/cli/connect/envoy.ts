@@ -16,7 +16,7 @@ import {
 } from "../command.ts";
 import { flag } from "../flags.ts";
 import { bootstrap, type BootstrapOptions, type MetricsTls } from "./envoy-bootstrap.ts";
-import { GATEWAYS, registerGateway } from "./gateway-registration.ts";
+import { GATEWAYS, parseGatewayAddress, registerGateway } from "./gateway-registration.ts";
 import { findGrpcAddress, resolveAddress } from "./grpc-address.ts";
 import { readProxySelection } from "./proxy-selection.ts";
 
@@ -290,7 +290,7 @@ async function bootstrapOptions(
 ): Promise<BootstrapOptions> {
   const { flags, platform } = context;
   const { headers } = await readApiConfig(context);
-  const ready = readyAddress(context);
+  const ready = await readyAddress(context);
   return {
     proxyId: ID,
     nodeName: flags.text("node-name"),
@@ -335,9 +335,12 @@ async function readDatacenter(api: ApiClient): Promise<string> {
 }
 
 /** Returns "" if Envoy serves no `/ready`. An ingress gateway always does: its health check needs a listener. */
-function readyAddress({ flags }: CommandContext): string {
-  if (flags.text("gateway") === "ingress" && flags.text("address") !== "")
-    return flags.text("address");
+async function readyAddress(context: CommandContext): Promise<string> {
+  const { flags } = context;
+  if (flags.text("gateway") === "ingress" && flags.text("address") !== "") {
+    const { Address, Port } = await parseGatewayAddress(context, flags.text("address"));
+    return hostPort({ host: Address || "127.0.0.1", port: Port });
+  }
   const host = flags.text("envoy-ready-bind-address");
   const port = flags.int("envoy-ready-bind-port");
   if ((host === "") !== (port === 0)) {

@@ -1,6 +1,8 @@
 /** Registers a gateway with the agent, for `rollcall connect envoy -gateway=… -register`. */
-import { splitHostPort } from "../../go/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { ipVersion, splitHostPort } from "../../go/index.ts";
 import { WAN_FEDERATION_KEY } from "../../model/index.ts";
+import { hostPort } from "../../platform/index.ts";
 import type { ApiClient } from "../api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import { readProxySelection } from "./proxy-selection.ts";
@@ -29,17 +31,15 @@ export async function registerGateway(
   const { flags, platform } = context;
   const name = flags.text("service") || kind;
   const id = readProxySelection(context).proxyId || name;
-  const lan = parseAddress(flags.text("address"), DEFAULT_PORT);
-  const wan = flags.text("wan-address");
-  const bound = flags.list("bind-address").map((given) => {
-    const [, label = "", address = ""] = /^([^=]+)=(.+)$/.exec(given) ?? [];
+  const lan = await parseGatewayAddress(context, flags.text("address"));
+  const wan = await parseGatewayAddress(context, flags.text("wan-address"));
+  const bound: (readonly [string, ServiceAddress])[] = [];
+  for (const given of flags.list("bind-address")) {
+    const [, label = "", address = ""] = /^([^=]+)=(.+)$/s.exec(given) ?? [];
     if (label === "") throw new Failure(`Invalid -bind-address ${given}: expected name=host:port`);
-    return [label, parseAddress(address, 0)] as const;
-  });
-  const tagged = {
-    ...(lan.Address !== "" && { lan }),
-    ...(wan !== "" && { wan: parseAddress(wan, DEFAULT_PORT) }),
-  };
+    bound.push([label, await parseGatewayAddress(context, address)]);
+  }
+  const tagged = { ...(lan.Address !== "" && { lan }), ...(wan.Address !== "" && { wan }) };
   const isOwn = (given: ServiceAddress | undefined): boolean =>
     platform.network.interfaces().some(({ address }) => address === given?.Address);
   const binding =
@@ -62,7 +62,7 @@ export async function registerGateway(
         ? undefined
         : {
             Name: `${kind} listening`,
-            TCP: `${host}:${lan.Port}`,
+            TCP: hostPort({ host, port: lan.Port }),
             Interval: "10s",
             DeregisterCriticalServiceAfter:
               flags.text("deregister-after-critical") || DEREGISTER_AFTER,
@@ -73,9 +73,28 @@ export async function registerGateway(
   return id;
 }
 
-function parseAddress(given: string, defaultPort: number): ServiceAddress {
-  if (given === "") return { Address: "", Port: defaultPort };
-  const parsed = splitHostPort(given.includes(":") ? given : `${given}:${defaultPort}`);
+/** Parses `host:port`, where each part is optional, after expanding its address templates. @throws {Failure} */
+export async function parseGatewayAddress(
+  context: CommandContext,
+  given: string,
+): Promise<ServiceAddress> {
+  const text = given.includes("{{") ? await expandTemplate(context, given) : given;
+  if (!text.includes(":") || ipVersion(text) !== 0) return { Address: text, Port: DEFAULT_PORT };
+  const parsed = splitHostPort(text);
   if (typeof parsed === "string") throw new Failure(`Invalid address ${given}: ${parsed}`);
-  return { Address: parsed.host, Port: Number(parsed.port) };
+  return { Address: parsed.host, Port: Number(parsed.port || DEFAULT_PORT) };
+}
+
+async function expandTemplate(
+  { platform, stderr }: CommandContext,
+  given: string,
+): Promise<string> {
+  const { expandAddressTemplate } = await import("../../address-template/index.ts");
+  try {
+    const { text, warning } = expandAddressTemplate(given, platform.network);
+    if (warning !== undefined) stderr(`Warning: ${warning}\n`);
+    return text;
+  } catch (error) {
+    throw new Failure(`Invalid address: ${messageOf(error)}`);
+  }
 }

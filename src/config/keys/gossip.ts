@@ -23,7 +23,7 @@ export const GOSSIP_KEYS: readonly KeyRow[] = [
   copied("retry_max_wan", "int", 0, "gossip.wan.retryMax",
     "Maximum number of attempts to join other datacenters. 0: no limit.",
     { debugName: "RetryJoinMaxAttemptsWAN" }),
-  copied("primary_gateways", "texts", [], "gatewayFederation.primaryGateways",
+  derived("primary_gateways", "texts", [],
     "Mesh gateways of the primary datacenter, as `host:port` or with `provider=`, through which a secondary one joins it.",
     { debugName: "PrimaryGateways" }),
   copied("primary_gateways_interval", "duration", "30s", "gatewayFederation.discoveryIntervalMs",

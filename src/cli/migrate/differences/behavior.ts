@@ -293,6 +293,21 @@ export const AGENTS: Rows = {
     reason: "It must predict the start",
     detectedBy: "config-errors",
   },
+  "empty-template": {
+    subject: "A template in `addresses` that finds no address",
+    consul: "listens on all addresses of `client_addr`",
+    rollcall: "warns, and listens only on the loopback addresses of `client_addr`",
+    reason: "The template is meant to exclude other networks",
+    detectedBy: "config-warnings",
+  },
+  "address-templates": {
+    subject: "Address templates",
+    consul: "read the interfaces from the kernel, and the default route from `ip`",
+    rollcall:
+      "select the same addresses, except in [a few cases](addresses.md#differences-from-consul)",
+    reason: "Node has no access to netlink",
+    noDetector: "It depends on the interfaces of each machine",
+  },
   "rpc-connections": {
     subject: "RPC connections of an agent to one server",
     consul: "1",

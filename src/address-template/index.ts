@@ -1,0 +1,1 @@
+export { expandAddressTemplate } from "./expand-address-template.ts";

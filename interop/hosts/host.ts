@@ -102,7 +102,11 @@ export class Host implements AsyncDisposable {
       (output) => output === "ready\n",
     );
     const host = new Host(directory, keeper);
-    await host.ip("link set lo up", ...HOSTS[name]);
+    // The kernel would assign other indexes if it had modules for tunnels, and random hardware addresses.
+    const commands = HOSTS[name].map((command, i) =>
+      command.replace(/^link add \S+/, `$& index ${100 + i} address 02:00:00:00:00:${10 + i}`),
+    );
+    await host.ip("link set lo up", ...commands);
     return host;
   }
 

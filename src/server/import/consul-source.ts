@@ -1,7 +1,7 @@
 /** The Raft state in the directory of a Consul server: the newest snapshot, the entries after it, term and vote. Changes nothing. */
 import { join } from "node:path";
 import { RollcallError } from "../../errors/index.ts";
-import { noLogger, overlayDisk, type Platform } from "../../platform/index.ts";
+import { noLogger, overlayDisk, type Logger, type Platform } from "../../platform/index.ts";
 import { openSnapshotStore, type Entry, type Position } from "../../raft/index.ts";
 import type { HardState } from "../../raft/wal/index.ts";
 import { BOLT_NAME, isConsulWalFile, listNames } from "../consul-data-dir.ts";
@@ -33,10 +33,17 @@ export interface ConsulSource extends AsyncDisposable {
   entries(from?: number): AsyncGenerator<Entry, void>;
 }
 
-/** @throws {RollcallError} `wire/malformed`, `config/invalid`, `disk/failed` */
-export async function openConsulSource(machine: Machine, raftDir: string): Promise<ConsulSource> {
+/**
+ * @param logger gets a warning for each part of the files that is left out
+ * @throws {RollcallError} `wire/malformed`, `config/invalid`, `disk/failed`
+ */
+export async function openConsulSource(
+  machine: Machine,
+  raftDir: string,
+  logger: Logger = noLogger,
+): Promise<ConsulSource> {
   const snapshot = await findNewestSnapshot(machine, raftDir);
-  const { log, path } = await openLog(machine, raftDir);
+  const { log, path } = await openLog(machine, raftDir, logger);
   const { hardState, transactionId } = log;
   const start = snapshot ?? { index: 0, term: 0 };
   async function* entries(from = start.index + 1): AsyncGenerator<Entry, void> {
@@ -46,6 +53,7 @@ export async function openConsulSource(machine: Machine, raftDir: string): Promi
       const { index, term } = entry;
       // A snapshot from a later leader has replaced this branch of the log, and Consul has not deleted it.
       if (last.index === start.index && term < start.term) {
+        if (!hasObsolete) logger.warn("ignoring entries that the snapshot has replaced", { index });
         hasObsolete = true;
         continue;
       }
@@ -71,14 +79,15 @@ export async function openConsulSource(machine: Machine, raftDir: string): Promi
 async function openLog(
   { disk }: Machine,
   raftDir: string,
+  logger: Logger,
 ): Promise<{ readonly log: ConsulLog; readonly path: string }> {
   const boltPath = join(raftDir, BOLT_NAME);
   const walPath = join(raftDir, "wal");
   if (!(await listNames(disk, raftDir)).includes(BOLT_NAME)) {
-    return { log: await openWalLog(disk, walPath), path: walPath };
+    return { log: await openWalLog(disk, walPath, logger), path: walPath };
   }
   if ((await listNames(disk, walPath)).some(isConsulWalFile)) {
-    await using wal = await openWalLog(disk, walPath);
+    await using wal = await openWalLog(disk, walPath, logger);
     await using bolt = await openBoltLog(disk, boltPath);
     if (wal.hardState.term > bolt.hardState.term) {
       throw new RollcallError(
@@ -86,6 +95,9 @@ async function openLog(
         `it has two logs. Consul would use ${boltPath}, but ${walPath} has a later term. Move the obsolete one away`,
       );
     }
+    logger.warn("ignoring the write-ahead log, as Consul does if raft.db exists", {
+      path: walPath,
+    });
   }
   return { log: await openBoltLog(disk, boltPath), path: boltPath };
 }

@@ -273,6 +273,20 @@ test.each<[string, string, Files]>([
   expect(lines).toContainEqual(expect.stringContaining("cannot tell whether a Consul"));
 });
 
+test.each<[string, Files, readonly string[]]>([
+  ["a complete log", WAL, []],
+  ["a torn write", inTail((bytes) => bytes.fill(0, LAST_END - 8)), ["did not complete"]],
+  ["replaced entries", { ...SNAPSHOT, ...boltFiles(entriesOf(1, 30, 1)) }, ["has replaced"]],
+  ["two logs", { ...WAL, ...boltFiles(LOG) }, ["raft.db exists"]],
+])("warns once about what it leaves out of %s", async (_, files, texts) => {
+  const platform = await machineWith(files);
+  const lines: string[] = [];
+  await platform.clock.until(runImport(platform, recordingLogger(lines)));
+  expect(lines.filter((line) => line.startsWith("ignoring"))).toEqual(
+    texts.map((text): unknown => expect.stringContaining(text)),
+  );
+});
+
 test("logs its progress every few seconds", async () => {
   const entries = [entryAt(1), entryAt(2, 2, 500_000), entryAt(3, 2, 600_000)];
   const platform = await machineWith({ ...(await snapshotFiles(1, 1)), ...boltFiles(entries) });

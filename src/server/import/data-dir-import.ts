@@ -91,7 +91,7 @@ export class DataDirImport {
           'cannot tell whether a Consul in another container uses the directory: the program "flock" is missing or has failed',
         );
       }
-      await using source = await openConsulSource(this.#platform, this.#directory);
+      await using source = await openConsulSource(this.#platform, this.#directory, this.#logger);
       return await this.#checkSource(source);
     } catch (error) {
       throw this.#refusal(error);

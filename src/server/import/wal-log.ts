@@ -10,7 +10,7 @@
  * Consul acknowledges entries after it has synced their batch. So only the last batch of the last segment may be incomplete.
  */
 import { join } from "node:path";
-import type { Disk, DiskFile } from "../../platform/index.ts";
+import type { Disk, DiskFile, Logger } from "../../platform/index.ts";
 import type { Entry, Index } from "../../raft/index.ts";
 import { crc32c } from "../../raft/wal/index.ts";
 import type { LogEntry } from "../../raft/wire/index.ts";
@@ -51,7 +51,7 @@ interface SegmentInfo {
 }
 
 /** @throws {RollcallError} `wire/malformed`, `disk/failed` */
-export function openWalLog(disk: Disk, directory: string): Promise<ConsulLog> {
+export function openWalLog(disk: Disk, directory: string, logger: Logger): Promise<ConsulLog> {
   const path = join(directory, WAL_META_NAME);
   return BoltFile.open(disk, path, async (bolt) => {
     const stable = await bolt.values("stable");
@@ -64,7 +64,11 @@ export function openWalLog(disk: Disk, directory: string): Promise<ConsulLog> {
         for (const info of segments) {
           if (isSealed(info) && info.MaxIndex < from) continue;
           const name = `${String(info.BaseIndex).padStart(20, "0")}-${info.ID.toString(16).padStart(16, "0")}.wal`;
-          yield* readSegment(disk, join(directory, name), info, Math.max(from, info.MinIndex));
+          yield* readSegment(
+            { disk, logger, path: join(directory, name) },
+            info,
+            Math.max(from, info.MinIndex),
+          );
         }
       },
       [Symbol.asyncDispose]: () => bolt[Symbol.asyncDispose](),
@@ -94,8 +98,7 @@ function parseSegments(json: Buffer | undefined): readonly SegmentInfo[] | undef
 }
 
 async function* readSegment(
-  disk: Disk,
-  path: string,
+  { disk, logger, path }: Readonly<{ disk: Disk; logger: Logger; path: string }>,
   info: SegmentInfo,
   from: Index,
 ): AsyncGenerator<Entry, void> {
@@ -109,8 +112,12 @@ async function* readSegment(
     const batch = await reader.readBatch(start);
     if (batch.kind !== "committed") {
       const isTorn = batch.kind === "incomplete" && !isSealed(info);
-      if (isTorn && !(await reader.hasLaterBatch(start, batch.at))) return;
-      throw damaged(path, `entry ${index} is unreadable`);
+      if (!isTorn || (await reader.hasLaterBatch(start, batch.at))) {
+        throw damaged(path, `entry ${index} is unreadable`);
+      }
+      const hasData = (await reader.read(start, SECTOR_BYTES)).some(Boolean);
+      if (hasData) logger.warn("ignoring a write that Consul did not complete", { path, index });
+      return;
     }
     if (start === 0 && !isHeaderOf(info, await reader.read(0, HEADER_BYTES))) {
       throw damaged(path, "it has the header of another segment");

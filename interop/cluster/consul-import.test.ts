@@ -3,10 +3,6 @@ import { closeSync, ftruncateSync, mkdirSync, openSync, readdirSync } from "node
 import { readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import type { Entry } from "../../src/raft/index.ts";
-import { kvs } from "../../src/server/endpoints/testkit.ts";
-import { entryAt, SERVER_ID, writeBoltLog } from "../../src/server/import/testkit.ts";
-import { encodeCommand } from "../../src/server/state/index.ts";
 import {
   AgentProcess,
   createDirectory,
@@ -88,14 +84,9 @@ const GIB = 1024 ** 3;
 const MB = 1_000_000;
 const HOUR_MS = 3_600_000;
 
-/** Yields writes to 100 keys, so that the state stays small, and then one to the key `last`. */
-function* writes(count: number, valueBytes: number): Generator<Entry> {
-  yield entryAt(1);
-  const Value = Buffer.alloc(valueBytes, "value");
-  for (let index = 2; index <= count + 2; index += 1) {
-    const key = index === count + 2 ? "last" : `k/${index % 100}`;
-    yield { index, term: 2, type: "command", data: encodeCommand(kvs("set", key, { Value })) };
-  }
+function readPeakMb({ program }: AgentProcess): number {
+  const status = readFileSync(`/proc/${program.child.pid}/status`, "utf8");
+  return Math.round((1024 * Number(/VmHWM:\s*(\d+)/.exec(status)?.[1])) / MB);
 }
 
 test.for([
@@ -106,6 +97,9 @@ test.for([
   "a raft.db of 1 GB with %s needs at most 200 MB more memory than the next start",
   { tags: ["long", "linux"], timeout: HOUR_MS },
   async ([name, count, valueBytes, freePages], { annotate }) => {
+    // Loads the code of servers, which the other tests do not need.
+    const { manyWrites, SERVER_ID, writeBoltLog } =
+      await import("../../src/server/import/testkit.ts");
     const dataDirectory = createDirectory();
     const path = join(dataDirectory, "raft", "raft.db");
     writeFileSync(join(dataDirectory, "node-id"), SERVER_ID);
@@ -113,7 +107,7 @@ test.for([
     const file = openSync(path, "w");
     const write = (offset: number, bytes: Uint8Array): void =>
       void writeSync(file, bytes, 0, bytes.length, offset);
-    ftruncateSync(file, writeBoltLog(write, writes(count, valueBytes), { freePages }));
+    ftruncateSync(file, writeBoltLog(write, manyWrites(count, valueBytes), { freePages }));
     closeSync(file);
     expect(statSync(path).size).toBeGreaterThan(1000 * MB);
 
@@ -122,15 +116,19 @@ test.for([
     await using server = new AgentProcess("server", { dataDirectory, flags });
     const measurePeak = async (): Promise<number> => {
       await readKey(server, "last", HOUR_MS);
-      const status = readFileSync(`/proc/${server.program.child.pid}/status`, "utf8");
+      const peakMb = readPeakMb(server);
       await server.kill("SIGKILL");
-      return Math.round((1024 * Number(/VmHWM:\s*(\d+)/.exec(status)?.[1])) / MB);
+      return peakMb;
     };
+    const isImported = async () => server.output.includes("imported the data of Consul");
+    await eventually("the import ends", isImported, Boolean, HOUR_MS);
+    const duringImport = readPeakMb(server);
     const withImport = await measurePeak();
-    expect(server.output).toContain("imported the data of Consul");
     server.start();
     const without = await measurePeak();
-    await annotate(`${name}: ${withImport} MB with the import, ${without} MB without`);
+    await annotate(
+      `${name}: ${duringImport} MB during the import, ${withImport} MB after it, ${without} MB at the next start`,
+    );
     expect(withImport - without).toBeLessThanOrEqual(200);
   },
 );

@@ -269,6 +269,8 @@ export class DataDirImport {
   }
 
   async #linkBackup(): Promise<void> {
+    // The files have secrets, and the mode of Consul's directories may be all that protects them.
+    await this.#disk.makeDirectory(this.#path(NEW_BACKUP_NAME), { mode: 0o700 });
     for (const name of await this.#listConsulFiles()) {
       const link = this.#path(NEW_BACKUP_NAME, name);
       await this.#disk.makeDirectory(dirname(link));

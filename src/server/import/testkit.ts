@@ -99,6 +99,16 @@ export function entryAt(index: number, term = 2, valueBytes = 100): Entry {
 export const entriesOf = (from: number, through: number, term = 2): Entry[] =>
   Array.from({ length: through - from + 1 }, (_, at) => entryAt(from + at, term));
 
+/** Yields writes to 100 keys, so that the state stays small, and then one to the key `last`. */
+export function* manyWrites(count: number, valueBytes: number): Generator<Entry> {
+  yield entryAt(1);
+  const Value = Buffer.alloc(valueBytes, "value");
+  for (let index = 2; index <= count + 2; index += 1) {
+    const key = index === count + 2 ? "last" : `k/${index % 100}`;
+    yield { index, term: 2, type: "command", data: encodeCommand(kvs("set", key, { Value })) };
+  }
+}
+
 /** Returns a snapshot of an empty state. @param records appended to the state */
 export async function snapshotFiles(
   index: number,

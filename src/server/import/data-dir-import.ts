@@ -9,19 +9,19 @@
  *
  * After a crash before step 4, Consul can still start, and the import starts again. After it, Consul cannot, and step 5 is repeated.
  */
-import { createHash } from "node:crypto";
 import { dirname, join } from "node:path";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
   DISK_DEADLINE_MS,
   hostPort,
   withoutDiskDeadlines,
+  type Clock,
   type Disk,
   type Logger,
   type Platform,
 } from "../../platform/index.ts";
-import { configurationOf, toWalEntry, type Entry } from "../../raft/index.ts";
-import { openWal, type HardState, type Wal, type WalEntry } from "../../raft/wal/index.ts";
+import { toWalEntry } from "../../raft/index.ts";
+import { openWal, type Wal, type WalEntry } from "../../raft/wal/index.ts";
 import {
   BACKUP_NAME,
   BOLT_NAME,
@@ -32,35 +32,20 @@ import {
   writeImportRecord,
   type ImportOptions,
 } from "../consul-data-dir.ts";
-import { ChunkCollector, decodeCommand, decodeSnapshot, isChunk } from "../state/index.ts";
-import { damaged } from "./consul-log.ts";
-import { isSnapshotName, openConsulSource, type ConsulSource } from "./consul-source.ts";
+import { checkSource, EntryDigest, type CheckedSource } from "./check-source.ts";
+import { isSnapshotName, openConsulSource } from "./consul-source.ts";
+import { ImportProgress, sizeOfEntry } from "./import-progress.ts";
 
 const NEW_WAL_NAME = "wal.tmp";
 const NEW_BACKUP_NAME = `${BACKUP_NAME}.tmp`;
 const MIB = 1024 * 1024;
 const BATCH_BYTES = MIB;
-/** More than an entry needs in the log besides its bytes. */
-const ENTRY_OVERHEAD_BYTES = 64;
 /** For the last segment of the log, and the first writes of the server. */
 const RESERVE_BYTES = 32 * MIB;
-const PROGRESS_INTERVAL_MS = 5000;
 
 const REPLACE_ADVICE =
   'If other servers have a quorum, remove this one with "consul force-leave NODE", move the directory away, and start again: ' +
   "they send it all data. Otherwise try whether Consul still starts and can save a snapshot, or restore a backup";
-const UNKNOWN_ADVICE =
-  'A later version or Consul Enterprise may have written it: start Consul again, and run "rollcall migrate check". ' +
-  `The file can also be damaged. ${REPLACE_ADVICE}`;
-
-/** The result of step 1. */
-interface Checked {
-  readonly transactionId: bigint;
-  readonly hardState: HardState;
-  readonly lastIndex: number;
-  /** Of the entries. */
-  readonly digest: string;
-}
 
 export class DataDirImport {
   readonly #options: ImportOptions;
@@ -68,7 +53,7 @@ export class DataDirImport {
   readonly #disk: Disk;
   readonly #logger: Logger;
   readonly #directory: string;
-  #reportedAtMs: number;
+  readonly #progress: ImportProgress;
 
   constructor(options: ImportOptions) {
     this.#options = options;
@@ -77,11 +62,11 @@ export class DataDirImport {
     this.#disk = this.#platform.disk;
     this.#logger = options.logger.named("import");
     this.#directory = join(options.config.dataDir, "raft");
-    this.#reportedAtMs = options.platform.clock.now();
+    this.#progress = new ImportProgress(options.platform, this.#logger);
   }
 
   /** Step 1. @throws {RollcallError} `config/invalid` */
-  async check(): Promise<Checked> {
+  async check(): Promise<CheckedSource> {
     this.#logger.info("checking the data of Consul", { directory: this.#directory });
     try {
       await this.#requireOnlyConsulFiles();
@@ -92,7 +77,9 @@ export class DataDirImport {
         );
       }
       await using source = await openConsulSource(this.#platform, this.#directory, this.#logger);
-      return await this.#checkSource(source);
+      const checked = await checkSource(source, { progress: this.#progress });
+      await this.#requireSpace(checked.sizeBytes + RESERVE_BYTES);
+      return checked;
     } catch (error) {
       throw this.#refusal(error);
     }
@@ -104,7 +91,7 @@ export class DataDirImport {
    * @returns the last imported index
    * @throws {RollcallError} `config/invalid` before the commit, `disk/failed` from then on
    */
-  async run(checked: Checked | undefined): Promise<number> {
+  async run(checked: CheckedSource | undefined): Promise<number> {
     // Another process can have held the lock since the check.
     const found = await findConsulData(this.#disk, this.#directory);
     if (typeof found === "object") return await this.#complete(found.lastIndex);
@@ -161,78 +148,20 @@ export class DataDirImport {
     return isCertain;
   }
 
-  async #checkSource(source: ConsulSource): Promise<Checked> {
-    const { snapshot, transactionId, hardState } = source;
-    const chunks = await this.#checkSnapshot(source);
-    // The start decodes the snapshot again, and must not need the memory for two states.
-    if (snapshot !== undefined) this.#platform.host.collectGarbage();
-    const digest = new EntryDigest();
-    let lastIndex = snapshot?.index ?? 0;
-    let neededBytes = RESERVE_BYTES;
-    for await (const entry of source.entries()) {
-      try {
-        decodeEntry(entry, chunks);
-      } catch (error) {
-        throw undecodable(`entry ${entry.index} of ${source.path}`, error);
-      }
-      const stored = toWalEntry(entry);
-      digest.add(stored);
-      neededBytes += stored.bytes.length + ENTRY_OVERHEAD_BYTES;
-      lastIndex = entry.index;
-      this.#reportProgress("checking the log", { index: lastIndex });
-    }
-    // The files of an interrupted import count as used here, and are deleted before the next one.
-    const isRepeated = (await this.#list("")).includes(NEW_WAL_NAME);
+  async #requireSpace(neededBytes: number): Promise<void> {
+    // The files of an interrupted import use the space that the next one gets.
+    if ((await this.#list("")).includes(NEW_WAL_NAME)) return;
     const freeBytes = await this.#disk.freeBytes(this.#directory);
-    if (freeBytes < neededBytes && !isRepeated) {
-      const [needed, free] = [Math.ceil(neededBytes / MIB), Math.floor(freeBytes / MIB)];
-      throw invalid(
-        `the import needs ${needed} MiB, and the disk has ${free} MiB. Free some space`,
-      );
-    }
-    return { transactionId, hardState, lastIndex, digest: digest.finish() };
-  }
-
-  /** @returns the chunks of the commands that later entries complete */
-  async #checkSnapshot({ snapshot }: ConsulSource): Promise<ChunkCollector> {
-    const chunks = new ChunkCollector();
-    if (snapshot === undefined) return chunks;
-    const { path, sizeBytes } = snapshot;
-    const report = (bytes: number): void =>
-      this.#reportProgress("checking the snapshot", { bytes, total_bytes: sizeBytes });
-    async function* read(slices: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
-      let bytes = 0;
-      for await (const slice of slices) {
-        report((bytes += slice.length));
-        yield slice;
-      }
-    }
-    try {
-      // First the checksum, so that damage is not taken for an unknown record.
-      for await (const _ of read(snapshot.read()));
-    } catch (error) {
-      if (error instanceof Error && error.cause !== undefined) throw error;
-      throw damaged(path, "state.bin does not match its checksum");
-    }
-    try {
-      chunks.restore((await decodeSnapshot(read(snapshot.read()))).chunks);
-      return chunks;
-    } catch (error) {
-      throw undecodable(`a record of ${path}`, error);
-    }
+    if (freeBytes >= neededBytes) return;
+    const [needed, free] = [Math.ceil(neededBytes / MIB), Math.floor(freeBytes / MIB)];
+    throw invalid(`the import needs ${needed} MiB, and the disk has ${free} MiB. Free some space`);
   }
 
   async #writeWal(): Promise<void> {
     const { clock } = this.#platform;
     await using source = await openConsulSource(this.#platform, this.#directory);
     await using wal = await this.#openNewWal();
-    // The log repeats failed writes until it is closed.
-    let deadline: Disposable | undefined;
-    using _subscription = wal.subscribe((state) => {
-      if (state === "ok") deadline?.[Symbol.dispose]();
-      const close = (): void => void wal[Symbol.asyncDispose]();
-      deadline = state === "ok" ? undefined : (deadline ?? clock.after(DISK_DEADLINE_MS, close));
-    });
+    using _deadline = closeAfterOutage(wal, clock);
     await wal.saveHardState(source.hardState);
     if (source.snapshot !== undefined)
       await wal.resetTo(source.snapshot.index, source.snapshot.term);
@@ -241,24 +170,26 @@ export class DataDirImport {
     for await (const entry of source.entries()) {
       const stored = toWalEntry(entry);
       batch.push(stored);
-      batchBytes += stored.bytes.length + ENTRY_OVERHEAD_BYTES;
+      batchBytes += sizeOfEntry(stored);
+      this.#progress.reportEntry("writing the log", stored);
       if (batchBytes < BATCH_BYTES) continue;
       await wal.append(batch);
       [batch, batchBytes] = [[], 0];
-      this.#reportProgress("writing the log", { index: entry.index });
     }
     await wal.append(batch);
   }
 
   /** Opens the new log as a start does. */
-  async #verifyWal({ hardState, lastIndex, digest }: Checked): Promise<void> {
+  async #verifyWal({ hardState, lastIndex, digest }: CheckedSource): Promise<void> {
     await using wal = await this.#openNewWal();
     const read = new EntryDigest();
     for (let next = wal.firstIndex; next <= wal.lastIndex;) {
       const entries = await wal.read(next, wal.lastIndex, BATCH_BYTES);
-      for (const entry of entries) read.add(entry);
+      for (const entry of entries) {
+        read.add(entry);
+        this.#progress.reportEntry("verifying the log", entry);
+      }
       next += entries.length;
-      this.#reportProgress("verifying the log", { index: next - 1 });
     }
     const isSameVote =
       wal.hardState.term === hardState.term && wal.hardState.vote === hardState.vote;
@@ -279,7 +210,7 @@ export class DataDirImport {
   }
 
   /** Finds a Consul that has started or written since the check. */
-  async #requireUnchanged({ transactionId, lastIndex }: Checked): Promise<void> {
+  async #requireUnchanged({ transactionId, lastIndex }: CheckedSource): Promise<void> {
     await using source = await openConsulSource(this.#platform, this.#directory);
     if (source.transactionId !== transactionId) throw changedError();
     for await (const _ of source.entries(lastIndex + 1)) throw changedError();
@@ -345,13 +276,6 @@ export class DataDirImport {
     return openWal({ ...this.#platform, logger: this.#logger, directory });
   }
 
-  #reportProgress(message: string, fields: Readonly<Record<string, number>>): void {
-    const nowMs = this.#platform.clock.now();
-    if (nowMs - this.#reportedAtMs < PROGRESS_INTERVAL_MS) return;
-    this.#reportedAtMs = nowMs;
-    this.#logger.info(message, fields);
-  }
-
   #refusal(error: unknown): unknown {
     if (!(error instanceof RollcallError)) return error;
     const advice = error.code === "wire/malformed" ? `. ${REPLACE_ADVICE}` : "";
@@ -368,33 +292,17 @@ export class DataDirImport {
   }
 }
 
-/** A server would skip an entry that it cannot decode, and so lose a write. @throws {RollcallError} `wire/malformed` */
-function decodeEntry(entry: Entry, chunks: ChunkCollector): void {
-  const { type, term, data, extensions } = entry;
-  configurationOf(entry);
-  if (type !== "command") return;
-  const command = isChunk(extensions) ? chunks.add({ term, data, extensions }) : data;
-  if (command !== undefined) decodeCommand(command);
-}
-
-class EntryDigest {
-  readonly #hash = createHash("sha256");
-
-  add({ index, term, bytes }: WalEntry): void {
-    this.#hash.update(`${index} ${term} ${bytes.length} `).update(bytes);
-  }
-
-  finish(): string {
-    return this.#hash.digest("hex");
-  }
+/** The log repeats failed writes until it is closed. Then they fail with their cause. */
+function closeAfterOutage(wal: Wal, clock: Clock): Disposable {
+  let timer: Disposable | undefined;
+  const close = (): void => void wal[Symbol.asyncDispose]();
+  return wal.subscribe((state) => {
+    if (state === "ok") timer?.[Symbol.dispose]();
+    timer = state === "ok" ? undefined : (timer ?? clock.after(DISK_DEADLINE_MS, close));
+  });
 }
 
 const invalid = (text: string): RollcallError => new RollcallError("config/invalid", text);
 
 const changedError = (): RollcallError =>
   invalid("its files have changed during the import. Stop Consul first");
-
-function undecodable(subject: string, error: unknown): unknown {
-  if (!(error instanceof RollcallError) || error.code !== "wire/malformed") return error;
-  return invalid(`${subject} cannot be decoded: ${error.message}. ${UNKNOWN_ADVICE}`);
-}

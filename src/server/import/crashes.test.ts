@@ -95,19 +95,17 @@ describe.each(STORES)("the import of %s loses nothing", (_, files) => {
     let count = 0;
     while (await checkCrashes(files, [count])) count += 1;
     expect(count).toBeGreaterThan(80);
+    // Some second crashes, most of them after a first one near the commit.
+    for (let first = count - 1; first > 0; first -= first > count - 30 ? 1 : 7) {
+      await checkCrashes(files, [first, (first * 7) % (count - first + 10)]);
+    }
   });
 
-  /** @param step between the operations of the second crash */
-  async function checkPairs(step: number): Promise<void> {
+  test("after each pair of crashes", { tags: ["long"], timeout: 3_600_000 }, async () => {
     let count = 0;
     for (let first = 0; await crashAt(await machineWith(files), first); first += 1) {
-      for (let second = first % step; await checkCrashes(files, [first, second]); second += step) {
-        count += 1;
-      }
+      for (let second = 0; await checkCrashes(files, [first, second]); second += 1) count += 1;
     }
-    expect(count).toBeGreaterThan(6400 / step);
-  }
-
-  test("after a second crash during the repetition", { tags: ["slow"] }, () => checkPairs(61));
-  test("after each pair of crashes", { tags: ["long"], timeout: 3_600_000 }, () => checkPairs(1));
+    expect(count).toBeGreaterThan(6400);
+  });
 });

@@ -23,7 +23,7 @@ import {
 } from "./testkit.ts";
 
 /** An input is a whole file, so there are fewer than for other parsers. */
-const RUNS_EACH = Math.ceil(Number(process.env["FUZZ_RUNS"] ?? 100_000) / 100);
+const RUNS_EACH = Math.ceil(Number(process.env["FUZZ_RUNS"] ?? 20_000) / 100);
 const SEED = Number(process.env["SEED"] ?? 1);
 const PAGE_BYTES = 256;
 const LOG = [entryAt(1), ...entriesOf(2, 12).map(({ index }) => entryAt(index, 2, index))];

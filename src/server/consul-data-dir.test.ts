@@ -14,6 +14,7 @@ import {
   machineWith,
   readRecording,
   SERVER_ID,
+  snapshotFiles,
 } from "./import/testkit.ts";
 import { encodeCommand, splitCommand } from "./state/index.ts";
 
@@ -99,6 +100,18 @@ test("keeps no versions of the values that were replaced or deleted under Consul
   await using restarted = await startServer(platform);
   expect(await restarted.get("/v1/kv/a?versions")).toMatchObject(versionsOf("new", "current"));
   expect(await restarted.get("/v1/kv/b?versions")).toEqual([]);
+});
+
+test("imports unknown records and commands only with skip_record_types", async () => {
+  const platform = await machineWith({
+    ...NODE_ID,
+    ...(await snapshotFiles(2, 2, [50, 0x80])),
+    ...boltFiles([commandAt(3, Uint8Array.of(51, 0x80)), entryAt(4)]),
+  });
+  await expect(startServer(platform, "skip_record_types = [51]")).rejects.toThrow("type 50");
+  await expect(startServer(platform, "skip_record_types = [50]")).rejects.toThrow("type 51");
+  await using server = await startServer(platform, "skip_record_types = [50, 51]");
+  expect(await server.get("/v1/kv/k?keys")).toEqual(["k/4"]);
 });
 
 test("recovers a cluster with the peers.json that was written for Consul", async () => {

@@ -1,6 +1,7 @@
 /** Decodes all data of Consul before an import. A server would fail at an unknown record, and skip a command that it cannot decode. */
 import { createHash } from "node:crypto";
 import { RollcallError } from "../../errors/index.ts";
+import type { SkipsType } from "../../model/index.ts";
 import { configurationOf, toWalEntry, type Entry } from "../../raft/index.ts";
 import type { HardState, WalEntry } from "../../raft/wal/index.ts";
 import { ChunkCollector, decodeCommand, decodeSnapshot, isChunk } from "../state/index.ts";
@@ -23,6 +24,7 @@ export interface CheckedSource {
 
 interface CheckOptions {
   readonly progress: ImportProgress;
+  readonly skipsType: SkipsType;
 }
 
 /** @throws {RollcallError} `wire/malformed`, `disk/failed` */
@@ -31,7 +33,7 @@ export async function checkSource(
   options: CheckOptions,
 ): Promise<CheckedSource> {
   const { snapshot, transactionId, hardState } = source;
-  const { progress } = options;
+  const { progress, skipsType } = options;
   const chunks = await checkSnapshot(source, options);
   // The start decodes the snapshot again, and must not need the memory for two states.
   progress.reportGarbage(STATE_BYTES_PER_SNAPSHOT_BYTE * (snapshot?.sizeBytes ?? 0));
@@ -40,7 +42,7 @@ export async function checkSource(
   let sizeBytes = 0;
   for await (const entry of source.entries()) {
     try {
-      checkEntry(entry, chunks);
+      checkEntry(entry, chunks, skipsType);
     } catch (error) {
       throw undecodable(`entry ${entry.index} of ${source.path}`, error);
     }
@@ -56,7 +58,7 @@ export async function checkSource(
 /** @returns the chunks of the commands that later entries complete */
 async function checkSnapshot(
   { snapshot }: ConsulSource,
-  { progress }: CheckOptions,
+  { progress, skipsType }: CheckOptions,
 ): Promise<ChunkCollector> {
   const chunks = new ChunkCollector();
   if (snapshot === undefined) return chunks;
@@ -78,19 +80,19 @@ async function checkSnapshot(
     throw damaged(path, "state.bin does not match its checksum");
   }
   try {
-    chunks.restore((await decodeSnapshot(reported(snapshot.read()))).chunks);
+    chunks.restore((await decodeSnapshot(reported(snapshot.read()), { skipsType })).chunks);
     return chunks;
   } catch (error) {
     throw undecodable(`a record of ${path}`, error);
   }
 }
 
-function checkEntry(entry: Entry, chunks: ChunkCollector): void {
+function checkEntry(entry: Entry, chunks: ChunkCollector, skipsType: SkipsType): void {
   const { type, term, data, extensions } = entry;
   configurationOf(entry);
   if (type !== "command") return;
   const command = isChunk(extensions) ? chunks.add({ term, data, extensions }) : data;
-  if (command !== undefined) decodeCommand(command);
+  if (command !== undefined) decodeCommand(command, skipsType);
 }
 
 function undecodable(subject: string, error: unknown): unknown {

@@ -77,7 +77,10 @@ export class DataDirImport {
         );
       }
       await using source = await openConsulSource(this.#platform, this.#directory, this.#logger);
-      const checked = await checkSource(source, { progress: this.#progress });
+      // The server warns about these types when it applies the data.
+      const skipsType = (type: number): boolean =>
+        this.#options.config.skipRecordTypes.includes(type);
+      const checked = await checkSource(source, { progress: this.#progress, skipsType });
       await this.#requireSpace(checked.sizeBytes + RESERVE_BYTES);
       return checked;
     } catch (error) {

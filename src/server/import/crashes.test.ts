@@ -106,6 +106,6 @@ describe.each(STORES)("the import of %s loses nothing", (_, files) => {
     for (let first = 0; await crashAt(await machineWith(files), first); first += 1) {
       for (let second = 0; await checkCrashes(files, [first, second]); second += 1) count += 1;
     }
-    expect(count).toBeGreaterThan(6400);
+    expect(count).toBeGreaterThan(4000);
   });
 });

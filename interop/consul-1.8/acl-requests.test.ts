@@ -8,6 +8,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
 import { ROUTES } from "../../src/http/routes/routes.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
+import { OWN_OPERATIONS } from "../consul-1.16/api-comparison/cases.ts";
 import {
   COORDINATE,
   randomRequest,
@@ -215,35 +216,16 @@ async function createCaller(random: SimRandom, i: number): Promise<Caller> {
   return { secret, policies, links: identities };
 }
 
-/** Operations that Consul 1.8.7 does not have, or that end the comparison. */
+/** Operations of Consul 1.16 that 1.8.7 does not have, or that end the comparison. */
 const EXCLUDED = [
   "GET /v1/agent/metrics/stream",
   "GET /v1/operator/autopilot/state",
   "GET /v1/operator/usage",
-  "GET /v1/internal/ui/summary",
-  "GET /v1/internal/ui/changes",
   "GET /v1/internal/ui/metrics-proxy/:path",
   "GET /v1/internal/ui/catalog-overview",
   "PUT /v1/agent/leave",
-  "PUT /v1/operator/raft/transfer-leader",
   "POST /v1/operator/raft/transfer-leader",
-  "GET /v1/operator/replication",
-  "GET /v1/operator/backup",
-  "GET /v1/operator/storage",
-  "GET /v1/operator/features",
-  "PUT /v1/operator/verify",
-  "GET /v1/watch/services",
-  "GET /v1/watch/service/:service",
-  "GET /v1/watch/kv/:prefix",
-  "GET /v1/acl/templated-policies",
-  "GET /v1/acl/templated-policy/name/:name",
-  "POST /v1/acl/templated-policy/preview/:name",
-  "GET /v1/connect/troubleshoot",
-  "GET /v1/acl/explain",
-  "GET /v1/acl/explain/tokens",
-  "PUT /v1/acl/record/:accessor",
   "PUT /v1/internal/service-virtual-ip",
-  "PUT /v1/internal/ui/agent/:node",
   "GET /v1/connect/intentions/exact",
   "PUT /v1/connect/intentions/exact",
   "DELETE /v1/connect/intentions/exact",
@@ -257,25 +239,23 @@ const EXCLUDED = [
     (path) => `GET /v1/internal/federation-${path}`,
   ),
   // Consul 1.8 has no peering.
-  ...["peerings", "peering/:name", "exported-services", "imported-services"].map(
-    (path) => `GET /v1/${path}`,
-  ),
+  "GET /v1/peerings",
+  "GET /v1/peering/:name",
   "GET /v1/internal/ui/exported-services",
   "DELETE /v1/peering/:name",
   "POST /v1/peering/token",
   "POST /v1/peering/establish",
-  // A profile differs each time.
-  "GET /debug/pprof/:profile",
 ];
 
-test("the requests cover every operation that needs a permission", () => {
+test("the requests cover every operation of Consul that needs a permission", () => {
   const operations = ROUTES.flatMap(({ path, operations }) =>
     [...operations]
       .filter(([, { permission }]) => permission !== "none")
       .map(([method]) => `${method} ${path}`),
   );
   const covered = new Set(REQUESTS.flatMap(({ group }) => Object.keys(group)));
-  const missing = operations.filter((name) => !covered.has(name));
+  const isOwn = (name: string): boolean => OWN_OPERATIONS.includes(name.replace(/:.*/, ""));
+  const missing = operations.filter((name) => !covered.has(name) && !isOwn(name));
   expect(missing.toSorted()).toEqual(EXCLUDED.toSorted());
   expect([...covered].filter((name) => !operations.includes(name))).toEqual([]);
 });

@@ -36,6 +36,7 @@ const CHANGED_CASES: Readonly<Record<string, string>> = {
   "agent/agent-service-deregister-missing": '404 Unknown service ID "". Ensure that',
   "agent/agent-check-deregister-missing": '404 Unknown check ID "". Ensure that',
   "catalog/catalog-gateway-services-unknown": "200 []",
+  "catalog/catalog-register-check-unknown-service": "500 Unknown service ID '",
   "kv/kv-acquire-not-uuid": '500 raft apply failed: invalid session "bad"',
   "session/session-info-not-uuid": "200 []",
   "query/query-get-unknown": "404 Query not found",
@@ -63,6 +64,7 @@ const NEW_TEXTS: readonly (readonly [RegExp, string])[] = [
     /(\t.*\n)?\t\* Port must be set .*\n/,
     "\t* Port or SocketPath must be set for a connect-proxy\n$1",
   ],
+  [/(?<=Script, HTTP, )or TCP/, "H2PING, TCP, UDP or OSService"],
   [/(?<=Failed to join )\S+: dial tcp (\S+):/, "$1: dial tcp $1:"],
   [/(?<=docs\/agent\/)options\.html/, "config/config-files"],
 ];

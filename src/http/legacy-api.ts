@@ -236,6 +236,7 @@ export const API_CHANGES = {
       { text: /^(?:Validation failed|Failed Validation): /, legacyText: "" },
       { text: /(?<=Failed to join )\[?([^\s\]]+)\]?:\d+(?=: )/g, legacyText: "$1" },
       { text: /(?<=^Bad request: Missing token )AccessorID$/, legacyText: "ID" },
+      { text: /(?<=Script, HTTP, )H2PING, TCP, UDP or OSService/, legacyText: "or TCP" },
       { text: /(?<=^URI must be either service), agent.*/, legacyText: " or agent" },
       { text: /(?<=docs\/agent\/)config\/config-files/, legacyText: "options.html" },
     ],

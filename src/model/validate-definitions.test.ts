@@ -27,9 +27,12 @@ const service = (given: Partial<ServiceDefinition>): ServiceDefinition => ({
 test.each<[given: Partial<CheckDefinition>, text: string | undefined]>([
   [{ AliasService: "x", Interval: 10 * S }, undefined],
   [{ AliasService: "x", TTL: 10 * S }, "TTL must be not be set for Alias checks"],
-  [{ AliasService: "x", HTTP: "a" }, "Interval must be > 0 for Script, HTTP, or TCP checks"],
+  [
+    { AliasService: "x", HTTP: "a" },
+    "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks",
+  ],
   [{ AliasService: "x", HTTP: "a", Interval: S }, "Interval cannot be set for Alias checks"],
-  [{ HTTP: "a" }, "Interval must be > 0 for Script, HTTP, or TCP checks"],
+  [{ HTTP: "a" }, "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks"],
   [{ UDP: "a" }, "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks"],
   [{ H2PING: "a" }, "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks"],
   [{ OSService: "a", Interval: S }, undefined],
@@ -44,14 +47,20 @@ test.each<[given: Partial<CheckDefinition>, text: string | undefined]>([
   [{ HTTP: "a", Interval: S, InitialDelay: S }, undefined],
   [{ HTTP: "a", Interval: S, InitialDelay: -S }, "InitialDelay must be positive"],
   [{ TTL: S, InitialDelay: S }, "InitialDelay can only be set for checks with an Interval"],
-  [{ ScriptArgs: ["a"] }, "Interval must be > 0 for Script, HTTP, or TCP checks"],
+  [
+    { ScriptArgs: ["a"] },
+    "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks",
+  ],
   [{ Interval: S }, "TTL must be > 0 for TTL checks"],
   [{}, "TTL must be > 0 for TTL checks"],
   [{ TTL: -S }, "TTL must be > 0 for TTL checks"],
   [{ Interval: S, TTL: S }, "Interval and TTL cannot both be specified"],
   [{ DockerContainerID: "x", Interval: S }, "TTL must be > 0 for TTL checks"],
   [{ TTL: S, OutputMaxSize: -1 }, "MaxOutputMaxSize must be positive"],
-  [{ HTTP: "a", TTL: S }, "Interval must be > 0 for Script, HTTP, or TCP checks"],
+  [
+    { HTTP: "a", TTL: S },
+    "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks",
+  ],
   [{ TCP: "a", Interval: S }, undefined],
   [{ TTL: S }, undefined],
 ])("%j: %s", (given, text) => {

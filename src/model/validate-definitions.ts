@@ -48,9 +48,7 @@ export function validateCheckDefinition(def: CheckDefinition): string | undefine
     return "the ID is reserved for the maintenance mode of another service";
   if (def.Interval > 0 && def.TTL > 0) return "Interval and TTL cannot both be specified";
   if (isScheduled && def.Interval <= 0) {
-    return hasNewerType
-      ? "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks"
-      : "Interval must be > 0 for Script, HTTP, or TCP checks";
+    return "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks";
   }
   if (isAlias(def) && isScheduled) {
     return "Interval cannot be set for Alias checks";

@@ -2,6 +2,7 @@
 
 const TEXTS: readonly (readonly [current: RegExp, legacy: string])[] = [
   [/^((?:rpc error making call: ){0,16})(?:raft )?apply failed: /, "$1"],
+  [/Unknown service ID ('[^']*') for check ID /, "Unknown service $1 for check "],
   [/(?<=Must provide service name) \(Service\.Service\) when service ID is provided$/, " with ID"],
   [
     /\t\* Port or SocketPath must be set for a connect-proxy\n(\t\* Proxy\.DestinationServiceName .*\n)?/,

@@ -52,14 +52,14 @@ test("throws the error of the server", async () => {
   const refusal = read("AutoConfig-InitialConfiguration-error-disabled.resp.bin");
   const { clock, result } = call(refusal);
   await expect(clock.until(result)).rejects.toThrow(
-    "rpcinsecure error making call: Auto Config is disabled",
+    "rpcinsecure: error making call: Auto Config is disabled",
   );
 });
 
 test("gives up after 30 s without a reply", async () => {
   const { clock, near, result } = call(undefined);
   await expect(clock.until(result, 30_001)).rejects.toThrow(
-    "rpcinsecure error making call: i/o timeout",
+    "rpcinsecure: error making call: i/o timeout",
   );
   expect(near.destroyed).toBe(true);
 });
@@ -87,6 +87,6 @@ test("names a server that cannot be reached", async () => {
       ARGS,
     ),
   ).rejects.toThrow(
-    "rpcinsecure error establishing connection: dial tcp 10.0.0.1:8300: connect: connection refused",
+    "rpcinsecure: error establishing connection: dial tcp 10.0.0.1:8300: connect: connection refused",
   );
 });

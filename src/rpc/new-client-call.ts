@@ -72,5 +72,5 @@ function callOn<M extends NewClientMethod>(
 function textOf(error: unknown): string {
   const text = messageOf(error).replace(/^rpc error making call: /, "");
   const isUnconnected = /^(?:dial|lookup) /.test(text);
-  return `rpcinsecure error ${isUnconnected ? "establishing connection" : "making call"}: ${text}`;
+  return `rpcinsecure: error ${isUnconnected ? "establishing connection" : "making call"}: ${text}`;
 }

@@ -312,7 +312,7 @@ test.each([
   ],
   [
     service({ Name: "w", Check: check({ HTTP: "http://x/" }) }),
-    "Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks",
+    "Invalid check: Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks",
   ],
   [
     service({ Name: "w", Check: check({ TTL: SECOND, Status: "fine" }) }),

@@ -21,9 +21,9 @@ export function setRefusal(refusals: Map<string, unknown>, id: string, refusal: 
   else refusals.set(id, refusal);
 }
 
-/** Whether the catalog does not have the record that a call deregisters. */
+/** Whether the catalog does not have the record that a call deregisters. Consul 1.16 writes `ID`. */
 export function isUnknownRecord(refusal: unknown, kind: "service" | "check"): boolean {
-  return !isForbidden(refusal) && messageOf(refusal).includes(`Unknown ${kind} '`);
+  return !isForbidden(refusal) && new RegExp(`Unknown ${kind} (ID )?'`).test(messageOf(refusal));
 }
 
 export function isForbidden(refusal: unknown): boolean {

@@ -61,7 +61,6 @@ export const TXN = {
     reply: answer(
       { Results: list(TxnResult), Errors: list(TxnError) },
       {
-        index: 0,
         toWire: ({ Results, Errors }) => ({ Results, Errors }),
         fromWire: ({ Results, Errors }) => ({ Results, Errors }),
       },

@@ -169,10 +169,13 @@ function ownersOfGivenCheck(
     return [given("service", registered.Service)];
   }
   if (records.view.service(node, ServiceID) === undefined) {
-    throw refused(`Unknown service '${ServiceID}' for check '${CheckID}'`);
+    throw unknownServiceOf({ CheckID, ServiceID });
   }
   return ownersOfService(node, ServiceID, records);
 }
+
+export const unknownServiceOf = ({ CheckID, ServiceID }: Omit<CheckIds, "Name">): Error =>
+  refused(`Unknown service ID '${ServiceID}' for check ID '${CheckID}'`);
 
 function ownersOfCheck(node: string, id: string, records: Records): Owner[] {
   const { view, pending } = records;
@@ -201,6 +204,7 @@ export function requireDeregistration(
   { Node: node, ServiceID, CheckID }: Pick<DeregisterRequest, "Node" | "ServiceID" | "CheckID">,
   records: Records,
 ): void {
+  // Consul 1.16 writes `service ID` and `check ID`. Its agents match both forms, but those of Rollcall 1.0.0 only this one.
   if (ServiceID !== "") {
     const owners = ownersOfService(node, ServiceID, records);
     requireRemoval(caller, node, owners, `Unknown service '${ServiceID}'`);

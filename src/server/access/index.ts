@@ -68,3 +68,4 @@ export const ACCESS_RULES: { readonly [M in MethodName]: AccessRule<M> } = {
   "Txn.Read": "by-handler",
 };
 export { FilteredValues } from "./filtered-values.ts";
+export { unknownServiceOf } from "./affected-records.ts";

@@ -31,7 +31,7 @@ import {
   type ServiceRecord,
 } from "../state/index.ts";
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
-import { canReadInstance, canReadNode } from "../access/index.ts";
+import { canReadInstance, canReadNode, unknownServiceOf } from "../access/index.ts";
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
 import { valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import {
@@ -114,6 +114,14 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         SkipNodeUpdate: request.SkipNodeUpdate,
       },
     });
+    if (result.kind === "refused" && !context.isLegacyApi) {
+      const isKnown = (id: string): boolean =>
+        id === "" ||
+        id === service?.ID ||
+        context.store.view().service(request.Node, id) !== undefined;
+      const orphan = Checks.find(({ ServiceID }) => !isKnown(ServiceID));
+      if (orphan !== undefined) throw unknownServiceOf(orphan);
+    }
     valueOf(result);
   },
   "Catalog.Deregister": async (context, { Node, ServiceID, CheckID }) => {

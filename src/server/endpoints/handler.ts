@@ -82,6 +82,8 @@ export interface EndpointContext {
   readonly gates: Gates;
   /** "": the default policy of ACLs applies. */
   readonly defaultIntentionPolicy: "" | "allow" | "deny";
+  /** Set with `api_compatibility = "1.8"`, for replies that cannot be translated afterwards. */
+  readonly isLegacyApi?: boolean;
   readonly lockFences: Pick<LockFences, "isCurrent">;
   readonly lockQueues: LockQueues;
   readonly agentTasks: AgentTasks;

@@ -90,12 +90,18 @@ export const txnHandlers: Handlers<"Txn"> = {
     const OpIndex = Ops.findIndex(isTxnWrite);
     if (OpIndex !== -1) {
       const Errors = [{ OpIndex, What: "cannot write in a read-only transaction" }];
-      return { value: { Results: null, Errors }, meta: metaOf(context, 1) };
+      return {
+        value: { Results: null, Errors },
+        meta: metaOf(context, context.isLegacyApi ? 0 : 1),
+      };
     }
     const resolved = context.acl?.tokens.resolve(Token);
     // Without a pause if possible, so that the scheduler measures this request before it starts the next one.
     const caller = resolved instanceof Promise ? await resolved : resolved;
-    return { value: read(context, Ops, caller), meta: metaOf(context, 1) };
+    return {
+      value: read(context, Ops, caller),
+      meta: metaOf(context, context.isLegacyApi ? 0 : 1),
+    };
   },
 };
 

@@ -91,6 +91,7 @@ export function createEndpointContext(
     ),
     lockDelayMs,
     gates: raft.gates,
+    isLegacyApi: config.http.apiCompatibility === "1.8",
     defaultIntentionPolicy: config.defaultIntentionPolicy,
     lockFences: state.lockFences,
     lockQueues,

@@ -40,9 +40,8 @@ export function checkTypeOf(def: CheckDefinition): CheckType | undefined {
 
 /** @returns an error text, or undefined */
 export function validateCheckDefinition(def: CheckDefinition): string | undefined {
-  const hasNewerType = def.UDP !== "" || def.H2PING !== "" || def.OSService !== "";
-  const hasConsul18Type = hasScript(def) || def.HTTP !== "" || def.TCP !== "" || def.GRPC !== "";
-  const isScheduled = hasConsul18Type || hasNewerType;
+  const targets = [def.HTTP, def.TCP, def.GRPC, def.UDP, def.H2PING, def.OSService];
+  const isScheduled = hasScript(def) || targets.some((target) => target !== "");
   const maintained = serviceOfMaintenance(def.CheckID || def.Name) ?? def.ServiceID;
   if (foldCase(maintained) !== foldCase(def.ServiceID))
     return "the ID is reserved for the maintenance mode of another service";

@@ -230,6 +230,8 @@ export function answer<F extends Fields, V extends object, A>(
     fromWire(wire: Values<F>, args: A): V;
     /** Set for results that cannot be watched. */
     readonly index?: 0;
+    /** Keeps an index of 0, which decoding otherwise replaces by 1. */
+    readonly keepsZeroIndex?: true;
   },
 ): ReplyCodec<Answer<V>, A> {
   const reply: ReplyCodec<Answer<V>, A, WireAnswer<F>, never> = {
@@ -239,7 +241,10 @@ export function answer<F extends Fields, V extends object, A>(
         fromMeta(convert.index === undefined ? meta : { ...meta, Index: convert.index }),
         convert.toWire(value, wireArgs),
       ),
-    fromWire: (wire, args) => ({ value: convert.fromWire(wire, args), meta: toMeta(wire) }),
+    fromWire: (wire, args) => ({
+      value: convert.fromWire(wire, args),
+      meta: convert.keepsZeroIndex ? { ...toMeta(wire), Index: wire.Index } : toMeta(wire),
+    }),
   };
   return reply;
 }

@@ -61,6 +61,7 @@ export const TXN = {
     reply: answer(
       { Results: list(TxnResult), Errors: list(TxnError) },
       {
+        keepsZeroIndex: true,
         toWire: ({ Results, Errors }) => ({ Results, Errors }),
         fromWire: ({ Results, Errors }) => ({ Results, Errors }),
       },

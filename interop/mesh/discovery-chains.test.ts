@@ -121,15 +121,6 @@ const DIFFERENCES: readonly Difference[] = [
       return listener?.Protocol === "http2" || listener?.Protocol === "grpc";
     },
   },
-  {
-    name: "Consul 1.8 refuses another protocol for the service of a TCP listener",
-    since: "1.16",
-    onlyWith: "consul-1.8",
-    explains: ({ ours, theirs }, _, request) =>
-      !request.includes("ingress-gateway") &&
-      ours.status === 200 &&
-      String(theirs.body).endsWith('does not match defined listener protocol "tcp"'),
-  },
 ];
 
 /** Counts a pair of responses, and records a difference that the table does not explain. */

@@ -4,7 +4,6 @@ import { decodeConfigEntry } from "./decode-entry.ts";
 import { laterFieldOf, newestFieldOf } from "./later-fields.ts";
 import { compileChain } from "./entry-change.ts";
 import { EntryList } from "./testkit.ts";
-import { validateConfigEntryChange } from "./validate-change.ts";
 import { normalizeConfigEntry } from "./validate-entry.ts";
 
 const HTTP = { Kind: "service-defaults", Name: "web", Protocol: "http" };
@@ -187,14 +186,9 @@ test.each([
   expect(entries.put(entry).body).toBe("true");
 });
 
-test("accepts another protocol for the service of a TCP listener, unless a server runs Consul 1.8", () => {
+test("accepts another protocol for the service of a TCP listener", () => {
   const entries = new EntryList();
   entries.put(ingress({}, { Protocol: "tcp" }));
-  const next = normalizeConfigEntry(decodeConfigEntry(JSON.stringify(HTTP)));
-  const change = { kind: "service-defaults", name: "web", next } as const;
-  expect(() => [...validateConfigEntryChange(entries, change, { hasLegacyServers: true })]).toThrow(
-    "does not match defined listener protocol",
-  );
   expect(entries.put(HTTP).body).toBe("true");
 });
 

@@ -39,13 +39,11 @@ const REFERENCES_PER_STEP = 10_000;
  * those of other services.
  *
  * A generator that continues after each compiled chain, so that the caller can do other work between them.
- * @param hasLegacyServers whether a server runs Consul 1.8, which refuses each other protocol for the service of a TCP listener
  * @throws {RollcallError} `request/refused` with Consul's text
  */
 export function* validateConfigEntryChange(
   entries: ConfigEntries,
   change: ConfigEntryChange,
-  { hasLegacyServers = false } = {},
 ): Generator<void> {
   yield* validateLikeConsul(entries, change);
   const { kind, name } = change;
@@ -66,7 +64,7 @@ export function* validateConfigEntryChange(
     chains.get(service) ??
     (isGlobal ? { protocol: protocolOf(changed.find, service), isResolver: true } : undefined);
   for (const gateway of changed.list("ingress-gateway"))
-    requireListenerProtocols(gateway, chainOf, hasLegacyServers);
+    requireListenerProtocols(gateway, chainOf, false);
   for (const entry of changed.list("service-intentions"))
     requireHttpForPermissions(entry, chains.get(entry.Name)?.protocol ?? "http");
 }

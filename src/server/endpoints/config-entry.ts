@@ -128,13 +128,10 @@ export async function createBootstrapEntries(
 
 /** Validates the change before it is proposed, since the state machine can neither pause nor apply limits. */
 async function requireValidChange(
-  { store, platform, gates }: WriteContext,
+  { store, platform }: WriteContext,
   change: ConfigEntryChange,
 ): Promise<void> {
-  const hasLegacyServers = !gates.isOpen("config entries of Consul 1.16");
-  for (const _ of validateConfigEntryChange(store.view().configEntries, change, {
-    hasLegacyServers,
-  })) {
+  for (const _ of validateConfigEntryChange(store.view().configEntries, change)) {
     await platform.scheduler.yield("bulk", "config entries");
   }
 }

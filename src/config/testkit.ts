@@ -1,7 +1,7 @@
 /** A simulated platform with files, and a default configuration, for tests. */
 import { deriveConfig } from "./derive-config.ts";
 import { DEV_DEFAULTS } from "./load-config.ts";
-import type { RuntimeConfig, TokenSlots } from "./runtime-config.ts";
+import type { RuntimeConfig } from "./runtime-config.ts";
 import { mergeFragments } from "./settings.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 
@@ -20,15 +20,6 @@ export async function platformWithFiles(
   }
   return platform;
 }
-
-export const NO_TOKENS: TokenSlots = {
-  default: "",
-  agent: "",
-  agentRecovery: "",
-  replication: "",
-  configFileServiceRegistration: "",
-  dns: "",
-};
 
 const { config: dev } = deriveConfig({
   expandTemplate: (text) => ({ text }),

@@ -1,4 +1,0 @@
-export declare function markdownTable(
-  titles: readonly string[],
-  rows: readonly (readonly string[])[],
-): string;

@@ -6,7 +6,7 @@
  */
 import { join } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
-import { onThreads, type Disk, type Logger, type Platform } from "../platform/index.ts";
+import type { Disk, Logger, Platform } from "../platform/index.ts";
 import { decodeCheckedJson, encodeCheckedJson } from "../raft/wal/index.ts";
 
 export const BOLT_NAME = "raft.db";
@@ -69,20 +69,4 @@ export interface ImportOptions {
   readonly config: RuntimeConfig;
   /** Called before an import, which can take long. */
   readonly onWaiting?: (() => void) | undefined;
-}
-
-/**
- * Checks whether the data of Consul can be imported, if the directory has any. Changes nothing, so call it before the directory is locked.
- * @returns a function that imports the data, and needs the lock. It resolves with the last index that an import has ever taken from Consul, or 0
- * @throws {RollcallError} `config/invalid` if the directory is in use, damaged, or has unknown records; so does the returned function
- */
-export async function prepareImport(options: ImportOptions): Promise<() => Promise<number>> {
-  const { platform, config } = options;
-  const found = await findConsulData(platform.disk, join(config.dataDir, "raft"));
-  if (found !== "consul" && found?.isComplete !== false) return async () => found?.lastIndex ?? 0;
-  options.onWaiting?.();
-  const { DataDirImport } = await onThreads(platform.clock, import("./import/data-dir-import.ts"));
-  const dataDirImport = new DataDirImport(options);
-  const checked = found === "consul" ? await dataDirImport.check() : undefined;
-  return () => dataDirImport.run(checked);
 }

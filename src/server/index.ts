@@ -15,5 +15,5 @@ export {
 } from "./disaster-recovery.ts";
 export { startServer, type Server } from "./server.ts";
 export type { ServerOptions } from "./start/server-setup.ts";
-export { prepareImport } from "./consul-data-dir.ts";
+export { prepareImport } from "./prepare-import.ts";
 export type { GatewayRoutes, KnownGateways } from "./server-pool.ts";

@@ -11,7 +11,7 @@ import { openSnapshotStore, type Entry } from "../../raft/index.ts";
 import { readEntries } from "../../raft/stored-log.ts";
 import { crc32c } from "../../raft/wal/index.ts";
 import { encodeLogEntry, LOG_TYPES } from "../../raft/wire/index.ts";
-import { prepareImport } from "../consul-data-dir.ts";
+import { prepareImport } from "../prepare-import.ts";
 import { kvs } from "../endpoints/testkit.ts";
 import { openRaftStorage } from "../raft-storage.ts";
 import { ChunkCollector, encodeCommand, encodeSnapshot, Store } from "../state/index.ts";

@@ -138,6 +138,7 @@ const FILES: readonly (readonly [
     { loss: "-own passing, +own critical" },
   ],
   [`expected/checks/${nameOf("node memory")}`, /memory/, LOGGED, { loss: "unchanged" }],
+  [`services/configs/${FILE_FORMATS["1.8"].nameOf("rollcall-check-lists")}`, /roll/, "unchanged"],
 ];
 
 test("the table has each kind of file, and a start without damage changes nothing", async () => {
@@ -195,6 +196,23 @@ test("a check that has moved to another service and was deregistered does not co
     await platform.clock.until(running.put("/v1/agent/check/deregister/moved"));
   }
   expect(await outcomeOf(platform)).toBe("unchanged");
+});
+
+test("checks that were deregistered while Consul used the directory do not count as lost", async () => {
+  const platform = await copyOfOriginal();
+  for (const id of ["own", "memory", "added", "_node_maintenance"])
+    await platform.disk.remove(`/data/checks/${nameOf(id)}`);
+  for (const path of platform.disk.filesBelow("/data/services/configs").keys())
+    await platform.disk.remove(path);
+  const removed = "-own passing, -memory passing, -added passing, -_node_maintenance critical";
+  // The second start has the updated lists, and detects a loss again.
+  expect((await outcomeOf(platform)).split(", ").toSorted()).toEqual(
+    removed.split(", ").toSorted(),
+  );
+  await platform.disk.remove(`/data/checks/${nameOf("_service_maintenance:api")}`);
+  expect((await outcomeOf(platform)).match(/\+.*/)?.[0]).toBe(
+    "+_service_maintenance:api replaced critical; logged",
+  );
 });
 
 // A client agent with another ID rejoins like one with a new disk: node-identity.test.ts.

@@ -179,6 +179,16 @@ test("accepts a check of a service that was registered over HTTP", async () => {
   expect(await start(platform)).toBe("valid");
 });
 
+test("a server refuses to start without the settings that Consul has stored from HCP", async () => {
+  const file = "/data/hcp-config/server-config.json";
+  const platform = await machineWith("server = true", { [file]: '{"acl":{"enabled":true}}' });
+  expect(await validate(platform)).toContain(`${file} has settings`);
+  expect(await start(platform)).toBe(await validate(platform));
+  // A cluster that was linked later has an empty file.
+  await writeFile(platform, file, "");
+  expect(await validate(platform)).toBe("valid");
+});
+
 test("validate changes no files, and accepts a data directory whose files it cannot read", async () => {
   const platform = await machineWith('encrypt = "pUqJrVyVRj5jsiYEkM/tFQ=="', {});
   expect(await validate(platform)).toBe("valid");

@@ -5,14 +5,15 @@
  * Ports, sockets, the log file and the PID file are not checked, because `rollcall validate` can run on another machine than
  * the agent.
  */
+import { join } from "node:path";
 import { validateDataFormat, type RuntimeConfig } from "../config/index.ts";
 import { extensionsOfEntry, parseBootstrapEntries } from "../connect/config-entries/index.ts";
 import { parseSettings } from "../dns/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { validateMemberName } from "../gossip/index.ts";
 import { encodeTags } from "../gossip/serf/wire/index.ts";
-import { noLogger, type Platform } from "../platform/index.ts";
 import { discoveryWarnings } from "./pools/discover-addresses.ts";
+import { noLogger, type Disk, type Platform } from "../platform/index.ts";
 import { poolNodeName, poolsOf, poolTags } from "./pools/gossip-pool.ts";
 import { readKeyring } from "./pools/keyring-file.ts";
 import type { PersistedService } from "./local/registration-codec.ts";
@@ -35,6 +36,7 @@ export async function validateStart(
   const dataDir = config.devMode ? "" : config.dataDir;
   // First: the files of a newer format would cause misleading errors.
   if (dataDir !== "") await ifReadable(validateDataFormat(disk, dataDir));
+  if (dataDir !== "" && config.server) await ifReadable(refuseHcpSettings(disk, dataDir));
   const nodeId = await ifReadable(readNodeId(disk, config));
   await ifReadable(loadTls(disk, config.tls));
   if (config.autoConfig.authorization !== undefined) {
@@ -69,6 +71,17 @@ export async function validateReload(
   parseWatches(config);
   await validateBootstrapEntries(config);
   await validateRegistrations(platform, config, readApiServices);
+}
+
+/** The variable `HCP_RESOURCE_ID` makes Consul load this file, also without the key `cloud`. It enables ACLs, TLS and encryption. */
+async function refuseHcpSettings(disk: Disk, dataDir: string): Promise<void> {
+  const path = join(dataDir, "hcp-config", "server-config.json");
+  if (((await disk.read(path))?.length ?? 0) === 0) return;
+  throw new RollcallError(
+    "config/invalid",
+    `${path} has settings from HashiCorp Cloud Platform, which Rollcall does not load from there. Nothing was changed. ` +
+      "Move the file into the configuration directory, or delete it if Consul no longer used it",
+  );
 }
 
 async function validateBootstrapEntries({ bootstrapEntries }: RuntimeConfig): Promise<void> {

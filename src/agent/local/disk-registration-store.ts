@@ -6,7 +6,7 @@
  * count as healthy. The list of the checks is written between the two, so it never names a check without a file.
  * Invalid files are moved to `broken/` beside them.
  */
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
 import { int, jsonDecoder, map, type CheckStatus } from "../../model/index.ts";
 import {
@@ -97,6 +97,12 @@ const STATUS_WAIT_MS = 2000;
 const SERVICES = "services";
 /** Not in `checks/`, where Consul expects only checks. */
 const EXPOSED_PORTS = "exposed-ports.json";
+/**
+ * Consul deletes checks without updating the lists. At each start, it also deletes the files in `services/configs/` that belong to
+ * no service. So the lists are current only while this file exists. Consul 1.8 finds it only under its own name.
+ */
+const LISTS_MARKER_ID = "rollcall-check-lists";
+const LISTS_MARKER = join(SERVICES, "configs", FILE_FORMATS["1.8"].nameOf(LISTS_MARKER_ID));
 const BROKEN = "broken";
 /** Suffix of files that an interrupted write leaves. They are ignored. */
 const TEMPORARY = ".tmp";
@@ -360,9 +366,11 @@ class DiskRegistrationStore implements RegistrationStore {
   async replaceMissingChecks(
     replace: (checkId: string, serviceId: string) => Promise<void>,
   ): Promise<void> {
-    const { state, logger } = this.#options;
+    const { state, logger, dataDir, platform } = this.#options;
+    const marker = join(dataDir, LISTS_MARKER);
+    const areListsCurrent = await platform.disk.read(marker).then(Boolean, () => true);
     for (const [owner, { serviceId, checkIds }] of this.#restoredLists) {
-      for (const check of checkIds) {
+      for (const check of areListsCurrent ? checkIds : []) {
         if (state.checks.has(check) || (serviceId !== "" && !state.services.has(serviceId)))
           continue;
         logger.error("A check has no valid file; a critical check replaces it", { check });
@@ -374,6 +382,11 @@ class DiskRegistrationStore implements RegistrationStore {
         this.#queue.run(owner, () => this.#saveOwner(owner)),
       );
     }
+    if (areListsCurrent) return;
+    await this.#tryOrLog("Failed writing file", marker, async () => {
+      await platform.disk.makeDirectory(dirname(marker));
+      await this.#files.write(marker, JSON.stringify({ ServiceID: LISTS_MARKER_ID }));
+    });
   }
 
   async #read<T>(

@@ -11,7 +11,7 @@ const recorded = JSON.parse(
 
 /** Without the fields that come from config entries, the catalog, or a run of a check. */
 const registered = (records: unknown): unknown =>
-  JSON.parse(JSON.stringify(records).replaceAll('"0s"', '""'), (key, value: unknown) =>
+  JSON.parse(JSON.stringify(records), (key, value: unknown) =>
     ["Config", "AccessLogs", "TaggedAddresses", "Status", "Output"].includes(key)
       ? undefined
       : value,

@@ -23,7 +23,11 @@ import {
 } from "../../model/index.ts";
 import type { CheckRunners } from "./check-runners.ts";
 import type { Origin, ServiceEntry } from "./local-state.ts";
-import { prepareService, type PreparedService } from "./prepare-service.ts";
+import {
+  prepareService,
+  withDefaultTaggedAddresses,
+  type PreparedService,
+} from "./prepare-service.ts";
 import type { PersistedCheck, PersistedService } from "./registration-codec.ts";
 import type { RegistrationContext } from "./registration-context.ts";
 import type { RegistrationMemory } from "./registration-memory.ts";
@@ -144,7 +148,12 @@ export class LocalServices {
     await this.#saveAndSync(serviceIds, checkIds);
   }
 
-  async registerCheck(definition: CheckDefinition, origin: Origin): Promise<void> {
+  /** @param zeroDuration "" for a check of a service definition */
+  async registerCheck(
+    definition: CheckDefinition,
+    origin: Origin,
+    zeroDuration: "0s" | "" = "0s",
+  ): Promise<void> {
     const CheckID = definition.CheckID === "" ? definition.Name : definition.CheckID;
     if (CheckID === "") throw bad("Missing check name");
     const fault = validateCheckDefinition(definition);
@@ -152,7 +161,7 @@ export class LocalServices {
     this.#requireScriptsEnabled(definition, origin);
     requireCheckFits({ ...definition, CheckID });
     if (origin === "api") this.#options.memory?.requireRoom([{ ...definition, CheckID }]);
-    this.#addCheck({ ...definition, CheckID }, origin, { zeroDuration: "0s" });
+    this.#addCheck({ ...definition, CheckID }, origin, { zeroDuration });
     await this.#saveAndSync([], [CheckID]);
   }
 
@@ -176,7 +185,9 @@ export class LocalServices {
   }
 
   /** Restores a registration of the API after a restart. The first full sync writes it to the catalog. */
-  restoreService({ service, token, isSidecar }: PersistedService): void {
+  restoreService({ service: stored, token, isSidecar }: PersistedService): void {
+    // Consul stores proxies and gateways without these addresses.
+    const service = { ...stored, TaggedAddresses: withDefaultTaggedAddresses(stored) };
     this.#options.state.putService(service, { token, isSidecar, origin: "api" });
     this.#options.memory?.put(service);
   }
@@ -185,7 +196,8 @@ export class LocalServices {
   restoreCheck({ check, definition, token }: PersistedCheck): void {
     if (definition !== undefined) {
       this.#requireScriptsEnabled(definition, "api");
-      this.#addCheck(definition, "api", { initial: "critical" });
+      const zeroDuration = [check.Interval, check.Timeout].includes("0s") ? "0s" : "";
+      this.#addCheck(definition, "api", { initial: "critical", zeroDuration });
       return;
     }
     const { state, node } = this.#options;

@@ -97,8 +97,11 @@ function withUpstreamTypes(proxy: ConnectProxyConfig): ConnectProxyConfig {
 }
 
 /** Adds the service's own IP address as its LAN and WAN address of that family, unless those are defined. */
-function withDefaultTaggedAddresses(definition: ServiceDefinition): NodeService["TaggedAddresses"] {
-  const { Address, Port, TaggedAddresses } = definition;
+export function withDefaultTaggedAddresses({
+  Address,
+  Port,
+  TaggedAddresses,
+}: Pick<NodeService, "Address" | "Port" | "TaggedAddresses">): NodeService["TaggedAddresses"] {
   const version = Address === "" ? 0 : ipVersion(Address);
   if (version === 0) return TaggedAddresses;
   const own: ServiceAddress = { Address, Port };

@@ -65,6 +65,19 @@ test("writes the same files as Consul 1.8.7, with additions that it ignores", as
   await agent.stop();
 });
 
+test("adds the default tagged addresses that Consul omits in the file of a proxy", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const Service = { Kind: "mesh-gateway", ID: "a", Service: "a", Address: "10.0.0.1", Port: 443 };
+  await writeFile(machine, `${SERVICES}/${fileNameOf("a")}`, JSON.stringify({ Service }));
+  const agent = await startRegistrations(machine);
+  const own = { Address: "10.0.0.1", Port: 443 };
+  expect(agent.state.services.get("a")?.service.TaggedAddresses).toEqual({
+    lan_ipv4: own,
+    wan_ipv4: own,
+  });
+  await agent.stop();
+});
+
 test("restores the files of Consul 1.8.7, including valid TTL states", async () => {
   const machine = simPlatform({ seed: 1 });
   for (const [path, text] of Object.entries(recorded)) {

@@ -88,7 +88,7 @@ async function addDefaultSidecarChecks(services: LocalServices, state: LocalStat
     ).entries()) {
       const CheckID = `service:${ServiceID}:${at + 1}`;
       await services
-        .registerCheck({ ...check, CheckID, ServiceID, Token }, "api")
+        .registerCheck({ ...check, CheckID, ServiceID, Token }, "api", "")
         .catch(ignoreDisk);
     }
   }

@@ -86,7 +86,7 @@ export const aclPolicyRoutes = [
     GET: aclQuery({
       summary: "List the policies, without their rules",
       permission: "by-server",
-      responses: { 200: { description: "Sorted by ID", schema: POLICIES } },
+      responses: { 200: { description: "Sorted by name", schema: POLICIES } },
       handle: listPolicies,
     }),
   }),
@@ -117,7 +117,7 @@ export const aclPolicyRoutes = [
         ...READ_PARAMETERS,
         policy: { description: "ID of a policy that the roles must have", type: "text" },
       },
-      responses: { 200: { description: "Sorted by ID", schema: ROLES } },
+      responses: { 200: { description: "Sorted by name", schema: ROLES } },
       handle: listRoles,
     }),
   }),

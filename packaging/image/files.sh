@@ -30,7 +30,8 @@ for deb in debs/*.deb; do
   name=${deb#debs/}
   name=${name%%_*}
   only=()
-  if [ "$name" = util-linux ]; then only=(./usr/bin/setpriv ./usr/share/doc/util-linux/copyright); fi
+  # flock shows whether Consul uses a data directory, also from another container.
+  if [ "$name" = util-linux ]; then only=(./usr/bin/{flock,setpriv} ./usr/share/doc/util-linux/copyright); fi
   dpkg-deb --fsys-tarfile "$deb" | tar -x -C system --keep-directory-symlink --no-same-owner --no-same-permissions "${only[@]}"
   # Vulnerability scanners read the versions here.
   dpkg-deb --field "$deb" >"system/var/lib/dpkg/status.d/$name"

@@ -1,5 +1,5 @@
 /**
- * Three servers and two clients of Consul 1.16.4 become Rollcall with the steps of docs/moving-from-consul.md, and Consul again.
+ * Three servers and two clients of Consul 1.16.4 become Rollcall, and Consul again. Each server leaves, and returns without its log.
  * `RECORD=1` rewrites the recording that `src/server/mixed-log.test.ts` replays.
  * @module-tag consul-1_16
  * @module-tag envoy

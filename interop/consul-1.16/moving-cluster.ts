@@ -1,4 +1,4 @@
-/** Three servers and two clients that are replaced with the steps of docs/moving-from-consul.md. */
+/** Three servers and two clients whose programs are replaced. A server gets its data from the others. */
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

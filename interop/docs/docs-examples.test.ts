@@ -9,10 +9,12 @@ import { parseSecureGuide, prepare } from "./secure-guide.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const docs = readdirSync(`${root}docs`).map((name) => `docs/${name}`);
-const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].filter(
-  isExamplePage,
-);
 const MOVING = "docs/moving-from-consul.md";
+/** Continues the example of `MOVING`. */
+const BACK = "docs/back-to-consul.md";
+const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].filter(
+  (page) => isExamplePage(page) && page !== BACK,
+);
 
 /** The tags of the pages that need further programs. */
 const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
@@ -53,7 +55,7 @@ async function runBlocks(blocks: readonly Block[]): Promise<void> {
 
 for (const page of pages) {
   test.concurrent(page, { tags: tagsOfPage(page) }, async () => {
-    const blocks = parsePage(page === MOVING ? forConsul18(read(page)) : read(page));
+    const blocks = parsePage(page === MOVING ? forConsul18(read(MOVING) + read(BACK)) : read(page));
     const notRun = blocks.filter((block) => block.kind === "not run");
     if (notRun.length > 0) {
       const lines = notRun.map(({ firstLine, reason }) => `  ${firstLine}: ${reason}`);
@@ -66,7 +68,7 @@ for (const page of pages) {
 test.concurrent(`${MOVING} with Consul 1.16.4`, { tags: [...SHELL_TAGS, "consul-1_16"] }, () =>
   runBlocks([
     prepare(`mkdir ~/bin && ln -s ${CONSUL_1_16} ~/bin/consul && PATH=~/bin:$PATH`),
-    ...parsePage(read(MOVING)),
+    ...parsePage(read(MOVING) + read(BACK)),
   ]),
 );
 

@@ -8,6 +8,8 @@ export const RECORDED_ADDRESSES = {
   apiComparison: { defaults: "127.0.149.1", acl: "127.0.149.2" },
   /** consul-1.16/cli-compatibility.test.ts: the widths of columns depend on it. */
   commandTranscripts: "127.0.0.66",
+  /** consul-1.16/recorded-server.test.ts */
+  consulServer: "127.0.116.4",
   /** cluster/stored-releases.test.ts */
   storedReleases: "127.0.64.10",
 } as const;

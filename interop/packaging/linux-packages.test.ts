@@ -5,12 +5,19 @@
  * @module-tag debootstrap
  * @module-tag dpkg-deb
  */
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Container } from "./containers.ts";
 import { Machines } from "../harness/machines.ts";
-import { createDirectory, eventually, Program, run, type CommandResult } from "../harness/index.ts";
+import {
+  createDirectory,
+  eventually,
+  Program,
+  PROGRAMS,
+  run,
+  type CommandResult,
+} from "../harness/index.ts";
 import { buildExecutable } from "./release-files.ts";
 
 const UNIT = "/usr/lib/systemd/system/rollcall.service";
@@ -173,18 +180,49 @@ for (const name of ["deb", "rpm"] as const)
     },
   );
 
-/** The settings that matter in the unit of Consul's packages: a user other than root, and no NotifyAccess. */
+/** The settings that matter in the unit of Consul's packages: its own user, and no NotifyAccess. */
 const CONSUL_UNIT = `[Service]
 Type=notify
-User=nobody
-ExecStart=/usr/bin/consul agent -dev
-KillMode=process
-TimeoutStartSec=120`;
+User=consul
+ExecStart=/usr/bin/consul agent -config-dir=/etc/consul.d/
+KillMode=process`;
+/** Consul notifies systemd after a join. */
+const CONSUL_CONFIG = `data_dir = "/opt/consul" server = true bootstrap_expect = 1 disable_update_check = true
+bind_addr = "127.0.0.1" retry_join = ["127.0.0.1"]`;
+
+/** Follows docs/moving-from-consul.md and docs/back-to-consul.md on a machine with the files of Consul's package. */
+async function moveConsulUnit(shell: Shell): Promise<void> {
+  await shell(`rm /usr/bin/consul; cp /opt/consul-program /usr/bin/consul
+    useradd --system --user-group consul; install -d -m 0750 -o consul -g consul /opt/consul /etc/consul.d
+    echo '${CONSUL_CONFIG}' >/etc/consul.d/consul.hcl; echo '${CONSUL_UNIT}' >/usr/lib/systemd/system/consul.service`);
+  const restart = () => shell("systemctl restart consul || { journalctl -u consul; exit 1; }");
+  const whenReady = (command: string) => eventually(command, () => shell(command), Boolean);
+  // systemctl edits only at a terminal.
+  const changeProgram = (to: string): Promise<string> =>
+    shell(`SYSTEMD_EDITOR='sed -i /^ExecStart/s,/usr/bin/[a-z]*,/usr/bin/${to},' \\
+      script -qec 'systemctl edit --full consul' /dev/null`);
+  await restart();
+  await whenReady("consul kv put a before");
+
+  await shell(installDeb);
+  await changeProgram("rollcall");
+  await restart();
+  expect(await shell("journalctl -u consul")).toContain("imported the data of Consul");
+  expect(await whenReady("consul kv get a")).toBe("before");
+
+  await shell("consul kv put a later; consul snapshot save /tmp/back.snap; systemctl stop consul");
+  await changeProgram("consul");
+  await shell("cd /opt/consul; mv raft raft.rollcall; mv raft.rollcall/consul-backup raft");
+  await restart();
+  await whenReady("consul snapshot restore /tmp/back.snap");
+  expect(await shell("consul kv get a")).toBe("later");
+}
 
 test(
-  "systemd starts the unit of the package, and one that is written for Consul",
-  { tags: ["long", "runc"] },
+  "systemd starts the unit of the package, and moves a server that has the unit of Consul",
+  { tags: ["long", "runc", "consul-1_16"] },
   async () => {
+    cpSync(PROGRAMS["consul-1.16"], join(root, "opt/consul-program"));
     await inRoot(`apt-get install -y --no-install-recommends systemd; ${installDeb}`);
     const Env = ["container=oci", "PATH=/usr/sbin:/usr/bin"];
     const config = { Entrypoint: ["/lib/systemd/systemd"], Cmd: [], Env, Volumes: {} };
@@ -199,8 +237,6 @@ test(
     await shell("systemctl reload rollcall; systemctl restart rollcall; systemctl stop rollcall");
     expect(await shell("journalctl -u rollcall")).not.toMatch(/systemd-notify|Failed to notify/);
 
-    await shell(`echo '${CONSUL_UNIT}' >/etc/systemd/system/consul.service`);
-    await shell("systemctl start consul || { journalctl -u consul; exit 1; }");
-    expect(await shell("consul members")).toContain("alive");
+    await moveConsulUnit(shell);
   },
 );

@@ -5,7 +5,14 @@
 import { chmodSync, chownSync, mkdirSync, realpathSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { createDirectory, eventually, findProgram, PROGRAMS, tagsOf } from "../harness/index.ts";
+import {
+  createDirectory,
+  eventually,
+  findProgram,
+  LIKE_CONSUL_1_8,
+  PROGRAMS,
+  tagsOf,
+} from "../harness/index.ts";
 import { Machines } from "../harness/machines.ts";
 import { Container, CONTAINER_TAGS, type ContainerOptions } from "./containers.ts";
 
@@ -13,17 +20,17 @@ const SETTINGS = {
   server: true,
   bootstrap_expect: 1,
   disable_update_check: true,
-  performance: { raft_multiplier: 1 },
+  performance: { raft_multiplier: 1, leave_drain_time: "100ms" },
 };
 
-/** Each prepares an empty volume, and returns the options of a container at an address. */
+/** Each prepares an empty volume, and returns the options of a container at an address, with further flags. */
 const ENGINES = {
   /** Without `hostname`, each container has another name. */
   compose(volume: string, settings: object) {
     chownSync(volume, 100, 1000);
-    return (address: string): ContainerOptions => ({
+    return (address: string, flags: readonly string[]): ContainerOptions => ({
       hostname: address.replaceAll(".", "-"),
-      command: ["agent"],
+      command: ["agent", ...flags],
       env: { CONSUL_BIND_INTERFACE: "eth0", CONSUL_LOCAL_CONFIG: JSON.stringify(settings) },
     });
   },
@@ -39,9 +46,9 @@ const ENGINES = {
     const all = { ...settings, data_dir: "/consul/data", leave_on_terminate: true };
     writeFileSync(join(config, "server.json"), JSON.stringify(all));
     const start = "/usr/local/bin/docker-entrypoint.sh consul agent -config-dir=/consul/config";
-    return (address: string): ContainerOptions => ({
+    return (address: string, flags: readonly string[]): ContainerOptions => ({
       hostname: "consul-server-0",
-      entrypoint: ["/bin/sh", "-ec", `exec ${start} -advertise=${address}`],
+      entrypoint: ["/bin/sh", "-ec", `exec ${start} -advertise=${address} "$@"`, "sh", ...flags],
       env: { CONSUL_DISABLE_PERM_MGMT: "true" },
       user: { uid: 100, gid: 1000 },
       capabilities: [],
@@ -74,7 +81,8 @@ for (const [consul, engine, isDefault] of [
       const optionsAt = ENGINES[engine](volume, SETTINGS);
       const program = realpathSync(findProgram(PROGRAMS[consul]) ?? PROGRAMS[consul]);
       const start = (name: "consul" | "rollcall", machine: string, changes = {}) => {
-        const options = optionsAt(machines.address(machine));
+        const isLegacy = name === "rollcall" && consul === "consul-1.8";
+        const options = optionsAt(machines.address(machine), isLegacy ? [LIKE_CONSUL_1_8] : []);
         const mounts = [{ source: volume, destination: "/consul/data" }, ...(options.mounts ?? [])];
         if (name === "consul")
           mounts.push({ source: program, destination: "/usr/bin/consul", isReadOnly: true });

@@ -72,7 +72,10 @@ class InPlaceCluster extends Cluster {
   }
 
   async moveToRollcall(servers: readonly AgentProcess[]): Promise<void> {
+    // A leader of Consul that has left can fail to exit. Kubernetes then kills it after this time.
+    const timer = setTimeout(() => servers.forEach((one) => void one.kill("SIGKILL")), 30_000);
     await Promise.all(servers.map((server) => server.kill(this.#source.signal)));
+    clearTimeout(timer);
     const isLegacy = this.#source.consul === "consul-1.8";
     for (const server of servers)
       server.start({ implementation: isLegacy ? "rollcall-1.8" : "rollcall" });

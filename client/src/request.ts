@@ -43,23 +43,26 @@ const CALL_OPTIONS = new Set(["token", "consistency", "signal", "timeoutMs", "pa
 export function urlOf(base: string, endpoint: Endpoint, request: AnyRequest): string {
   const template = endpoint.slice(endpoint.indexOf(" ") + 1);
   const colon = template.indexOf(":");
-  const path = colon === -1 ? template : template.slice(0, colon) + encodePath(request.path ?? "");
+  const isKey = template.includes("/kv/");
+  const path =
+    colon === -1 ? template : template.slice(0, colon) + encodePath(request.path ?? "", isKey);
   const query = encodeQuery(request);
   return `${base}${path}${query === "" ? "" : `?${query}`}`;
 }
 
-/** Does not escape slashes, because keys contain them. */
-function encodePath(name: string): string {
+/** Escapes slashes only if HTTP clients would otherwise normalize the path. */
+function encodePath(name: string, isKey: boolean): string {
   const segments = name.split("/");
   const wouldBeNormalized = segments.some(
     (segment, at) =>
       segment === "." || segment === ".." || (segment === "" && at < segments.length - 1),
   );
-  // HTTP clients normalize such paths, which would change the key. A transaction can use these keys.
-  if (wouldBeNormalized && name !== "") {
+  if (!wouldBeNormalized) return segments.map(encodeURIComponent).join("/");
+  // Agents also normalize an escaped key. A transaction can use such keys.
+  if (isKey || segments.length === 1) {
     throw new RangeError(`not allowed in a URL path: ${JSON.stringify(name)}`);
   }
-  return segments.map(encodeURIComponent).join("/");
+  return encodeURIComponent(name);
 }
 
 function encodeQuery(request: AnyRequest): string {

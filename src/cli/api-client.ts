@@ -145,7 +145,9 @@ export class ApiClient implements Disposable {
       ...(this.#config.stale && method === "GET" ? ([["stale", ""]] as const) : []),
     ];
     const search = all.length === 0 ? "" : `?${escapeQuery(all)}`;
-    return `${this.#config.pathPrefix}${escapePath(path)}${search}`;
+    // Agents redirect a name that starts with an unescaped slash. They always redirect keys.
+    const escaped = escapePath(path).replace(/^(?!\/v1\/kv\/)(.*?\/)\//, "$1%2F");
+    return `${this.#config.pathPrefix}${escaped}${search}`;
   }
 
   async #open(

@@ -29,7 +29,7 @@ const ORIGINAL_PATHS: ReadonlyMap<string, string> = new Map([
 const WATCH_KV = "/v1/watch/kv/";
 const WATCH_SERVICE = "/v1/watch/service/";
 
-/** @param path decoded and clean */
+/** @param path decoded, and clean up to the name of a record */
 export function isBlocked(
   blockEndpoints: readonly string[],
   path: string,

@@ -57,7 +57,11 @@ test(
     const collectGarbage = runInNewContext("gc") as () => void;
     const denied = new RepeatLimit(simPlatform({ seed: 1 }).clock);
     const stored = new Set<string>();
-    const rules = { isRedirected: () => false, allowUnprintable: false };
+    const rules = {
+      isRedirected: () => false,
+      prefixOfName: () => undefined,
+      allowUnprintable: false,
+    };
     collectGarbage();
     const before = process.memoryUsage().heapUsed;
     for (let i = 0; i < 100; i += 1) {

@@ -158,7 +158,7 @@ export class Router {
     return this.#withoutSlash.has(path) && !this.#exact.has(path);
   }
 
-  /** @param path decoded and clean */
+  /** @param path decoded */
   find(path: string): Route | undefined {
     const exact = this.#exact.get(path);
     if (exact !== undefined) return exact;

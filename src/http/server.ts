@@ -92,6 +92,7 @@ function requestHandler(context: HttpContext): (exchange: Exchange) => void {
   const dispatcher = new Dispatcher(context);
   const rules: TargetRules = {
     isRedirected: (path) => router.isRedirected(path),
+    prefixOfName: (path) => router.prefixOfName(path),
     get allowUnprintable() {
       return context.config().http.disableUnprintableCharFilter;
     },

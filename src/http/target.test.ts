@@ -2,7 +2,11 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { cleanPath, parseTarget, type TargetRules } from "./target.ts";
 
-const RULES: TargetRules = { isRedirected: (path) => path === "/v1/kv", allowUnprintable: false };
+const RULES: TargetRules = {
+  isRedirected: (path) => path === "/v1/kv",
+  prefixOfName: () => undefined,
+  allowUnprintable: false,
+};
 
 // Expected values are from Consul 1.8.7.
 test.each([

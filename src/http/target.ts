@@ -3,6 +3,8 @@
  * double slashes are redirected to the clean path, and a route with a parameter is redirected to its form with a slash.
  * Requests without a valid target get their response here.
  *
+ * Unlike in Consul, the name of a service, check, node or config entry is not cleaned: it can be a URL.
+ *
  * Keys can contain any bytes: a byte that is not UTF-8 becomes a lone surrogate in the path (go/key-text.ts).
  */
 import type { RuntimeConfig } from "../config/index.ts";
@@ -33,6 +35,8 @@ export type ParsedTarget =
 export interface TargetRules {
   /** Returns whether a path has a route only with a final slash. */
   readonly isRedirected: (path: string) => boolean;
+  /** Returns the part of a path before the name of a record, if its route has one. */
+  readonly prefixOfName: (path: string) => string | undefined;
   readonly allowUnprintable: boolean;
 }
 
@@ -164,9 +168,17 @@ export function parseTarget(url: string, rules: TargetRules): ParsedTarget {
   if (path === undefined) return { kind: "malformed" };
   if (!rules.allowUnprintable && isUnprintable(path)) return { kind: "unprintable" };
   const clean = cleanPath(path);
+  if (clean !== path && endsWithName(rawPath, path, rules))
+    return { kind: "target", path, rawQuery };
   if (rules.isRedirected(clean)) return redirect(`${clean}/`, suffix);
   if (clean !== path) return redirect(clean, suffix);
   return { kind: "target", path, rawQuery };
+}
+
+/** A slash at the start of the name must be encoded. Otherwise the client has probably joined two paths. */
+function endsWithName(rawPath: string, path: string, rules: TargetRules): boolean {
+  const prefix = rules.prefixOfName(path);
+  return prefix !== undefined && rawPath.startsWith(prefix) && rawPath[prefix.length] !== "/";
 }
 
 function redirect(path: string, suffix: string): ParsedTarget {

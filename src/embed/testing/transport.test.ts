@@ -132,3 +132,14 @@ test("a watch fails if a web page cannot read the index", async () => {
   const watch = client.watch("GET /v1/catalog/nodes", {});
   await expect(watch.next()).rejects.toThrow("Access-Control-Expose-Headers: X-Consul-Index");
 });
+
+test("escapes the slashes of a name that fetch would normalize, and refuses such a key", async () => {
+  const requested: string[] = [];
+  const client = clientOf(async (url) => {
+    requested.push(new URL(url).pathname);
+    return new Response();
+  });
+  await client.agent.deregister("http://a/../b");
+  expect(requested).toEqual(["/v1/agent/service/deregister/http%3A%2F%2Fa%2F..%2Fb"]);
+  await expect(client.kv.put("a//b", "")).rejects.toThrow(RangeError);
+});

@@ -6,6 +6,9 @@ import { kvRoutes } from "./kv.ts";
 import { ROUTES } from "./routes.ts";
 import { statusRoutes } from "./status.ts";
 
+/** Parameters for names that a request body can set to any text. Keys are not among them: transactions can address each key. */
+const NAME_PARAMETERS = new Set(["service", "check", "node", "gateway", "kindAndName"]);
+
 export class RouteFinder {
   /** No other route may have a path below one of these. */
   readonly #frequent = new Router([
@@ -25,13 +28,18 @@ export class RouteFinder {
     this.#pages = pages;
   }
 
-  /** @param path decoded and clean */
+  /** @param path decoded */
   find(path: string): Route | undefined {
     return this.#findFrequent(path) ?? this.#loadAll().find(path);
   }
 
   isRedirected(path: string): boolean {
     return this.#findFrequent(path) === undefined && this.#loadAll().isRedirected(path);
+  }
+
+  prefixOfName(path: string): string | undefined {
+    const { parameter = "", prefix } = this.find(path) ?? {};
+    return NAME_PARAMETERS.has(parameter) ? prefix : undefined;
   }
 
   #findFrequent(path: string): Route | undefined {

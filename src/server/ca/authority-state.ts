@@ -28,6 +28,7 @@ import {
   DEFAULT_CA_CONFIG,
   parseCaSettings,
   validateCaSettings,
+  valueIn,
   withExplicitKey,
   type CaSettings,
 } from "./ca-settings.ts";
@@ -39,9 +40,9 @@ export interface AuthorityStateOptions {
   readonly isPrimary: boolean;
   /** Returns whether a server of Consul 1.8 can become the leader. */
   readonly hasLegacyServers: () => boolean;
-  /** The provider of a new cluster. */
+  /** The provider in the agent's files, which apply until there is a root. */
   readonly initialProvider: string;
-  /** The settings of a new cluster, by their names in the API. */
+  /** The settings in the agent's files, by their names in the API. */
   readonly initialConfig: NonNullable<CaConfiguration["Config"]>;
   /** Returns the result of the command. @throws {RollcallError} the store's error */
   readonly apply: (command: Command) => Promise<unknown>;
@@ -134,24 +135,43 @@ export class AuthorityState {
     await this.deleteKey(key);
   }
 
-  /** Returns the configuration, which the first leader creates. @param clusterId "": a new one */
+  /**
+   * Returns the configuration. While there is no root, stores that of the files first, so that an operator can correct them.
+   * @param clusterId "": the stored one, or a new one
+   */
   async createConfiguration(clusterId: string): Promise<CaConfiguration> {
-    const { platform, store, initialProvider, initialConfig } = this.#options;
+    const { platform, store, initialProvider: Provider, initialConfig } = this.#options;
     const known = store.view().ca.configuration();
-    if (known !== undefined) return known;
-    const { ClusterID, ...Config } = { ...DEFAULT_CA_CONFIG, ...initialConfig };
-    validateCaSettings(Config);
+    if (known !== undefined && this.roots.length > 0) return known;
+    const { ClusterID, ...given } = { ...DEFAULT_CA_CONFIG, ...initialConfig };
+    validateCaSettings(given);
+    const Config = withExplicitKey(given);
+    if (known?.Provider === Provider && isSameSetting(known.Config, Config)) {
+      return known;
+    }
     const configured = typeof ClusterID === "string" ? ClusterID : "";
     await this.setConfiguration({
-      Provider: initialProvider,
-      Config: withExplicitKey(Config),
+      Provider,
+      Config,
       State: null,
       ForceWithoutCrossSigning: false,
-      ClusterID: clusterId || configured || createUuid(platform.random.bytes(16)),
+      ClusterID:
+        clusterId || configured || known?.ClusterID || createUuid(platform.random.bytes(16)),
       CreateIndex: 0,
       ModifyIndex: 0,
     });
     return this.configuration;
+  }
+
+  /** Returns the names of the settings in the files that have no effect, because another value is stored. */
+  ignoredSettings(): readonly string[] {
+    const { initialProvider, initialConfig } = this.#options;
+    const names = Object.keys(initialConfig);
+    if (this.roots.length === 0 || (initialProvider === "consul" && names.length === 0)) return [];
+    const { Provider, Config, ClusterID } = this.configuration;
+    if (Provider !== initialProvider) return ["Provider"];
+    const stored = { ...Config, ClusterID };
+    return names.filter((name) => !isSameSetting(initialConfig[name], valueIn(stored, name)));
   }
 
   /** @throws {RollcallError} `request/refused` if it has a `ModifyIndex` that is not current */
@@ -200,6 +220,15 @@ export function signerOf(key: CaProviderState | undefined): Signer {
   const signing = key && signingOf(key);
   if (signing === undefined) throw uninitialized();
   return signing.signer;
+}
+
+/** Ignores the order of keys and the type of a number, which change when a value is stored. */
+function isSameSetting(a: unknown, b: unknown): boolean {
+  if (typeof a !== "object" || typeof b !== "object") return String(a) === String(b);
+  const [first, second] = [{ ...a }, { ...b }] as const;
+  return Object.keys({ ...a, ...b }).every((name) =>
+    isSameSetting(valueIn(first, name), valueIn(second, name)),
+  );
 }
 
 /** Whether two lists have the same roots, with the same intermediates. */

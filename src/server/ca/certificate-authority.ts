@@ -47,6 +47,7 @@ export class CertificateAuthority {
   readonly #ofDatacenter: DatacenterAuthority;
   readonly #limiter: SigningLimiter;
   #updating: Promise<void> | undefined;
+  #leadership: AbortSignal | undefined;
 
   constructor(options: CertificateAuthorityOptions) {
     const { primary, platform } = options;
@@ -69,6 +70,8 @@ export class CertificateAuthority {
 
   /** Maintains the authority until the signal aborts. @throws if that fails: the caller should call it again */
   async maintain(signal: AbortSignal): Promise<void> {
+    if (this.#leadership !== signal) this.#warnAboutFiles();
+    this.#leadership = signal;
     this.#providers.lead(signal);
     while (!signal.aborted) {
       await this.initialize();
@@ -148,6 +151,16 @@ export class CertificateAuthority {
       if (next.Provider === "vault") validateVaultChange(next.Config, current, initialConfig);
       await this.#ofDatacenter.configure(next);
     });
+  }
+
+  /** Logs no values, which can be secrets. */
+  #warnAboutFiles(): void {
+    const settings = this.#state.ignoredSettings().join(",");
+    if (settings === "") return;
+    this.#options.logger.warn(
+      'connect.ca_provider or connect.ca_config differs from the stored settings, and has no effect; apply it with "rollcall connect ca set-config"',
+      { settings },
+    );
   }
 
   /** Concurrent callers share one update. @param isNeeded is called after the earlier changes */

@@ -96,23 +96,34 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
 
 /**
  * Creates the entries of `config_entries.bootstrap` that do not exist, in an order in which each is valid. Logs those that contradict
- * other entries. In that case Consul gives up its leadership, which stops the whole datacenter.
+ * other entries. In that case Consul gives up its leadership, which stops the whole datacenter. Also logs those that differ from
+ * the stored ones.
  * @throws {RollcallError} if the log does not accept a command
  */
 export async function createBootstrapEntries(
   context: WriteContext & { readonly logger: Logger },
   blocks: readonly object[],
 ): Promise<void> {
-  const isMissing = ({ Kind, Name }: ConfigEntry): boolean =>
-    context.store.view().configEntries.find(Kind as ConfigEntryKind, Name) === undefined;
+  const storedOf = ({ Kind, Name }: ConfigEntry): ConfigEntry | undefined =>
+    context.store.view().configEntries.find(Kind as ConfigEntryKind, Name);
   let pending = parseBootstrapEntries(blocks);
+  for (const entry of pending) {
+    const stored = storedOf(entry) ?? entry;
+    // `Hash` is that of the entry as it was written, but older versions store none.
+    if ([stored.Hash, configEntryHash(stored)].includes(configEntryHash(entry))) continue;
+    context.logger.warn(
+      'An entry of config_entries.bootstrap differs from the stored one, and has no effect; apply it with "rollcall config write"',
+      { kind: entry.Kind, name: entry.Name },
+    );
+  }
   const refusals = new Map<ConfigEntry, string>();
   for (let countBefore = Infinity; pending.length < countBefore; pending = [...refusals.keys()]) {
     countBefore = pending.length;
     refusals.clear();
     for (const entry of pending) {
       try {
-        if (isMissing(entry)) await write(context, "upsert-cas", { ...entry, ModifyIndex: 0 });
+        if (storedOf(entry) === undefined)
+          await write(context, "upsert-cas", { ...entry, ModifyIndex: 0 });
       } catch (error) {
         if (!(error instanceof RollcallError)) throw error;
         if (error.code !== "request/refused" && error.code !== "request/too-large") throw error;

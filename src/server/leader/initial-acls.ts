@@ -115,6 +115,9 @@ const replaceServerToken = ({ platform, apply }: InitialAclsOptions): Promise<vo
     systemMetadataCommand(SYSTEM_METADATA.managementToken, createUuid(platform.random.bytes(16))),
   );
 
+const DESCRIPTION = "Initial Management Token";
+const LEGACY_DESCRIPTION = "Master Token";
+
 /** The configured token also prevents a bootstrap over the API. */
 async function createManagementToken(
   options: InitialAclsOptions,
@@ -129,13 +132,24 @@ async function createManagementToken(
   const Token = managementToken(options.gates, {
     ...newIdentity(options),
     SecretID,
-    Description: isLegacy ? "Master Token" : "Initial Management Token",
+    Description: isLegacy ? LEGACY_DESCRIPTION : DESCRIPTION,
   });
   const isFirst = store.indexes.index(indexRow.aclBootstrap) === 0;
   await apply(
     isFirst ? aclCommand.bootstrap({ Token, ResetIndex: 0 }) : aclCommand.setToken(Token),
   );
   logger.info("Created ACL initial management token from configuration");
+  for (const earlier of store.view().acl.tokens()) {
+    if (
+      earlier.SecretID === SecretID ||
+      ![DESCRIPTION, LEGACY_DESCRIPTION].includes(earlier.Description)
+    )
+      continue;
+    logger.warn(
+      'acl.tokens.initial_management has changed, but the earlier token remains valid; remove it with "rollcall acl token delete"',
+      { accessorID: earlier.AccessorID },
+    );
+  }
 }
 
 async function createAnonymousToken(options: InitialAclsOptions): Promise<void> {

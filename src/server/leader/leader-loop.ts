@@ -5,7 +5,12 @@
  * `config_entries.bootstrap`, answer consistent reads, start the leader routines.
  */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
-import { ZERO_SESSION, type AutopilotConfig, type Command } from "../../model/index.ts";
+import {
+  DEFAULT_AUTOPILOT,
+  ZERO_SESSION,
+  type AutopilotConfig,
+  type Command,
+} from "../../model/index.ts";
 import { DisposableScope, type Clock, type Logger, type Meter } from "../../platform/index.ts";
 import type { Consensus } from "../consensus.ts";
 import { timed } from "../server-metrics.ts";
@@ -192,18 +197,32 @@ export class LeaderLoop implements AsyncDisposable {
     const view = store.view();
     for (const { ID } of view.sessions()) leadership.sessionTimers.renew(ID);
     await this.#options.createInitialAcls();
-    if (view.autopilot() === undefined) {
+    const autopilot = view.autopilot();
+    if (autopilot === undefined) {
       await apply({
         type: "Autopilot",
         body: { Datacenter, Config: initialAutopilot, CAS: false },
       });
-    }
+    } else this.#warnAboutAutopilot(autopilot);
     await this.#options.bootstrapMesh();
     if (this.#leadership !== leadership) return;
     leadership.isReady = true;
     this.#tombstones.setLeader(true);
     for (const { resolve } of this.#waiters) resolve();
     await this.#options.startRoutines(leadership.scope);
+  }
+
+  /** A setting with its default value counts as not set. */
+  #warnAboutAutopilot(stored: AutopilotConfig): void {
+    const { initialAutopilot, logger } = this.#options;
+    const ignored = (Object.keys(initialAutopilot) as (keyof AutopilotConfig)[]).filter(
+      (name) => ![stored[name], DEFAULT_AUTOPILOT[name]].includes(initialAutopilot[name]),
+    );
+    if (ignored.length === 0) return;
+    logger.warn(
+      'autopilot differs from the stored settings, and has no effect; apply it with "rollcall operator autopilot set-config"',
+      { settings: ignored.join(",") },
+    );
   }
 
   #createSessionTimers(): SessionTimers {

@@ -56,7 +56,8 @@ export function defaultGrpcPorts(
 ): { readonly grpc?: number; readonly grpcTls?: number } {
   const hasTlsPort =
     (isTlsWanted || acceptsPeers) && settings.flag("server") && !settings.has("ports.grpc_tls");
-  const hasPlainPort = !isTlsWanted && devMode && !settings.has("ports.grpc");
+  const allowsPlain = !isTlsWanted || settings.has("ports.grpc_tls");
+  const hasPlainPort = allowsPlain && devMode && !settings.has("ports.grpc");
   return {
     ...(hasTlsPort && { grpcTls: GRPC_TLS_PORT }),
     ...(hasPlainPort && { grpc: DEV_GRPC_PORT }),

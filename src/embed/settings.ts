@@ -522,7 +522,7 @@ export interface Settings {
     readonly expose_max_port?: number;
     /** First port on which proxies with `expose { checks = true }` serve checks. Default: 21500. */
     readonly expose_min_port?: number;
-    /** Port from which Envoys get their configuration, without TLS, usually 8502. An agent with a certificate must also set `ports.grpc_tls`. Default: -1 (disabled), 8502 with `-dev` and no certificate. Default: -1. */
+    /** Port from which Envoys get their configuration, without TLS, usually 8502. An agent with a certificate must also set `ports.grpc_tls`. Default: -1 (disabled), 8502 with `-dev` if that rule allows it. Default: -1. */
     readonly grpc?: number;
     /** The same with TLS. Peers dial it too. Servers use 8503 unless it is set, if they have a certificate or accept peers. Default: -1. */
     readonly grpc_tls?: number;

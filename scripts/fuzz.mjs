@@ -13,6 +13,12 @@ import { fileURLToPath } from "node:url";
 const KINDS = [
   { kind: "dns", inputs: "DNS packets", file: "src/dns/handler.test.ts", tests: "mangled packets" },
   {
+    kind: "lookups",
+    inputs: "responses of name servers",
+    file: "src/platform/node/address-query.test.ts",
+    tests: "mutated responses",
+  },
+  {
     kind: "filters",
     inputs: "filters",
     file: "src/model/filter/compile-filter.test.ts",

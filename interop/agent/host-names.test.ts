@@ -47,6 +47,6 @@ test("names without a response delay no other name", async () => {
   const argv = [...UNSHARE, "sh", "-c", SETUP, "sh", ROOT, process.execPath, PROGRAM];
   const { stdout, stderr } = await run(argv);
   expect(stdout, stderr).toBe(
-    "listed connected\nweb connected\nunknown dial tcp: lookup unknown: no such host\n",
+    "listed connected\nweb connected\nunknown dial tcp: lookup unknown on 127.0.0.53:53: no such host\n",
   );
 });

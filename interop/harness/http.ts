@@ -16,7 +16,7 @@ export interface RequestOptions {
   readonly headers?: Record<string, string>;
 }
 
-/** Sends one request to port 8500 on a new connection. */
+/** Sends one request on a new connection, to port 8500 or to the path of a Unix socket. */
 export async function http(
   address: string,
   path: string,
@@ -26,25 +26,23 @@ export async function http(
   // Node sends no Content-Length for the body of a DELETE.
   const length = body === undefined ? {} : { "Content-Length": Buffer.byteLength(body) };
   const headers = { ...length, ...options.headers };
+  const target = address.startsWith("/") ? { socketPath: address } : { host: address, port: 8500 };
   return new Promise((resolve, reject) => {
-    const sent = request(
-      { host: address, port: 8500, path, method, agent: false, headers },
-      (response) => {
-        const chunks: Buffer[] = [];
-        response.on("data", (chunk: Buffer) => chunks.push(chunk));
-        response.on("error", reject);
-        response.on("end", () => {
-          const text = Buffer.concat(chunks).toString();
-          resolve({
-            status: response.statusCode ?? 0,
-            rawHeaders: response.rawHeaders,
-            headers: response.headers,
-            body: text,
-            json: () => JSON.parse(text) as unknown,
-          });
+    const sent = request({ ...target, path, method, agent: false, headers }, (response) => {
+      const chunks: Buffer[] = [];
+      response.on("data", (chunk: Buffer) => chunks.push(chunk));
+      response.on("error", reject);
+      response.on("end", () => {
+        const text = Buffer.concat(chunks).toString();
+        resolve({
+          status: response.statusCode ?? 0,
+          rawHeaders: response.rawHeaders,
+          headers: response.headers,
+          body: text,
+          json: () => JSON.parse(text) as unknown,
         });
-      },
-    );
+      });
+    });
     sent.on("error", reject);
     sent.end(body);
   });

@@ -69,6 +69,7 @@ export const LATE_ADDRESS = [
 const FILES = {
   "resolv.conf": "nameserver 127.0.0.53\n",
   hosts: "127.0.0.1 localhost\n::1 localhost\n",
+  "nsswitch.conf": "hosts: files dns\n",
 };
 
 export class Host implements AsyncDisposable {

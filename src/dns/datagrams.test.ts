@@ -5,7 +5,7 @@ import { nodePlatform } from "../platform/node/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { serveDatagrams } from "./datagrams.ts";
 
-const { network: real, scheduler } = nodePlatform();
+const { network: real, clock, scheduler } = nodePlatform();
 /** 192.0.2.1 (RFC 5737) cannot be bound, like an address that was just removed. */
 const network: Network = {
   ...real,
@@ -31,9 +31,9 @@ test.runIf(process.platform === "linux").each(["0.0.0.0", "::"])(
     const warnings: unknown[] = [];
     const logger = { ...noLogger, warn: (_: string, fields: unknown) => warnings.push(fields) };
     const handle = (bytes: Uint8Array): Uint8Array => bytes;
-    const options = { network, logger, handle, scheduler, datagrams: { outstanding: 0 } };
+    const options = { network, clock, logger, handle, scheduler, datagrams: { outstanding: 0 } };
     scope.use(await serveDatagrams({ host, port }, options));
-    expect(warnings).toMatchObject([{ address: "192.0.2.1" }]);
+    expect(warnings).toMatchObject([{ error: expect.stringContaining("192.0.2.1") as string }]);
 
     let onReply: (from: string) => void;
     const client = scope.use(
@@ -56,7 +56,14 @@ test.each([
   async (host, expected) => {
     const port = await freePort(host);
     const handle = (bytes: Uint8Array): Uint8Array => bytes;
-    const options = { network, logger: noLogger, handle, scheduler, datagrams: { outstanding: 0 } };
+    const options = {
+      network,
+      clock,
+      logger: noLogger,
+      handle,
+      scheduler,
+      datagrams: { outstanding: 0 },
+    };
     await using _server = await serveDatagrams({ host, port }, options);
     await using scope = new DisposableScope();
     const binding = real.bindDatagram({ host: "127.0.0.1", port }, () => {}, { isShared: true });
@@ -70,6 +77,40 @@ test.each([
     expect(outcome).toBe(expected);
   },
 );
+
+test("the sockets follow the addresses of the host, and too many addresses are logged once", async () => {
+  const simulated = simPlatform({ seed: 1 });
+  let hosts = ["10.0.0.1"];
+  const bound = new Set<string>();
+  const warnings: unknown[] = [];
+  const server = await serveDatagrams(
+    { host: "0.0.0.0", port: 53 },
+    {
+      network: {
+        ...real,
+        interfaces: () => hosts.map((address) => ({ name: "eth0", address, internal: false })),
+        bindDatagram: async (address) => {
+          bound.add(address.host);
+          const close = async (): Promise<void> => void bound.delete(address.host);
+          return { address, send: () => {}, [Symbol.asyncDispose]: close };
+        },
+      },
+      clock: simulated.clock,
+      logger: { ...noLogger, warn: (_: string, fields: unknown) => warnings.push(fields) },
+      handle: (bytes) => bytes,
+      scheduler,
+      datagrams: { outstanding: 0 },
+    },
+  );
+  hosts = ["10.0.0.2", "fd00::2"];
+  await simulated.clock.run(3000);
+  expect([...bound]).toEqual(["0.0.0.0", ...hosts]);
+  hosts = Array.from({ length: 70 }, (_, at) => `10.0.1.${at}`);
+  await simulated.clock.run(60_000);
+  expect(warnings).toEqual([{ error: "the host has over 64 addresses; set addresses.dns" }]);
+  await server[Symbol.asyncDispose]();
+  expect([...bound]).toEqual([]);
+});
 
 test("expensive datagrams share the time of one iteration of the event loop", async () => {
   const simulated = simPlatform({ seed: 1 });
@@ -88,6 +129,7 @@ test("expensive datagrams share the time of one iteration of the event loop", as
     { host: "127.0.0.1", port: 53 },
     {
       network: { ...real, bindDatagram },
+      clock,
       logger: noLogger,
       handle: (bytes) => {
         busyMs += 4;

@@ -3,11 +3,13 @@
  *
  * Resolvers drop replies from another address than the one that they queried. On a wildcard address, the kernel chooses
  * the source address, and Node does not expose the one that was queried. Therefore each address of the host also gets its
- * own socket, which the kernel prefers. The wildcard socket remains for addresses that are added later.
+ * own socket, which the kernel prefers. The wildcard socket receives the queries to all other addresses.
  */
 import { messageOf } from "../errors/index.ts";
 import {
   DisposableScope,
+  pause,
+  type Clock,
   type DatagramOptions,
   type DatagramSocket,
   type IpAddress,
@@ -23,9 +25,12 @@ export const DATAGRAMS_OUTSTANDING_MAX = 4096;
 const WAITING_MAX_BYTES = 4096;
 /** Load balancers can have thousands of addresses. */
 const ADDRESS_SOCKETS_MAX = 64;
+/** Node does not report changes of addresses. */
+const ADDRESS_INTERVAL_MS = 2000;
 
 interface DatagramServerOptions {
   readonly network: Network;
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly handle: Handle;
   /** A server evaluates its own queries at once, and hundreds of expensive ones can arrive together. */
@@ -39,7 +44,7 @@ export async function serveDatagrams(
   local: IpAddress,
   options: DatagramServerOptions,
 ): Promise<AsyncDisposable> {
-  const { network, logger } = options;
+  const { network, clock } = options;
   if (local.host !== "0.0.0.0" && local.host !== "::") return serveAddress(local, options);
   // Fails if another program uses the port, which binding a shared socket would not.
   const exclusive = await network.bindDatagram(local, () => {});
@@ -47,29 +52,76 @@ export async function serveDatagrams(
   const { port } = exclusive.address;
   const scope = new DisposableScope();
   scope.use(await serveAddress({ host: local.host, port }, options, { isShared: true }));
-  for (const host of hostAddresses(network, local.host)) {
-    try {
-      scope.use(await serveAddress({ host, port }, options, { isShared: true }));
-    } catch (error) {
-      logger.warn("Cannot bind address, DNS replies may have another source address", {
-        address: host,
-        error: messageOf(error),
-      });
+  const sockets = scope.use(new AddressSockets(port, options));
+  await sockets.update();
+  const stopped = new AbortController();
+  const updating = (async () => {
+    while (!stopped.signal.aborted) {
+      await pause(clock, ADDRESS_INTERVAL_MS, stopped.signal);
+      if (!stopped.signal.aborted) await sockets.update();
     }
-  }
+  })();
+  scope.defer(() => {
+    stopped.abort();
+    return updating;
+  });
   return scope;
 }
 
-function hostAddresses(network: Network, wildcard: string): readonly string[] {
-  return (
-    network
-      .interfaces()
-      .map(({ address }) => address)
-      .filter((address) => wildcard === "::" || !address.includes(":"))
-      // An interface has one link-local address, which the kernel always uses as source.
-      .filter((address) => !address.startsWith("fe80:"))
-      .slice(0, ADDRESS_SOCKETS_MAX)
-  );
+/** One socket for each address of the host. */
+class AddressSockets implements AsyncDisposable {
+  readonly #port: number;
+  readonly #options: DatagramServerOptions;
+  readonly #sockets = new Map<string, DatagramSocket>();
+  /** The last logged fault. */
+  #fault = "";
+
+  constructor(port: number, options: DatagramServerOptions) {
+    this.#port = port;
+    this.#options = options;
+  }
+
+  /** Opens and closes sockets for the addresses that the host has now. Logs faults; the next call tries again. */
+  async update(): Promise<void> {
+    const faults: string[] = [];
+    try {
+      const hosts = new Set(this.#options.network.interfaces().map(({ address }) => address));
+      await this.#closeExcept(hosts);
+      for (const host of hosts) {
+        await this.#open(host).catch((error: unknown) => faults.push(messageOf(error)));
+      }
+    } catch (error) {
+      faults.push(messageOf(error));
+    }
+    const [error = ""] = faults;
+    if (error !== "" && error !== this.#fault) {
+      const text = "Cannot bind address, DNS replies may have another source address";
+      this.#options.logger.warn(text, { error });
+    }
+    this.#fault = error;
+  }
+
+  async #open(host: string): Promise<void> {
+    // An interface has one link-local address, which the kernel always uses as source.
+    if (this.#sockets.has(host) || host.startsWith("fe80:")) return;
+    if (this.#sockets.size >= ADDRESS_SOCKETS_MAX) {
+      throw new Error(`the host has over ${ADDRESS_SOCKETS_MAX} addresses; set addresses.dns`);
+    }
+    const local = { host, port: this.#port };
+    this.#sockets.set(host, await serveAddress(local, this.#options, { isShared: true }));
+  }
+
+  async #closeExcept(hosts: ReadonlySet<string>): Promise<void> {
+    for (const [host, socket] of this.#sockets) {
+      if (hosts.has(host)) continue;
+      this.#sockets.delete(host);
+      await socket[Symbol.asyncDispose]();
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#closeExcept(new Set());
+  }
 }
 
 async function serveAddress(

@@ -200,7 +200,7 @@ export class Recursors implements Disposable {
     const sent = withId(message, (high << 8) | low);
     const bytes =
       transport === "udp"
-        ? await network.exchangeDatagram(recursor, sent, { signal })
+        ? await network.exchangeDatagram(recursor, sent, { signal, prefersIpv4: true })
         : await exchangeStream(network, recursor, sent, signal);
     if (bytes.length > responseMaxBytes) {
       throw new RollcallError("net/dial", `response of ${bytes.length} bytes is too large`);

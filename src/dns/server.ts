@@ -98,7 +98,7 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
     await open(
       "udp",
       local,
-      serveDatagrams(local, { network, logger: dnsLogger, handle, scheduler, datagrams }),
+      serveDatagrams(local, { network, clock, logger: dnsLogger, handle, scheduler, datagrams }),
     );
     await open("tcp", local, serveStreams(local, platform, streams, connections));
     addresses.push(local);

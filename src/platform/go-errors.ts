@@ -53,10 +53,6 @@ const ERRNO_TEXTS: Readonly<Record<string, string>> = {
 const RESOLVER_TEXTS: Readonly<Record<string, string>> = {
   ENOTFOUND: "no such host",
   ENODATA: "no such host",
-  ETIMEOUT: "i/o timeout",
-  ECONNREFUSED: "connection refused",
-  ESERVFAIL: "server misbehaving",
-  EREFUSED: "server misbehaving",
   EAI_AGAIN: "Temporary failure in name resolution",
   EAI_FAIL: "Non-recoverable failure in name resolution",
 };
@@ -111,11 +107,16 @@ export function refusedDatagramError(remote: IpAddress, cause: unknown): Rollcal
   return new RollcallError("net/dial", detail, { cause });
 }
 
-/** `lookup nosuch.invalid: no such host`, with the prefix `dial tcp: ` if `dialing` is given */
+/**
+ * `lookup nosuch.invalid on 10.0.0.2:53: no such host`, with the prefix `dial tcp: ` if `dialing` is given
+ * @param cause has the property `server` if a name server was asked
+ */
 export function lookupError(host: string, cause: unknown, dialing?: "tcp" | "udp"): RollcallError {
   const text = RESOLVER_TEXTS[errnoOf(cause) ?? ""] ?? messageOf(cause);
   const operation = dialing === undefined ? "" : `dial ${dialing}: `;
-  return new RollcallError("net/dial", `${operation}lookup ${host}: ${text}`, { cause });
+  const { server } = cause as { readonly server?: string };
+  const on = server === undefined ? "" : ` on ${hostPort({ host: server, port: 53 })}`;
+  return new RollcallError("net/dial", `${operation}lookup ${host}${on}: ${text}`, { cause });
 }
 
 /** `open /data/node-id: permission denied` */

@@ -37,7 +37,10 @@ export interface Random {
   fork(label: string): Random;
 }
 
-/** `host` is an IP address, not a name. Port 0 binds to a free port. */
+/**
+ * `host` is an IP address, not a name. Port 0 binds to a free port. As in Go, both `0.0.0.0` and `::` bind to all addresses of both
+ * families, and `0.0.0.0` also works without IPv6.
+ */
 export interface IpAddress {
   readonly host: string;
   readonly port: number;
@@ -69,7 +72,7 @@ export interface DatagramOptions {
    */
   readonly isShared?: boolean;
 }
-/** Takes ownership of `bytes`. `from` may be reused after the call: copy it to keep it. */
+/** Takes ownership of `bytes`. `from` is not an IPv4-mapped IPv6 address, and may be reused after the call: copy it to keep it. */
 export type Receive = (bytes: Uint8Array, from: IpAddress) => void;
 
 /** Disposing frees the address and destroys all accepted streams before it resolves. */
@@ -84,6 +87,12 @@ export interface ConnectOptions {
   readonly tls?: TlsOptions;
   /** The local IP address of the connection. Default: the system chooses it. A simulated host has only one. */
   readonly fromHost?: string | undefined;
+}
+
+export interface ExchangeOptions {
+  readonly signal: AbortSignal;
+  /** Selects the first address of `resolve`. Default: the one that `connect` tries first (RFC 6724). */
+  readonly prefersIpv4?: boolean;
 }
 
 /** Streams are never half open: they end when the peer ends its side. An "error" event without a listener is ignored. */
@@ -136,10 +145,10 @@ export interface Network {
   exchangeDatagram(
     remote: IpAddress,
     bytes: Uint8Array,
-    options: { readonly signal: AbortSignal },
+    options: ExchangeOptions,
   ): Promise<Uint8Array>;
   /**
-   * Returns all addresses of a host name, the preferred one first. An address resolves to itself.
+   * Returns all addresses of a host name: those with a route first, and among them IPv4. An address resolves to itself.
    * @throws {RollcallError} `net/dial` if the name is unknown
    */
   resolve(host: string): Promise<readonly [string, ...string[]]>;

@@ -1,139 +1,139 @@
 /**
- * Resolves host names as Consul does: on Linux with /etc/hosts and then the name servers of /etc/resolv.conf (hosts(5),
- * resolv.conf(5)), on other systems with their own resolver.
+ * Resolves host names as Consul does: on Linux with /etc/hosts and the name servers of /etc/resolv.conf, on other systems with their
+ * own resolver.
  *
  * `getaddrinfo` blocks a thread, Node runs only two calls at a time, and none can be canceled. So a few names without a
- * response would delay all others. A query of c-ares needs only a socket.
+ * response would delay all others. A query needs only a socket.
  */
-import { readFileSync } from "node:fs";
-import { hostname, networkInterfaces } from "node:os";
-import { errnoError, errnoOf } from "../go-errors.ts";
+import { errnoError } from "../go-errors.ts";
+import { queryAddresses, type Answer, type Question } from "./address-query.ts";
+import { sourceAddressFor } from "./outgoing-sockets.ts";
+import {
+  hostKey,
+  readHosts,
+  readNsswitch,
+  readResolvConf,
+  type ResolverSettings,
+} from "./resolver-files.ts";
 
 export type Addresses = readonly [string, ...string[]];
 
-/** As in Go: the time for which a file is not read again. */
-const FILE_CACHE_MS = 5000;
-const NOT_FOUND = new Set(["ENOTFOUND", "ENODATA", "EBADNAME"]);
+export interface LookupOptions {
+  readonly signal?: AbortSignal;
+  /** As Go's `ResolveIPAddr`. Otherwise the order is that of Go's dialer. */
+  readonly prefersIpv4?: boolean | undefined;
+}
 
 /**
  * Returns the addresses of a name, the preferred one first.
- * @throws {NodeJS.ErrnoException} with a code of `node:dns`
+ * @throws {Error} for `lookupError`, or the signal's reason
  */
-export async function resolveHost(host: string, signal?: AbortSignal): Promise<Addresses> {
+export async function resolveHost(host: string, options: LookupOptions): Promise<Addresses> {
   const { promises: dns } = process.getBuiltinModule("node:dns");
-  const [first, ...others] =
+  const found =
     process.platform === "linux"
-      ? (readHosts().get(hostKey(host)) ?? (await searchDns(host, signal)))
+      ? await searchSources(host, options.signal)
       : (await dns.lookup(host, { all: true })).map(({ address }) => address);
+  const [first, ...others] = await sortAddresses([...new Set(found.map(unmapped))], options);
   if (first === undefined) throw errnoError("ENOTFOUND");
   return [first, ...others];
 }
 
-/** Returns the addresses of the first name in the search list that has any. @throws if a query has failed, and none has */
-async function searchDns(host: string, signal?: AbortSignal): Promise<readonly string[]> {
+interface ServerAnswer extends Answer {
+  /** The last one that was asked. */
+  readonly server: string;
+}
+
+async function searchSources(host: string, signal?: AbortSignal): Promise<readonly string[]> {
+  let answer: ServerAnswer | undefined;
+  for (const source of readNsswitch()) {
+    if (source === "dns") answer = await searchDns(host, signal);
+    const addresses = source === "dns" ? answer?.addresses : readHosts().get(hostKey(host));
+    if (addresses?.[0] !== undefined) return addresses;
+  }
+  if (answer === undefined) return [];
+  throw Object.assign(new Error(answer.failure ?? "no such host"), { server: answer.server });
+}
+
+/** Returns the addresses of the first name in the search list that has any. Otherwise the first failure, or an empty answer. */
+async function searchDns(host: string, signal?: AbortSignal): Promise<ServerAnswer | undefined> {
   const settings = readResolvConf();
-  const { Resolver } = process.getBuiltinModule("node:dns").promises;
-  // One for each lookup: it reads the current name servers, and has its own source port.
-  const resolver = new Resolver({ timeout: settings.timeoutS * 1000, tries: settings.attempts });
-  const cancel = (): void => resolver.cancel();
-  signal?.addEventListener("abort", cancel);
-  let failure: unknown;
-  const asEmpty = (error: unknown): string[] => {
-    if (!NOT_FOUND.has(errnoOf(error) ?? "")) failure ??= error;
-    return [];
-  };
-  try {
-    for (const name of searchList(host, settings)) {
-      signal?.throwIfAborted();
-      const [v4, v6] = await Promise.all([
-        resolver.resolve4(name).catch(asEmpty),
-        resolver.resolve6(name).catch(asEmpty),
-      ]);
-      if (v4.length + v6.length === 0) continue;
-      return v6.length === 0 || hasExternalIpv4() ? [...v4, ...v6] : [...v6, ...v4];
-    }
-  } finally {
-    signal?.removeEventListener("abort", cancel);
+  const answers: ServerAnswer[] = [];
+  for (const name of searchList(host, settings)) {
+    const askingV4 = askServers({ name, type: "A" }, settings, signal);
+    if (settings.isSequential) await askingV4;
+    const askingV6 = askServers({ name, type: "AAAA" }, settings, signal);
+    const [v4, v6] = await Promise.all([askingV4, askingV6]);
+    const addresses = [...v4.addresses, ...v6.addresses];
+    if (addresses.length > 0) return { addresses, server: v4.server };
+    answers.push(v4, v6);
   }
-  if (failure !== undefined) throw failure;
-  return [];
+  return answers.find(({ failure }) => failure !== undefined) ?? answers[0];
 }
 
-const hasExternalIpv4 = (): boolean =>
-  Object.values(networkInterfaces())
-    .flat()
-    .some((address) => address?.family === "IPv4" && !address.internal);
-
-interface ResolverSettings {
-  readonly search: readonly string[];
-  /** A name with fewer dots is tried with the search domains first. */
-  readonly ndots: number;
-  readonly timeoutS: number;
-  readonly attempts: number;
-}
-
-/** Returns the names to query, in order. */
+/** Returns the names to query, in order, without a final dot. Omits invalid names, and those of Tor (RFC 7686). */
 export function searchList(host: string, { search, ndots }: ResolverSettings): readonly string[] {
-  if (host.endsWith(".")) return [host];
-  const searched = search.filter((domain) => domain !== ".").map((domain) => `${host}.${domain}`);
-  return host.split(".").length > ndots ? [host, ...searched] : [...searched, host];
+  const name = host.replace(/\.$/, "");
+  const searched = name === host ? search.map((domain) => `${name}.${domain}`) : [];
+  const names = name.split(".").length > ndots ? [name, ...searched] : [...searched, name];
+  // A text such as 10.1 is an invalid address, and no name.
+  return /^[\d.]*$/.test(name) ? [] : names.filter(isQueried);
 }
 
-/** @param machine the host name, whose domain is the default for `search` */
-export function parseResolvConf(text: string, machine: string): ResolverSettings {
-  const lines = wordsOfLines(text);
-  const options = lines.filter(([key]) => key === "options").flat();
-  const option = (name: string): number | undefined => {
-    const given = options.findLast((word) => new RegExp(`^${name}:\\d+$`).test(word));
-    return given === undefined ? undefined : Number(given.slice(name.length + 1));
-  };
-  const search = lines.findLast(([key]) => key === "search" || key === "domain")?.slice(1);
-  return {
-    search: search ?? /\.(.+)/.exec(machine)?.slice(1) ?? [],
-    ndots: option("ndots") ?? 1,
-    // The limits and defaults of resolv.conf(5).
-    timeoutS: Math.min(option("timeout") || 5, 30),
-    attempts: Math.min(option("attempts") || 2, 5),
-  };
-}
+const isQueried = (name: string): boolean =>
+  name.length <= 253 &&
+  !/\.onion$/i.test(name) &&
+  name.split(".").every((label) => /^(?!-)[\w-]{1,63}(?<!-)$/.test(label));
 
-/** Returns the addresses by name in lowercase, in the order of the file. */
-export function parseHosts(text: string): ReadonlyMap<string, readonly string[]> {
-  const { isIP } = process.getBuiltinModule("node:net");
-  const hosts = new Map<string, string[]>();
-  for (const [address = "", ...names] of wordsOfLines(text)) {
-    if (isIP(address) === 0) continue;
-    for (const name of names.map(hostKey)) {
-      hosts.set(name, [...new Set(hosts.get(name)).add(address)]);
+let rotation = 0;
+
+/** Asks one server after the other until one knows whether the name has addresses. */
+async function askServers(
+  question: Question,
+  settings: ResolverSettings,
+  signal?: AbortSignal,
+): Promise<ServerAnswer> {
+  const { servers, attempts, rotates } = settings;
+  const first = rotates ? rotation++ : 0;
+  for (let tries = 1; ; tries++) {
+    const server = servers[(first + tries - 1) % servers.length] ?? "";
+    const answer = await queryAddresses({ host: server, port: 53 }, question, settings, signal);
+    if (answer.failure === undefined || tries === attempts * servers.length) {
+      return { ...answer, server };
     }
   }
-  return hosts;
 }
 
-const hostKey = (name: string): string => name.toLowerCase().replace(/\.$/, "");
+/** Classes of addresses with the same label and scope, and their precedence (RFC 6724 §2.1), plus 1 for a small scope. The first match counts. */
+const CLASSES = [
+  { pattern: /^(?:127|169\.254)\./, precedence: 36 },
+  { pattern: /^[^:]*$/, precedence: 35 },
+  { pattern: /^::1$/, precedence: 50 },
+  { pattern: /^f[cd][\da-f]{2}:/i, precedence: 3 },
+  { pattern: /^fe[89ab][\da-f]:/i, precedence: 41 },
+  { pattern: /:/, precedence: 40 },
+] as const;
+const classOf = (address: string) => CLASSES.find(({ pattern }) => pattern.test(address));
 
-const wordsOfLines = (text: string): readonly (readonly string[])[] =>
-  text.split("\n").map((line) => line.replace(/[#;].*/, "").match(/\S+/g) ?? []);
-
-const readHosts = cachedFile("/etc/hosts", parseHosts);
-const readResolvConf = cachedFile("/etc/resolv.conf", (text) => parseResolvConf(text, hostname()));
-
-/** Returns a function that returns the parsed file. It reads synchronously, so that it does not wait for the thread pool. */
-function cachedFile<T>(path: string, parse: (text: string) => T): () => T {
-  let cached: { readonly text: string; readonly value: T; readonly readAt: number } | undefined;
-  return () => {
-    const now = performance.now();
-    if (cached !== undefined && now - cached.readAt < FILE_CACHE_MS) return cached.value;
-    const text = readOr(path, cached?.text ?? "");
-    cached = { text, value: text === cached?.text ? cached.value : parse(text), readAt: now };
-    return cached.value;
-  };
-}
-
-function readOr(path: string, fallback: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return fallback;
+/** Sorts by rules 1, 2, 5, 6 and 8 of RFC 6724 §6: a route exists, the source address is of the same class, precedence. */
+async function sortAddresses(
+  addresses: readonly string[],
+  { prefersIpv4 = false }: LookupOptions,
+): Promise<readonly string[]> {
+  if (addresses.length < 2) return addresses;
+  const ranked: { readonly address: string; readonly rank: number }[] = [];
+  // One at a time, since each needs a descriptor.
+  for (const address of addresses) {
+    const source = await sourceAddressFor(address);
+    const own = classOf(address);
+    const precedence = (own?.precedence ?? 0) + (prefersIpv4 && !address.includes(":") ? 100 : 0);
+    const rank = source === undefined ? 0 : classOf(source) === own ? precedence : 1;
+    ranked.push({ address, rank });
   }
+  return ranked.toSorted((a, b) => b.rank - a.rank).map(({ address }) => address);
+}
+
+/** Converts an IPv4-mapped IPv6 address (`::ffff:127.0.0.1`), which IPv4 peers of a socket on `::` have. */
+export function unmapped(address: string): string {
+  return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
 }

@@ -76,6 +76,11 @@ describe("TLS", () => {
       (stream) => stream.end("HTTP/1.1 400 Bad Request\r\n\r\n"),
       "tls: first record does not look like a TLS handshake",
     ],
+    [
+      "lacks RFC 5746 is not refused for its ServerHello",
+      (stream) => stream.end(`160303002a020000260303${"01".repeat(32)}00c02b00`, "hex"),
+      "EOF",
+    ],
     ["hangs up", (stream) => stream.end(), "EOF"],
   ])("a server that %s", async (_name, answer, message) => {
     await using scope = new DisposableScope();
@@ -151,7 +156,7 @@ describe("addresses", () => {
     await expect(nodeNetwork.connect(remote, { signal: NEVER })).rejects.toMatchObject({
       code: "net/dial",
       message: expect.stringMatching(
-        /^dial tcp: lookup nosuch\.invalid: (no such host|connection refused|server misbehaving|i\/o timeout)$/,
+        /^dial tcp: lookup nosuch\.invalid( on \S+:53)?: (no such host|connection refused|network is unreachable|server misbehaving|i\/o timeout)$/,
       ) as string,
     });
   });

@@ -5,15 +5,15 @@
  * are loaded at startup: an update can replace their files while the agent runs.
  */
 import type { Socket as UdpSocket } from "node:dgram";
-import type { LookupFunction, Server, Socket } from "node:net";
+import type { Server, Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { RollcallError } from "../../errors/index.ts";
-import { bindError, dialError, errnoOf, lookupError, refusedDatagramError } from "../go-errors.ts";
+import { bindError, errnoOf, lookupError } from "../go-errors.ts";
 import type {
   Accept,
   ConnectOptions,
   DatagramOptions,
   DatagramSocket,
+  ExchangeOptions,
   IpAddress,
   Network,
   Receive,
@@ -21,8 +21,9 @@ import type {
   StreamListener,
 } from "../platform.ts";
 import { ConnectionLimit } from "./connection-limit.ts";
-import { resolveHost, type Addresses } from "./host-resolver.ts";
+import { resolveHost, unmapped, type Addresses, type LookupOptions } from "./host-resolver.ts";
 import { findDefaultInterface, listInterfaces } from "./interfaces.ts";
+import { dial, dialAny, enableKeepalive, exchange } from "./outgoing-sockets.ts";
 import { setSocketAccess } from "./socket-file.ts";
 import { secure, secureAccepted } from "./tls.ts";
 
@@ -30,17 +31,11 @@ import { secure, secureAccepted } from "./tls.ts";
 const DATAGRAM_BUFFER_BYTES = 2 * 1024 * 1024;
 /** Limit of pending connections. The kernel reduces it to its own limit. */
 const BACKLOG = 4096;
-/** Delay before a connection attempt to the next address of a name. */
-const NEXT_ADDRESS_AFTER_MS = 1000;
-
-/**
- * TCP keepalive detects peers that disappeared without closing the connection, for example after a power loss. The delay is
- * Go's.
- */
-const KEEPALIVE = { keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
+/** With port 0 the system picks a port that is free for IPv4, which may be taken for IPv6. */
+const PORT_TRIES_MAX = 10;
 
 const LAST_PORT = 65_535;
-/** A DNS name with its final dot. Node normalizes a name before its lookup, in quadratic time for combining marks. */
+/** A DNS name with its final dot. `dns.lookup` normalizes a name in quadratic time for combining marks. */
 const HOST_MAX_CHARS = 254;
 
 export const nodeNetwork: Network = {
@@ -51,23 +46,72 @@ export const nodeNetwork: Network = {
   secure: (stream, { signal, tls }) => secure(stream, tls.serverName, tls, signal),
   secureAccepted: (stream, { signal, tls }) => secureAccepted(stream, tls, signal),
   exchangeDatagram,
-  resolve: (host) => lookUp(host),
+  resolve: (host) => lookUp(host, { prefersIpv4: true }),
   interfaces: listInterfaces,
   defaultInterface: findDefaultInterface,
 };
 
+const isWildcard = (host: string): boolean => host === "0.0.0.0" || host === "::";
+
+/** Whether binding `::` has failed because the kernel lacks IPv6, or a sandbox forbids it. */
+const lacksIpv6 = (error: unknown): boolean =>
+  ["EAFNOSUPPORT", "EPROTONOSUPPORT", "EADDRNOTAVAIL", "EPERM"].includes(errnoOf(error) ?? "");
+
 async function bindDatagram(
   local: IpAddress,
   receive: Receive,
-  { isShared = false }: DatagramOptions = {},
+  options: DatagramOptions = {},
+): Promise<DatagramSocket> {
+  const bind = (address: IpAddress) => bindOneFamily(address, receive, options);
+  for (let tries = 1; ; tries++) {
+    try {
+      return await (isWildcard(local.host) ? bindBothFamilies(local, bind) : bind(local));
+    } catch (error) {
+      if (local.port !== 0 || errnoOf(error) !== "EADDRINUSE" || tries === PORT_TRIES_MAX) {
+        throw bindError("udp", local, error);
+      }
+    }
+  }
+}
+
+/** Uses two sockets: Node cannot enable IPv4 on a UDP socket for IPv6 if the system disables that (`net.ipv6.bindv6only`). */
+async function bindBothFamilies(
+  local: IpAddress,
+  bind: (address: IpAddress) => Promise<DatagramSocket>,
+): Promise<DatagramSocket> {
+  const v4 = await bind({ host: "0.0.0.0", port: local.port });
+  const { port } = v4.address;
+  const v6 = await bind({ host: "::", port }).catch(async (error: unknown) => {
+    if (local.host !== "::" && lacksIpv6(error)) return undefined;
+    await v4[Symbol.asyncDispose]();
+    throw error;
+  });
+  return {
+    address: { host: local.host, port },
+    send: (bytes, to) => (to.host.includes(":") ? v6 : v4)?.send(bytes, to),
+    async [Symbol.asyncDispose]() {
+      await Promise.all([v4[Symbol.asyncDispose](), v6?.[Symbol.asyncDispose]()]);
+    },
+  };
+}
+
+async function bindOneFamily(
+  local: IpAddress,
+  receive: Receive,
+  { isShared = false }: DatagramOptions,
 ): Promise<DatagramSocket> {
   // Node would bind to the port modulo 65536.
-  if (local.port > LAST_PORT) throw bindError("udp", local, new RangeError("invalid port"));
+  if (local.port > LAST_PORT) throw new RangeError("invalid port");
   // `isIP` would compile a large regular expression, which takes 5 % of an agent's startup.
   const v6 = local.host.includes(":");
   const type = v6 ? "udp6" : "udp4";
   const { createSocket } = process.getBuiltinModule("node:dgram");
-  const socket = createSocket({ type, lookup: literalAddress, reuseAddr: isShared });
+  const socket = createSocket({
+    type,
+    lookup: literalAddress,
+    reuseAddr: isShared,
+    ipv6Only: local.host === "::",
+  });
   try {
     await new Promise<void>((resolve, reject) => {
       socket.once("error", reject);
@@ -75,7 +119,7 @@ async function bindDatagram(
     });
   } catch (error) {
     socket.close();
-    throw bindError("udp", local, error);
+    throw error;
   }
   socket.removeAllListeners("error");
   // After binding, errors are about lost datagrams, which is allowed.
@@ -126,7 +170,8 @@ const connectionLimit = new ConnectionLimit();
 async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<StreamListener> {
   const { createServer } = process.getBuiltinModule("node:net");
   const streams = new Set<Socket>();
-  const server = createServer({ noDelay: true, ...KEEPALIVE }, (stream) => {
+  const server = createServer({ noDelay: true }, (stream) => {
+    enableKeepalive(stream);
     streams.add(stream);
     stream.on("close", () => streams.delete(stream));
     stream.on("error", ignore);
@@ -134,12 +179,19 @@ async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<St
     connectionLimit.add(streams, host, stream);
     accept(stream, { host, port: stream.remotePort ?? 0 });
   });
-  try {
-    await new Promise<void>((resolve, reject) => {
+  const bind = (at: IpAddress | SocketPath): Promise<void> =>
+    new Promise((resolve, reject) => {
       server.once("error", reject);
-      const at = "path" in local ? { path: local.path } : local;
       server.listen({ ...at, backlog: BACKLOG }, resolve);
     });
+  try {
+    if ("path" in local || local.host !== "0.0.0.0") await bind(local);
+    else {
+      await bind({ ...local, host: "::" }).catch((error: unknown) => {
+        if (!lacksIpv6(error)) throw error;
+        return bind(local);
+      });
+    }
   } catch (error) {
     throw bindError("tcp", local, error);
   }
@@ -166,125 +218,35 @@ async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<St
 
 function boundAddress(server: Server, local: IpAddress | SocketPath): IpAddress | SocketPath {
   const bound = server.address();
-  if (bound === null || typeof bound === "string") return local;
-  return { host: bound.address, port: bound.port };
+  if (bound === null || typeof bound === "string" || "path" in local) return local;
+  return { host: local.host, port: bound.port };
 }
 
-async function connect(
-  remote: IpAddress | SocketPath,
-  { signal, tls, fromHost }: ConnectOptions,
-): Promise<Duplex> {
+async function connect(remote: IpAddress | SocketPath, options: ConnectOptions): Promise<Duplex> {
+  const { signal, tls } = options;
   signal.throwIfAborted();
-  const stream = await dial(remote, fromHost, signal);
+  const stream = await ("path" in remote ? dial(remote, options) : dialHost(remote, options));
   if (tls === undefined) return stream;
   return secure(stream, "path" in remote ? "" : remote.host, tls, signal);
 }
 
-function dial(
-  remote: IpAddress | SocketPath,
-  fromHost: string | undefined,
-  signal: AbortSignal,
-): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    const stream = process.getBuiltinModule("node:net").connect({
-      ...remote,
-      ...(fromHost === undefined ? {} : { localAddress: fromHost }),
-      noDelay: true,
-      ...KEEPALIVE,
-      lookup: lookupForDial(signal),
-      autoSelectFamily: true,
-      autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_AFTER_MS,
-    });
-    stream.on("error", ignore);
-    const settled = (): void => {
-      signal.removeEventListener("abort", onAbort);
-      stream.off("connect", onConnect);
-      stream.off("error", onError);
-    };
-    const onConnect = (): void => {
-      settled();
-      resolve(stream);
-    };
-    const onError = (error: Error): void => {
-      settled();
-      reject(connectError(remote, error));
-    };
-    const onAbort = (): void => {
-      settled();
-      stream.destroy();
-      reject(signal.reason);
-    };
-    stream.on("connect", onConnect);
-    stream.on("error", onError);
-    signal.addEventListener("abort", onAbort);
-  });
+async function dialHost({ host, port }: IpAddress, options: ConnectOptions): Promise<Socket> {
+  const [first, ...others] = await lookUp(host, options, "tcp");
+  if (others.length === 0) return dial({ host: first, port }, options);
+  // The second attempt uses the other family: all addresses of the first one can be unreachable.
+  const fallback = others.find((other) => other.includes(":") !== first.includes(":")) ?? first;
+  const remotes = [...new Set([first, fallback, ...others])].map((one) => ({ host: one, port }));
+  return dialAny(remotes, options);
 }
 
-/** Returns a replacement for `dns.lookup` in `net.connect`, which calls it only for names. */
-const lookupForDial =
-  (signal: AbortSignal): LookupFunction =>
-  (host, { all }, found) => {
-    const familyOf = (address: string): number => (address.includes(":") ? 6 : 4);
-    lookUp(host, "tcp", signal).then(
-      (addresses) => {
-        // Node tries only one address if the local address is set.
-        if (all !== true) found(null, addresses[0], familyOf(addresses[0]));
-        else
-          found(
-            null,
-            addresses.map((address) => ({ address, family: familyOf(address) })),
-          );
-      },
-      (error: Error) => found(error, []),
-    );
-  };
-
-/** Returns Go's error. If all addresses of a name failed, it is about the first one. */
-function connectError(remote: IpAddress | SocketPath, error: unknown): Error {
-  const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
-  if ("path" in remote) return dialError(remote, first);
-  if (first instanceof RollcallError) return first;
-  const { address } = first as { readonly address?: string };
-  const cause = errnoOf(first) === "ERR_SOCKET_CONNECTION_TIMEOUT" ? { code: "ETIMEDOUT" } : first;
-  return dialError({ host: address ?? remote.host, port: remote.port }, cause);
-}
-
-/**
- * Uses a connected socket: only then does the kernel report a closed port, and filter datagrams of other senders.
- */
 async function exchangeDatagram(
-  remote: IpAddress,
+  { host: name, port }: IpAddress,
   bytes: Uint8Array,
-  { signal }: { readonly signal: AbortSignal },
+  options: ExchangeOptions,
 ): Promise<Uint8Array> {
-  signal.throwIfAborted();
-  const [host] = await lookUp(remote.host, "udp", signal);
-  signal.throwIfAborted();
-  const type = process.getBuiltinModule("node:net").isIPv6(host) ? "udp6" : "udp4";
-  const socket = process.getBuiltinModule("node:dgram").createSocket(type);
-  let onAbort = (): void => {};
-  try {
-    return await new Promise<Uint8Array>((resolve, reject) => {
-      onAbort = () => reject(signal.reason);
-      signal.addEventListener("abort", onAbort);
-      const peer = { host, port: remote.port };
-      let describe = (error: Error): Error => dialError(peer, error, "udp");
-      const failed = (error: Error): void => reject(describe(error));
-      socket.on("error", failed);
-      socket.on("message", resolve);
-      // A callback of `connect` would also receive its error, which then is not emitted.
-      socket.once("connect", () => {
-        describe = (error) => refusedDatagramError(peer, error);
-        socket.send(bytes, (error) => {
-          if (error) failed(error);
-        });
-      });
-      socket.connect(remote.port, host);
-    });
-  } finally {
-    signal.removeEventListener("abort", onAbort);
-    socket.close();
-  }
+  options.signal.throwIfAborted();
+  const [host] = await lookUp(name, options, "udp");
+  return exchange({ host, port }, bytes, options.signal);
 }
 
 /**
@@ -295,23 +257,18 @@ async function exchangeDatagram(
  */
 async function lookUp(
   host: string,
+  options: LookupOptions,
   dialing?: "tcp" | "udp",
-  signal?: AbortSignal,
 ): Promise<Addresses> {
   const isInvalid = host === "" || host.length > HOST_MAX_CHARS;
   if (isInvalid) throw lookupError(host, { code: "ENOTFOUND" }, dialing);
   if (process.getBuiltinModule("node:net").isIP(host) !== 0) return [host];
   try {
-    return await resolveHost(host, signal);
+    return await resolveHost(host, options);
   } catch (error) {
-    signal?.throwIfAborted();
+    options.signal?.throwIfAborted();
     throw lookupError(host, error, dialing);
   }
-}
-
-/** Converts an IPv4-mapped IPv6 address (`::ffff:127.0.0.1`), which IPv4 peers of a socket on `::` have. */
-function unmapped(address: string): string {
-  return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
 }
 
 function once(close: () => Promise<void>): () => Promise<void> {

@@ -6,6 +6,7 @@ import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
+import { nameMismatch } from "./certificate-names.ts";
 import { nodeClock } from "./clock.ts";
 import { onTlsError, verificationErrorOf } from "./internals.ts";
 import { RecordLimit } from "./record-limit.ts";
@@ -53,17 +54,18 @@ export async function secure(
     const settings: ConnectionOptions = {
       host: name,
       ...(process.getBuiltinModule("node:net").isIP(name) === 0 && name !== ""
-        ? { servername: name }
+        ? { servername: name.replace(/\.$/, "") }
         : {}),
       rejectUnauthorized: options.skipVerify !== true,
-      ...nameCheck(options),
+      checkServerIdentity: (_host, { subjectaltname }) =>
+        identityError(subjectaltname, name, options),
       secureContext,
       ...(options.alpn === undefined ? {} : { ALPNProtocols: [...options.alpn] }),
     };
     const secured = withHandshakeLimits(stream, "SERVER", (socket) =>
       process.getBuiltinModule("node:tls").connect({ ...settings, socket }),
     );
-    await handshake(secured, name, signal);
+    await handshake(secured, signal);
     limitRecords(secured);
     return secured;
   } catch (error) {
@@ -72,28 +74,30 @@ export async function secure(
   }
 }
 
-/** Replaces the comparison of the certificate's names with the host, unless that applies. */
-function nameCheck({
-  acceptsAnyName,
-  uri,
-}: TlsOptions): Pick<ConnectionOptions, "checkServerIdentity"> {
-  if (uri !== undefined) {
-    return { checkServerIdentity: (_host, { subjectaltname }) => uriError(subjectaltname, uri) };
-  }
-  return acceptsAnyName === true ? { checkServerIdentity: () => undefined } : {};
+/**
+ * Returns why a server's certificate is not for the expected peer.
+ * @param names alternative names of the certificate in OpenSSL's format
+ */
+export function identityError(
+  names: string | undefined,
+  host: string,
+  { acceptsAnyName = false, uri }: TlsOptions,
+): Error | undefined {
+  if (uri !== undefined) return uriError(names, uri);
+  const mismatch = acceptsAnyName ? undefined : nameMismatch(names, host);
+  return mismatch === undefined ? undefined : new Error(mismatch);
 }
 
-/** @param names alternative names of a certificate in OpenSSL's format */
-export function uriError(names: string | undefined, uri: string): Error | undefined {
+function uriError(names: string | undefined, uri: string): Error | undefined {
   const uris = (names ?? "").split(", ").filter((name) => name.startsWith("URI:"));
   if (uris.includes(`URI:${uri}`)) return undefined;
   const found = uris.map((name) => name.slice("URI:".length)).join(", ");
   return new Error(`x509: certificate is valid for ${found}, not ${uri}`);
 }
 
-function handshake(secured: TLSSocket, name: string, signal: AbortSignal): Promise<void> {
+function handshake(secured: TLSSocket, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    secured.on("error", (error) => reject(new RollcallError("net/dial", errorText(error, name))));
+    secured.on("error", (error) => reject(new RollcallError("net/dial", errorText(error))));
     secured.on("close", () => reject(new RollcallError("net/dial", "EOF")));
     const onAbort = (): void => {
       reject(signal.reason);
@@ -108,10 +112,9 @@ function handshake(secured: TLSSocket, name: string, signal: AbortSignal): Promi
   });
 }
 
-/** Returns Go's text for an error of Node's TLS. @param name expected in the certificate */
-export function errorText(error: unknown, name: string): string {
+/** Returns Go's text for an error of Node's TLS. */
+export function errorText(error: unknown): string {
   const code = errnoOf(error) ?? "";
-  if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return nameMismatchText(error, name);
   // The code of a peer that closed the connection. After a TCP reset the error also has a `syscall`.
   const isClosed = code === "ECONNRESET" && !("syscall" in (error as object));
   return isClosed ? "EOF" : (TLS_TEXTS[code] ?? alertText(code) ?? errnoText(error));
@@ -133,20 +136,6 @@ function alertText(code: string): string | undefined {
   if (name === undefined) return undefined;
   const words = name.toLowerCase().replaceAll("_", " ");
   return `remote error: tls: ${ALERTS[words] ?? words}`;
-}
-
-function nameMismatchText(error: unknown, name: string): string {
-  const { cert } = error as { readonly cert?: { readonly subjectaltname?: string } };
-  const names = (cert?.subjectaltname ?? "").split(", ").filter((entry) => entry !== "");
-  const withPrefix = (prefix: string): readonly string[] =>
-    names.filter((entry) => entry.startsWith(prefix)).map((entry) => entry.slice(prefix.length));
-  if (process.getBuiltinModule("node:net").isIP(name) !== 0) {
-    const addresses = withPrefix("IP Address:");
-    return addresses.length === 0
-      ? `x509: cannot validate certificate for ${name} because it doesn't contain any IP SANs`
-      : `x509: certificate is valid for ${addresses.join(", ")}, not ${name}`;
-  }
-  return `x509: certificate is valid for ${withPrefix("DNS:").join(", ")}, not ${name}`;
 }
 
 /**
@@ -171,8 +160,8 @@ function contextOf(options: TlsContext): Promise<SecureContext> {
 
 async function createContext(options: TlsContext): Promise<SecureContext> {
   const { ca, cert, key, minVersion, ciphers, prefersOwnCiphers = false } = options;
-  const isFips = process.getBuiltinModule("node:crypto").getFips() === 1;
-  const ecdhCurve = options.groups ?? (isFips ? undefined : GROUPS);
+  const { constants, getFips } = process.getBuiltinModule("node:crypto");
+  const ecdhCurve = options.groups ?? (getFips() === 1 ? undefined : GROUPS);
   const authorities = ca ?? (await systemAuthorities());
   try {
     return process.getBuiltinModule("node:tls").createSecureContext({
@@ -186,8 +175,8 @@ async function createContext(options: TlsContext): Promise<SecureContext> {
       ciphers: ciphers ?? `${process.getBuiltinModule("node:tls").DEFAULT_CIPHERS}:!kDHE`,
       honorCipherOrder: prefersOwnCiphers,
       ...(ecdhCurve === undefined ? {} : { ecdhCurve }),
-      // As in Go. Clients could use much CPU time with it.
-      secureOptions: process.getBuiltinModule("node:crypto").constants.SSL_OP_NO_RENEGOTIATION,
+      // As in Go. Clients could use much CPU time with renegotiation. Without it, servers need not support RFC 5746.
+      secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_LEGACY_SERVER_CONNECT,
       // OpenSSL refuses to resume the session of a client with a certificate without it.
       sessionIdContext: "rollcall",
     });
@@ -228,7 +217,7 @@ function limitRecords(secured: TLSSocket): void {
   // After an invalid record or an alert, Node buffers all further bytes.
   onTlsError(secured, (error) => {
     // A client's socket emits this object as its `error` next, before the one of `destroy`.
-    error.message = errorText(error, "");
+    error.message = errorText(error);
     if (!secured.destroyed) secured.destroy(new RollcallError("net/dial", error.message));
   });
 }
@@ -263,7 +252,7 @@ export async function secureAccepted(
     return {
       stream: secured,
       protocol: typeof secured.alpnProtocol === "string" ? secured.alpnProtocol : "",
-      hasCertificateFor: (name) => certificate?.checkHost(name, { subject: "never" }) !== undefined,
+      hasCertificateFor: (name) => nameMismatch(certificate?.subjectAltName, name) === undefined,
       clientNames: certificate?.subjectAltName ?? "",
     };
   } catch (error) {
@@ -290,7 +279,7 @@ function serverHandshake(
     };
     const settled = (): void => signal.removeEventListener("abort", onAbort);
     signal.addEventListener("abort", onAbort);
-    secured.on("error", (error) => fail(errorText(error, "")));
+    secured.on("error", (error) => fail(errorText(error)));
     secured.on("close", () => {
       settled();
       fail("EOF");

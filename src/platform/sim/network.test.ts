@@ -65,7 +65,7 @@ test.each([
   ["127.0.0.1", "0.0.0.0", true],
   ["::", "127.0.0.1", true],
   ["127.0.0.1", "::", true],
-  ["0.0.0.0", "::1", false],
+  ["0.0.0.0", "::1", true],
   ["127.0.0.1", "127.0.0.2", false],
 ])("with %s bound, %s on the same port is in use: %s", async (first, second, inUse) => {
   const { network } = simPlatform({ seed: 1 });

@@ -294,8 +294,7 @@ class PortTable<T> {
   }
 
   find({ host, port }: IpAddress): T | undefined {
-    const wildcards = host.includes(":") ? ["::"] : ["0.0.0.0", "::"];
-    for (const name of [host, ...wildcards]) {
+    for (const name of [host, "0.0.0.0", "::"]) {
       const bound = this.#bound.get(hostPort({ host: name, port }));
       if (bound !== undefined) return bound.receiver;
     }
@@ -314,10 +313,7 @@ class PortTable<T> {
   #isInUse(address: IpAddress): boolean {
     if (this.find(address) !== undefined) return true;
     if (!isWildcard(address.host)) return false;
-    return [...this.#bound.values()].some(({ address: other }) => {
-      const sameFamily = address.host === "::" || !other.host.includes(":");
-      return other.port === address.port && sameFamily;
-    });
+    return [...this.#bound.values()].some(({ address: other }) => other.port === address.port);
   }
 }
 

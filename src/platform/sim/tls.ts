@@ -14,7 +14,8 @@
 import { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
-import { certificateBlocks, errorText, uriError } from "../node/tls.ts";
+import { nameMismatch } from "../node/certificate-names.ts";
+import { certificateBlocks, errorText, identityError } from "../node/tls.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
 /** Types of TLS records (RFC 8446 §5.1). */
@@ -59,7 +60,7 @@ export async function secureSimulated(
   options: TlsOptions,
   { signal, nowMs }: { readonly signal: AbortSignal; readonly nowMs: () => number },
 ): Promise<Duplex> {
-  const { context = {}, alpn, skipVerify = false, acceptsAnyName = false, uri } = options;
+  const { context = {}, alpn, skipVerify = false } = options;
   try {
     const hello: ClientHello = alpn === undefined ? {} : { serverName: options.serverName, alpn };
     stream.write(handshakeRecord(hello));
@@ -69,10 +70,8 @@ export async function secureSimulated(
     const failure = skipVerify
       ? undefined
       : (chainError(chain, context, nowMs(), "server") ??
-        (acceptsAnyName || uri !== undefined ? undefined : nameError(chain, name)));
-    if (failure !== undefined) throw new RollcallError("net/dial", errorText(failure, name));
-    const wrongUri = uri === undefined ? undefined : uriError(chain[0]?.subjectAltName, uri);
-    if (wrongUri !== undefined) throw new RollcallError("net/dial", wrongUri.message);
+        identityError(chain[0]?.subjectAltName, name, options));
+    if (failure !== undefined) throw new RollcallError("net/dial", errorText(failure));
     const answer: ClientCertificate = {
       certificate: server.requiresCertificate ? (context.cert ?? "") : "",
     };
@@ -105,7 +104,7 @@ export async function secureAcceptedSimulated(
     }
     if (context.cert === undefined) {
       stream.write(alertRecord(HANDSHAKE_FAILURE));
-      throw new RollcallError("net/dial", errorText({ code: "ERR_SSL_NO_SHARED_CIPHER" }, ""));
+      throw new RollcallError("net/dial", errorText({ code: "ERR_SSL_NO_SHARED_CIPHER" }));
     }
     const answer: ServerHello = { certificate: context.cert, requiresCertificate };
     stream.write(handshakeRecord(answer));
@@ -118,14 +117,14 @@ export async function secureAcceptedSimulated(
       }
       const failure = chainError(chain, context, nowMs(), "client");
       if (failure !== undefined) {
-        const text = `tls: failed to verify client certificate: ${errorText(failure, "")}`;
+        const text = `tls: failed to verify client certificate: ${errorText(failure)}`;
         throw new RollcallError("net/dial", text);
       }
     }
     return {
       stream,
       protocol: protocol ?? "",
-      hasCertificateFor: (name) => leaf?.checkHost(name, { subject: "never" }) !== undefined,
+      hasCertificateFor: (name) => nameMismatch(leaf?.subjectAltName, name) === undefined,
       clientNames: leaf?.subjectAltName ?? "",
     };
   } catch (error) {
@@ -137,7 +136,6 @@ export async function secureAcceptedSimulated(
 /** The properties of Node's errors that `errorText` reads. */
 interface VerifyError {
   readonly code: string;
-  readonly cert?: { readonly subjectaltname: string | undefined };
 }
 
 /** Returns why a chain of certificates, the peer's own first, is not accepted. */
@@ -192,14 +190,6 @@ function isValidAt({ validFrom, validTo }: X509Certificate, nowMs: number): bool
   return fromMs <= nowMs && nowMs <= toMs;
 }
 
-function nameError([leaf]: readonly X509Certificate[], name: string): VerifyError | undefined {
-  const isAddress = name.includes(":") || /^[\d.]+$/.test(name);
-  const matches = isAddress ? leaf?.checkIP(name) : leaf?.checkHost(name);
-  if (matches !== undefined) return undefined;
-  const cert = { subjectaltname: leaf?.subjectAltName };
-  return { code: "ERR_TLS_CERT_ALTNAME_INVALID", cert };
-}
-
 const parsed = new Map<string, readonly X509Certificate[]>();
 const PARSED_MAX = 1000;
 
@@ -236,7 +226,7 @@ async function readHandshake<Message>(stream: Duplex, signal: AbortSignal): Prom
   const content = await readExactly(stream, header.readUInt16BE(3), signal);
   if (type === HANDSHAKE) return JSON.parse(content.toString()) as Message;
   const code = `ERR_SSL_${ALERTS[content[ALERT_BYTES - 1] ?? 0]}`;
-  throw new RollcallError("net/dial", errorText({ code }, ""));
+  throw new RollcallError("net/dial", errorText({ code }));
 }
 
 /** Leaves the following bytes unread. */

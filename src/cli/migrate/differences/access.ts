@@ -15,6 +15,15 @@ const authMethods =
       return matches((setting) => names.has(setting.toLowerCase())) ? Name : [];
     });
 
+/** Names the services and nodes that have a passing HTTPS check. The catalog has its URL only in the output. */
+const httpsChecks = ({ snapshot }: Facts): Set<string> =>
+  new Set(
+    snapshot.state
+      .checksInState("passing")
+      .filter(({ Output }) => /^HTTP \w+ https:/.test(Output))
+      .map(({ Node, ServiceName }) => (ServiceName ? `service ${ServiceName}` : `node ${Node}`)),
+  );
+
 const isPlainName = (node: string): boolean => /^[\w.-]+$/.test(node);
 
 export const ACCESS_CONTROL: Rows = {
@@ -178,6 +187,17 @@ export const ACCESS_CONTROL: Rows = {
 };
 
 export const TLS: Rows = {
+  "weak-certificates": {
+    subject:
+      "A server, for example that of a check, with an RSA key below 2,048 bits, a `keyUsage` without signatures and key exchange, only `anyExtendedKeyUsage`, or handshakes signed with SHA-1",
+    consul: "is accepted",
+    rollcall: "is refused; SHA-1 also with `TLSSkipVerify`",
+    reason: "OpenSSL refuses them",
+    difference: [
+      "These HTTPS checks fail if their server has a weak key or an unusual key usage, or signs with SHA-1. Move one of their agents first.",
+      httpsChecks,
+    ],
+  },
   "certificate-files": {
     subject: "Changed certificate files",
     consul: "used after a reload",

@@ -40,6 +40,14 @@ const crowdedAddresses = ofConfig(({ server, limits }, { snapshot }) => {
 });
 
 export const HTTP_API: Rows = {
+  "names-in-paths": {
+    subject:
+      "A path that ends with a service, check, node or config entry whose name has `//`, `/./` or `/../`, such as a URL",
+    consul: "is redirected to another name",
+    rollcall: "addresses that record. Write a slash at the start of the name as `%2F`",
+    reason: "Each record that can be registered must be removable",
+    noDetector: BY_REQUESTS,
+  },
   "service-list-wakes": {
     subject: "Blocking queries of `/v1/catalog/services`",
     consul: "return at every change of a service",
@@ -132,6 +140,19 @@ export const HTTP_API: Rows = {
 };
 
 export const DNS: Rows = {
+  "dns-source-address": {
+    subject: "The source address of DNS replies over UDP, on `0.0.0.0` or `::`",
+    consul: "is the address that was queried",
+    rollcall:
+      "is that address for the first 64 addresses of the interfaces, within 2 seconds after one appears. For others, such as 127.0.0.2, the kernel selects it",
+    reason: "Node does not tell the destination of a datagram",
+    difference: [
+      "DNS over UDP works for 64 addresses of the interfaces. If clients query others, such as 127.0.0.2, list the addresses in addresses.dns.",
+      ofConfig(({ dnsAddrs, ports }) =>
+        dnsAddrs.filter((address) => ports.dns > 0 && ["0.0.0.0", "::"].includes(address)),
+      ),
+    ],
+  },
   "empty-names": {
     subject:
       "DNS queries for `service.consul`, `dc1.consul` and other names without records, but with names below them",
@@ -235,6 +256,20 @@ export const SPELLINGS: Rows = {
 };
 
 export const AGENTS: Rows = {
+  "join-lookup": {
+    subject: "A host name with a dot in `retry_join` or `join`",
+    consul: "is first asked of one name server, with type ANY over TCP",
+    rollcall: "is resolved like every name, so `/etc/hosts` usually comes first",
+    reason: "One address is enough to join, and many servers refuse ANY",
+    noDetector: "The check does not read the `/etc/hosts` of agents",
+  },
+  "ca-files": {
+    subject: "A change of `connect.ca_provider` or `connect.ca_config` in the files",
+    consul: "has no effect",
+    rollcall: "applies while the CA has no root; later the leader logs it",
+    reason: "A wrong Vault token must be correctable",
+    noDetector: "It concerns only later changes of the files",
+  },
   "check-redirects": {
     subject: "Redirects of HTTP checks",
     consul: "followed",

@@ -68,6 +68,26 @@ const FOR_PEER = entry({
 
 const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   [{ health: unhealthy }, "wait servers-not-ready: s3"],
+  [config('client_addr = "0.0.0.0"'), "difference dns-source-address: 0.0.0.0"],
+  [
+    [
+      service("db"),
+      ...["db", ""].map((ServiceID) =>
+        record(0, {
+          Node: "c1",
+          Check: {
+            Node: "c1",
+            CheckID: `c${ServiceID}`,
+            ServiceID,
+            ServiceName: ServiceID,
+            Status: "passing",
+            Output: "HTTP GET https://a/: 200 OK",
+          },
+        }),
+      ),
+    ],
+    "difference weak-certificates: node c1; service db",
+  ],
   [{ peers: { s2: { Voter: false } } }, "wait servers-not-ready: s2"],
   [{ peers: { s2: { ID: "old" } } }, "wait servers-not-ready: 127.0.0.12:8300; s2"],
   [{ left: ["s2"] }, "wait servers-missing: 2 of 3 servers"],

@@ -17,7 +17,11 @@ import { parseTemplate } from "../src/server/state/template-expression.ts";
 const SIZE_CHARS = 65_536;
 const MAX_MS = 1000;
 const HEAD = "GET / HTTP/1.1\r\nHost: x\r\n";
-const TARGETS = { isRedirected: () => false, allowUnprintable: false };
+const TARGETS = {
+  isRedirected: () => false,
+  prefixOfName: () => undefined,
+  allowUnprintable: false,
+};
 
 const PARSERS: Readonly<Record<string, (text: string) => unknown>> = {
   filter: (text) => compileFilter(text, HealthCheck),

@@ -76,14 +76,14 @@ test.each(["read_replica", "non_voting_server"])("%s sets Consul's tags", async 
   ]);
 });
 
-test.each([
-  ["bootstrap = true", "cannot elect itself"],
-  ["bootstrap_expect = 1", "cannot elect itself"],
-])("a read replica refuses %s", async (settings, text) => {
-  await using cluster = createCluster("r1", settings);
-  await cluster.start("r1", 0);
-  expect(cluster.agent("r1").exitMessage).toContain(text);
-});
+test.each(["bootstrap = true", "bootstrap_expect = 1"])(
+  "a read replica with %s elects itself, as in Consul",
+  async (settings) => {
+    await using cluster = createCluster("r1", settings);
+    await cluster.start("r1", 5000);
+    expect(cluster.leader()).toBe("r1");
+  },
+);
 
 describe("a cluster with read replicas", { tags: "slow" }, () => {
   test("counts only voters for the bootstrap, the failure tolerance and the quorum", async () => {

@@ -63,7 +63,7 @@ test.each<[Op, Partial<Intention>, string]>([
   ],
   ["create", allow("w*", "db"), "wildcard character '*' cannot be used with partial values"],
   ["create", { ...allow("a", "b"), ID: "x" }, "ID must be empty when creating a new intention"],
-  ["create", { ...allow("a", "b"), SourceNS: "x" }, "Namespaces are a Consul Enterprise feature"],
+  ["create", { ...allow("a", "b"), SourceNS: "x" }, "Namespaces is a Consul Enterprise feature"],
   [
     "update",
     { ...allow("a", "b"), ID: UNKNOWN },

@@ -91,12 +91,16 @@ async function checkCrashes(files: Files, operations: readonly number[]): Promis
 }
 
 describe.each(STORES)("the import of %s loses nothing", (_, files) => {
+  test("after a crash right after its end", async () => {
+    expect(await checkCrashes(files, [Infinity])).toBe(false);
+  });
+
   test("after a crash at each disk operation", { tags: ["slow"] }, async () => {
     let count = 0;
     while (await checkCrashes(files, [count])) count += 1;
     expect(count).toBeGreaterThan(80);
-    // Some second crashes, most of them after a first one near the commit.
-    for (let first = count - 1; first > 0; first -= first > count - 30 ? 1 : 7) {
+    // Some second crashes, after a first one near the commit. The next test has all pairs.
+    for (let first = count - 1; first > count - 30; first -= 5) {
       await checkCrashes(files, [first, (first * 7) % (count - first + 10)]);
     }
   });

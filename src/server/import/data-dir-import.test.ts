@@ -3,6 +3,7 @@ import { noLogger, type Logger } from "../../platform/index.ts";
 import type { SimPlatform } from "../../platform/sim/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { encodePeers, type LogType } from "../../raft/wire/index.ts";
+import { writeImportRecord } from "../consul-data-dir.ts";
 import { splitCommand } from "../state/index.ts";
 import {
   boltFiles,
@@ -271,6 +272,14 @@ test.each<[string, string, Files]>([
   await expect(platform.clock.until(importing)).rejects.toThrow(/stop (it|Consul)/i);
   expect(Object.keys(checksumsOf(platform)).sort()).toEqual(Object.keys(later).sort());
   expect(lines).toContainEqual(expect.stringContaining("cannot tell whether a Consul"));
+});
+
+test("does not continue with an empty log if that of an interrupted import was deleted", async () => {
+  const platform = await machineWith(WAL);
+  await writeImportRecord(platform.disk, "/data/raft", { lastIndex: 40, isComplete: false });
+  const before = checksumsOf(platform);
+  await expect(platform.clock.until(runImport(platform))).rejects.toThrow("wal.tmp is missing");
+  expect(checksumsOf(platform)).toEqual(before);
 });
 
 test.each<[string, Files, readonly string[]]>([

@@ -117,7 +117,7 @@ export class DataDirImport {
   }
 
   async #requireOnlyConsulFiles(): Promise<void> {
-    if ((await this.#list("wal")).some((name) => ["hard-state", "manifest"].includes(name))) {
+    if (await this.#hasRollcallLog("wal")) {
       throw invalid(
         "it also has a log of Rollcall, so both programs have run on it. To continue with the log of Rollcall, move away " +
           `${BOLT_NAME}, wal/${WAL_META_NAME}, and the files in wal/ whose names start with 20 digits. Or replace the server. ${REPLACE_ADVICE}`,
@@ -126,6 +126,10 @@ export class DataDirImport {
     if ((await this.#list("")).includes(BACKUP_NAME)) {
       throw invalid(`${this.#path(BACKUP_NAME)} is left from an earlier import. Move it away`);
     }
+  }
+
+  async #hasRollcallLog(directory: string): Promise<boolean> {
+    return (await this.#list(directory)).some((name) => ["hard-state", "manifest"].includes(name));
   }
 
   /** Finds a Consul with the same configuration, also on systems that do not show its lock. */
@@ -224,6 +228,13 @@ export class DataDirImport {
   async #complete(lastIndex: number): Promise<number> {
     const disk = this.#disk;
     const backup = this.#path(BACKUP_NAME);
+    if (!(await this.#hasRollcallLog(NEW_WAL_NAME)) && !(await this.#hasRollcallLog("wal"))) {
+      throw new RollcallError(
+        "disk/failed",
+        `cannot complete the import of Consul's data: ${this.#path(NEW_WAL_NAME)} is missing. Replace ${this.#directory} ` +
+          `by its folder ${BACKUP_NAME} or ${NEW_BACKUP_NAME}, and start again. Without that folder, replace the server, or restore a backup`,
+      );
+    }
     if ((await this.#list("")).includes(NEW_BACKUP_NAME)) {
       await disk.rename(this.#path(NEW_BACKUP_NAME), backup);
     }

@@ -1,6 +1,6 @@
 /**
  * Damaged files of Consul: a reader returns entries or throws `wire/malformed`, and always ends.
- * `FUZZ_RUNS=1000000` runs more inputs, `SEED` selects others.
+ * `FULL_SIZE=1` and `FUZZ_RUNS=1000000` run more inputs, `SEED` selects others.
  * @module-tag fuzz
  */
 import { expect, test } from "vitest";
@@ -22,8 +22,11 @@ import {
   type Files,
 } from "./testkit.ts";
 
+const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
 /** An input is a whole file, so there are fewer than for other parsers. */
-const RUNS_EACH = Math.ceil(Number(process.env["FUZZ_RUNS"] ?? 20_000) / 100);
+const RUNS_EACH = Math.ceil(
+  Number(process.env["FUZZ_RUNS"] ?? (IS_FULL_SIZE ? 20_000 : 4000)) / 100,
+);
 const SEED = Number(process.env["SEED"] ?? 1);
 const PAGE_BYTES = 256;
 const LOG = [entryAt(1), ...entriesOf(2, 12).map(({ index }) => entryAt(index, 2, index))];
@@ -135,8 +138,10 @@ test("no flipped bit of raft.db removes an entry unnoticed", { tags: ["slow"] },
   };
   const lossy: string[] = [];
   for (let offset = 0; offset < (files["raft/raft.db"]?.length ?? 0); offset += 1) {
-    // All bits of the headers and the first elements.
-    for (let bit = offset % PAGE_BYTES < 80 ? 0 : 7; bit < 8; bit += 1) {
+    // Of the headers and the first elements: the lowest bit, and at full size all bits.
+    const isHeader = offset % PAGE_BYTES < 80;
+    const allBits = isHeader ? [0, 1, 2, 3, 4, 5, 6, 7] : [7];
+    for (const bit of IS_FULL_SIZE ? allBits : allBits.filter((one) => one === 0)) {
       machine.disk.flipBit("/data/raft/raft.db", offset, bit);
       if ((await count().catch(refused)) !== 6) lossy.push(`${offset}.${bit}`);
       machine.disk.flipBit("/data/raft/raft.db", offset, bit);

@@ -228,3 +228,15 @@ test("the certificate of a service has host names and addresses only for a gatew
     expect(await sign({ dnsNames })).toContain("must not have the name of a server");
   }
 });
+
+test("a long certificate request is read only for a caller that may write a service", async () => {
+  const acl = await aclUnderTest();
+  await acl.delegate.call("ConnectCA.Roots", query({}));
+  const sign = (Token: string): Promise<string> => {
+    const args = { Datacenter: "", CSR: "x".repeat(20_000), Token };
+    const signed = acl.delegate.call("ConnectCA.Sign", args);
+    return acl.platform.clock.until(signed.then(() => "ok", messageOf));
+  };
+  expect(await sign("")).toContain("lacks permission 'service:write'");
+  expect(await sign(acl.managementSecret)).toBe("no PEM-encoded data found");
+});

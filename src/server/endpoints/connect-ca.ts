@@ -1,5 +1,5 @@
 /** ConnectCA: the certificate authority of the service mesh. Its code is loaded at the first use. */
-import { MANAGE_ALL, requireChoices, type ResolvedToken } from "../../acl/index.ts";
+import { MANAGE_ALL, requireAccess, requireChoices, type ResolvedToken } from "../../acl/index.ts";
 import type { AlternativeNames, SpiffeId } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
 import { withoutPrivateKey, type CaRoots } from "../../model/index.ts";
@@ -10,16 +10,21 @@ import { caOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 /** The caller of every request without access control. */
 const ANYONE: ResolvedToken = { accessor: "", authorizer: MANAGE_ALL };
+/** Only gateways send longer requests. Reading one can take 60 ms, and precedes the check of its names. */
+const SHORT_REQUEST_CHARS = 16_384;
 
 /**
  * Returns a function that checks whether a caller may have a certificate with these names.
- * @throws {RollcallError} `request/forbidden` for an unknown token
+ * @throws {RollcallError} `request/forbidden` for an unknown token, and for a long request of a caller that may write no service
  */
 async function nameAuthorizer(
   { acl, store }: EndpointContext,
   token: string,
+  csr: string,
 ): Promise<(id: SpiffeId, names: AlternativeNames) => void> {
   const caller = acl === undefined ? ANYONE : await acl.tokens.resolve(token);
+  if (csr.length > SHORT_REQUEST_CHARS && !caller.authorizer.allowsAny("service", "write"))
+    requireAccess(caller, "service", "any service", "write");
   return (id, { dnsNames, ipAddresses }) => {
     const { find } = store.view().configEntries;
     // Entries are found in any case, but permissions distinguish the cases.
@@ -47,7 +52,7 @@ export const connectCaHandlers: Handlers<"ConnectCA"> = {
   },
   "ConnectCA.Sign": async (context, { CSR, Token = "" }) => {
     const authority = await caOf(context).authority();
-    return authority.sign(CSR, await nameAuthorizer(context, Token));
+    return authority.sign(CSR, await nameAuthorizer(context, Token, CSR));
   },
   "ConnectCA.SignIntermediate": async (context, { CSR }) =>
     (await caOf(context).authority()).signIntermediate(CSR),

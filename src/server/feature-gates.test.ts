@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { assert, expect, test } from "vitest";
 import {
   SYSTEM_METADATA,
   ZERO_INTENTION,
@@ -192,5 +192,9 @@ test.each(LATER_TABLES)("a gate keeps the table %s from servers that lack it", (
   const { gates, store } = gatesOf([old]);
   const emptyMap = new MsgpackReader(Uint8Array.of(0x80));
   store.tables[name].put(storedTable(name)?.codec.read(emptyMap) as never);
-  expect(gates.featureMissingOn(old)).toBeDefined();
+  const missing = gates.featureMissingOn(old);
+  assert(missing !== undefined, "no gate finds the record");
+  const release1 = { ...ROLLCALL.tags, RollcallVersion: "1.0.0" };
+  const isOpen = gatesOf([{ ...old, tags: release1 }]).gates.isOpen(missing.feature);
+  expect(isOpen, "beside Rollcall 1.0.0").toBe(name === "systemMetadata");
 });

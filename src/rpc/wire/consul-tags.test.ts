@@ -65,6 +65,11 @@ test("has recordings of both pools and of a client", () => {
   expect(new Set(kinds)).toEqual(new Set(["lan consul", "wan consul", "lan node"]));
 });
 
+test("tells the release of a Rollcall server", () => {
+  const tags = { ...serverTags(SERVER, "lan"), rollcall: "1.0.0" };
+  expect(serverOf(tags)).toMatchObject({ Version: "1.8.7", RollcallVersion: "1.0.0" });
+});
+
 describe("is not a server with", () => {
   const tags = serverTags(SERVER, "lan");
   test.each([

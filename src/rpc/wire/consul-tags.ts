@@ -43,6 +43,8 @@ export interface ServerTags extends AgentTags {
 export interface ConsulServer extends ServerTags {
   /** The version number in `Build`. */
   readonly Version: string;
+  /** The tag `rollcall`, by which a feature gate tells the releases of Rollcall apart. */
+  readonly RollcallVersion?: string;
 }
 
 /** The protocol version of Consul since 0.7, and the range that it supports. */
@@ -107,6 +109,7 @@ export function serverOf(tags: Tags): ConsulServer | undefined {
     NodeID: tags["id"] ?? "",
     Build: tags["build"] ?? "",
     Version: version,
+    ...(tags["rollcall"] !== undefined && { RollcallVersion: tags["rollcall"] }),
     Acls: ACL_MODES[Number(tags["acls"])] ?? "unknown",
     Port: port,
     WanJoinPort: wanJoinPort,

@@ -116,6 +116,25 @@ function queryOptions(dns: DnsConfig, datacenter: string): QueryOptions {
   };
 }
 
+/**
+ * Uses the token for the reads that stay in this datacenter. Other datacenters do not know a token from a login, and would answer as for
+ * the anonymous one. A prepared query can fail over to them.
+ */
+export function withLocalToken(
+  delegate: Delegate,
+  Token: string,
+  { datacenter }: RuntimeConfig,
+): Delegate {
+  return {
+    call(method, args, options) {
+      const target = "Datacenter" in args ? (args.Datacenter ?? "") : "";
+      const isLocal =
+        (target === "" || target === datacenter) && method !== "PreparedQuery.Execute";
+      return delegate.call(method, isLocal ? { ...args, Token } : args, options);
+    },
+  };
+}
+
 /** Reads the results of lookups from the agent cache, if `dns_config.use_cache` is set. */
 export function cachingDelegate(
   delegate: Delegate,

@@ -1,6 +1,6 @@
 import * as dnsPacket from "dns-packet";
 import * as fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { testMemory } from "../limits/testkit.ts";
@@ -325,3 +325,20 @@ test("returns a valid reply for any name in the domain", async () => {
     { numRuns: 1000 },
   );
 });
+
+test.each([
+  ["web.service.consul", ["own"]],
+  ["web.service.dc1.consul", ["own"]],
+  ["web.service.dc2.consul", []],
+  ["web.query.consul", []],
+])(
+  "reads %s with the token of the caller only if it stays in this datacenter",
+  async (name, expected) => {
+    const { delegate, handle } = setUp();
+    const call = vi.spyOn(delegate, "call");
+    await handle(query(name, "A"), "udp", "", "own");
+    expect(call).toHaveBeenCalled();
+    const tokens = call.mock.calls.map(([, args]) => (args as { Token?: string }).Token);
+    expect(tokens.filter(Boolean)).toEqual(expected);
+  },
+);

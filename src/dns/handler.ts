@@ -47,7 +47,7 @@ export interface HandlerOptions extends Pick<ResolverOptions, "memory" | "waitFo
 /**
  * Handles one message. A reply for TCP starts with its length.
  * @param client IP address of the sender, if known
- * @param token the secret with which the catalog is read; default: the token `dns` of the agent
+ * @param token the secret with which the catalog of this datacenter is read; default: the token `dns` of the agent
  * @returns undefined if no reply must be sent
  */
 export type Handle = (

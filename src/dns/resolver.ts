@@ -25,6 +25,7 @@ import {
   virtualIpQuery,
   type VirtualIpQuery,
   serviceQuery,
+  withLocalToken,
   type NodeValue,
   type ServiceValue,
 } from "./catalog-reads.ts";
@@ -231,7 +232,7 @@ export class Resolver {
   /**
    * @param client IP address by which prepared queries can sort, or an empty string
    * @param answerMax maximum number of SRV records in the reply
-   * @param Token replaces that of the agent, unless it is empty
+   * @param Token replaces that of the agent in this datacenter, unless it is empty
    * @throws {RollcallError} if the catalog cannot be read
    */
   async resolve(
@@ -241,10 +242,8 @@ export class Resolver {
     answerMax: number,
     Token = "",
   ): Promise<Resolution> {
-    const delegate: Delegate =
-      Token === ""
-        ? this.#delegate
-        : { call: (method, args) => this.#delegate.call(method, { ...args, Token }) };
+    const delegate =
+      Token === "" ? this.#delegate : withLocalToken(this.#delegate, Token, settings.config);
     const result = await this.#read(delegate, question.read, client);
     if (this.#cacheSettings !== settings || this.#cachedBytes > this.#cacheBytes) {
       this.#clearCache();

@@ -33,7 +33,7 @@ export const REFUSALS: Readonly<Record<string, readonly Refusal[]>> = {
       "The server would run without the tokens, keys and certificates of HashiCorp Cloud Platform"),
     refusal("access", "The CA provider `aws-pca`; invalid values in `connect.ca_config`, with which Consul's CA fails",
       "Another authority would issue the certificates, or with other limits"),
-    refusal("access", "Logins of the CA to Vault through AliCloud, or through AWS with `type = \"ec2\"`",
+    refusal("access", "Logins of the CA to Vault through AliCloud",
       "The leader would log in with another identity"),
     refusal("access", "`connect.enable_mesh_gateway_wan_federation` without a certificate and its authority",
       "Servers of other datacenters would not be verified"),

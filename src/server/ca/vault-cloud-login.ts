@@ -32,15 +32,11 @@ const AWS_VARIABLES: Params = {
 };
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
-/** Signs a request for the caller's identity, which Vault sends to AWS. */
+/** Signs a request for the caller's identity, which Vault sends to AWS. As in Consul, `type` has no effect, and `role_arn` needs a web identity. */
 export async function awsLogin(params: Params, { platform, signal }: Cloud): Promise<object> {
-  const { type = "iam", role, role_arn, header_value } = params;
+  const { role, header_value } = params;
   const env = (name: string): string | undefined =>
     params[AWS_VARIABLES[name] ?? ""] ?? platform.host.env(name);
-  if (type !== "iam") throw new Error(`the type ${type} is not supported: use iam`);
-  if (role_arn !== undefined && !env("AWS_WEB_IDENTITY_TOKEN_FILE")) {
-    throw new Error("role_arn needs web_identity_token_file");
-  }
   const cloud = { platform: { ...platform, host: { ...platform.host, env } }, signal };
   const region = env("AWS_REGION") || env("AWS_DEFAULT_REGION") || "us-east-1";
   const {

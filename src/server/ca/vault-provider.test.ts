@@ -282,27 +282,38 @@ test.each([
   });
 });
 
-test("logs in with a signed request to AWS", async () => {
-  const Params = { role: "r", access_key: "AKID", secret_key: "s", header_value: "vault.example" };
-  const { sign, sentTo } = await setUp({ AuthMethod: { Type: "aws", MountPath: "mine", Params } });
-  await sign();
-  const [sent = {}] = sentTo("auth/mine/login").map(bodyOf);
-  const decoded = (name: string): string =>
-    Buffer.from(sent[`iam_request_${name}`] ?? "", "base64").toString();
-  expect([sent["role"], decoded("url"), decoded("body")]).toEqual([
-    "r",
-    "https://sts.amazonaws.com/",
-    "Action=GetCallerIdentity&Version=2011-06-15",
-  ]);
-  expect(JSON.parse(decoded("headers"))).toMatchObject({
-    Authorization: [
-      expect.stringMatching(
-        /Credential=AKID\/\d+\/us-east-1\/sts\/.*SignedHeaders=.*x-vault-aws-iam-server-id/,
-      ),
-    ],
-    "X-Vault-Aws-Iam-Server-Id": ["vault.example"],
-  });
-});
+test.each([{}, { type: "ec2" }, { role_arn: "arn:aws:iam::1:role/a" }])(
+  "logs in with a signed request to AWS, and ignores %j like Consul",
+  async (ignored) => {
+    const Params = {
+      role: "r",
+      access_key: "AKID",
+      secret_key: "s",
+      header_value: "vault.example",
+      ...ignored,
+    };
+    const { sign, sentTo } = await setUp({
+      AuthMethod: { Type: "aws", MountPath: "mine", Params },
+    });
+    await sign();
+    const [sent = {}] = sentTo("auth/mine/login").map(bodyOf);
+    const decoded = (name: string): string =>
+      Buffer.from(sent[`iam_request_${name}`] ?? "", "base64").toString();
+    expect([sent["role"], decoded("url"), decoded("body")]).toEqual([
+      "r",
+      "https://sts.amazonaws.com/",
+      "Action=GetCallerIdentity&Version=2011-06-15",
+    ]);
+    expect(JSON.parse(decoded("headers"))).toMatchObject({
+      Authorization: [
+        expect.stringMatching(
+          /Credential=AKID\/\d+\/us-east-1\/sts\/.*SignedHeaders=.*x-vault-aws-iam-server-id/,
+        ),
+      ],
+      "X-Vault-Aws-Iam-Server-Id": ["vault.example"],
+    });
+  },
+);
 
 const login = (Type: string, Params: object) => ({ AuthMethod: { Type, Params } });
 

@@ -219,9 +219,14 @@ describe.each([...STATES, UNUSUAL])("$name", (state) => {
   if (state === UNUSUAL) return;
   test("both expand 2,000 more templates alike", { tags: ["consul-1_16", "long"] }, async () => {
     await using host = await createHost(state);
-    const templates = generateTemplates(`${process.env["SEED"] ?? 1} ${state.name}`, 2000);
-    const ours = expandWithRollcall(await readNetwork(host), templates);
-    expect(ours).toEqual(await expandWithConsul(host, templates));
+    const network = await readNetwork(host);
+    // Consul runs `ip` for each comparison by the default route, so many templates delay its start by minutes.
+    for (let batch = 0; batch < 10; batch++) {
+      const seed = `${process.env["SEED"] ?? 1} ${state.name} ${batch}`;
+      const templates = generateTemplates(seed, 200);
+      const expected = await expandWithConsul(host, templates);
+      expect(expandWithRollcall(network, templates)).toEqual(expected);
+    }
   });
 });
 

@@ -163,6 +163,8 @@ function formatSetting({ key, type }: KeyRow, settings: Settings): unknown {
     case "port":
       return typeof value === "number" && value > 0 ? value : -1;
     case "texts":
+    case "names":
+    case "ints":
     case "blocks":
     case "replications":
       return value ?? [];

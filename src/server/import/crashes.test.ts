@@ -20,6 +20,7 @@ import {
   type Files,
 } from "./testkit.ts";
 
+const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
 const COMMON = { ...(await snapshotFiles(3)), "raft/peers.info": Buffer.from("info") };
 const STORES: readonly (readonly [string, Files])[] = [
   ["BoltDB", { ...COMMON, ...boltFiles(entriesOf(1, 8), { pageBytes: 1024 }) }],
@@ -45,9 +46,15 @@ const EXPECTED = {
 async function crashAt(machine: SimPlatform, operation: number): Promise<boolean> {
   const life = new ProcessLifetime();
   let count = 0;
+  // A crash before a read leaves the same files as one before the next operation, so only the full size counts reads.
+  let isCounted = true;
+  using _observer = machine.disk.hang((name) => {
+    isCounted = IS_FULL_SIZE || name !== "read";
+    return false;
+  });
   const crashed = new Promise<true>((resolve) => {
     machine.disk.pace = async () => {
-      if (count++ < operation) return;
+      if (!isCounted || count++ < operation) return;
       life.end();
       resolve(true);
       await new Promise(() => {});

@@ -42,7 +42,8 @@ export type {
   Delegate,
   MethodName,
   Methods,
-  RemoteMethodName,
+  CallLimits,
+  LimitedCall,
   RemoteMethods,
 } from "./methods/table.ts";
 export { AclClient, type AclClientOptions } from "./acl-client.ts";

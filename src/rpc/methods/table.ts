@@ -108,6 +108,14 @@ export interface Delegate {
   ): Promise<Methods[M]["reply"]>;
 }
 
+/** An RPC method, or the name and the rate of another call, such as the path of a gRPC method. */
+export type LimitedCall = RemoteMethodName | { readonly name: string; readonly rate: Rate };
+
+export interface CallLimits {
+  /** Makes a call, or rejects with its refusal. @param from the IP address of the caller */
+  run<R>(limited: LimitedCall, call: () => Promise<R>, from: string): Promise<R>;
+}
+
 /** Handles the calls that a server receives. */
 export interface RpcHandlers {
   readonly call: Delegate["call"];

@@ -4,15 +4,14 @@ import { checkRequest, heapFull, LimitLog, type MemoryBudget } from "../../limit
 import type { Logger, Meter, Scheduler } from "../../platform/index.ts";
 import { requireOwnState, type DataplaneContext } from "./dataplane-context.ts";
 import { dataplaneRoutes } from "./routes.ts";
-import type { Rate } from "../../rpc/index.ts";
-import type { RequestLimits } from "../routing/request-limits.ts";
+import type { CallLimits, Rate } from "../../rpc/index.ts";
 
 interface DataplaneOptions extends DataplaneContext {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly meter: Meter;
   readonly memory: MemoryBudget;
-  readonly requestLimits: Pick<RequestLimits, "run">;
+  readonly requestLimits: CallLimits;
 }
 
 export function dataplaneServices(options: DataplaneOptions): readonly GrpcService[] {

@@ -7,15 +7,15 @@ import {
   PEERING,
   TOKEN_METADATA,
   type Answer,
+  type CallLimits,
   type Delegate,
   type GrpcCounterpart,
   type QueryOptions,
 } from "../../rpc/index.ts";
-import type { RequestLimits } from "../routing/request-limits.ts";
 
 export interface CounterpartOptions {
   readonly delegate: Delegate;
-  readonly requestLimits: Pick<RequestLimits, "run">;
+  readonly requestLimits: CallLimits;
 }
 
 type Name = {

@@ -12,11 +12,8 @@ import {
   serverRateLimited,
   type Delegate,
   type Rate,
-  type RemoteMethodName,
+  type LimitedCall,
 } from "../../rpc/index.ts";
-
-/** An RPC method, or the name and the rate of another call, such as the path of a gRPC method. */
-type LimitedCall = RemoteMethodName | { readonly name: string; readonly rate: Rate };
 
 /** A burst can have the calls of this many seconds. */
 const BURST_S = 10;

@@ -42,6 +42,8 @@ test.each([
   "/v1//health/service/web",
   "/v1/kv/a//b",
   "/v1/internal/ui/metrics-proxy/api/../admin",
+  "/v1/agent/connect/ca/leaf/a/../../../../../health/service/web",
+  "/v1/agent/connect/ca/leaf/a%2F%2E%2E%2F..%2F..%2F..%2F..%2Fhealth/service/web",
 ])("%s is still redirected", async (path) => {
   await using agent = await startTestAgent("");
   expect(await agent.send({ path })).toMatchObject({ status: 301 });

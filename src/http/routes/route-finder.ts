@@ -8,6 +8,8 @@ import { statusRoutes } from "./status.ts";
 
 /** Parameters for names that a request body can set to any text. Keys are not among them: transactions can address each key. */
 const NAME_PARAMETERS = new Set(["service", "check", "node", "gateway", "kindAndName"]);
+/** Issues a certificate for any name. With `..`, a reverse proxy that allows only some paths would take the request for another one. */
+const LEAF_PREFIX = "/v1/agent/connect/ca/leaf/";
 
 export class RouteFinder {
   /** No other route may have a path below one of these. */
@@ -39,6 +41,7 @@ export class RouteFinder {
 
   prefixOfName(path: string): string | undefined {
     const { parameter = "", prefix } = this.find(path) ?? {};
+    if (prefix === LEAF_PREFIX && path.includes("/..")) return undefined;
     return NAME_PARAMETERS.has(parameter) ? prefix : undefined;
   }
 

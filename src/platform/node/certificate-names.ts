@@ -26,14 +26,17 @@ export function nameMismatch(names: string | undefined, host: string): string | 
     : `x509: certificate is not valid for any names, but wanted to match ${host}`;
 }
 
-/** A wildcard is the whole first label, and stands for one label. */
+/** A wildcard is the whole first label, and stands for one label. Invalid names match only themselves. */
 function matches(pattern: string, host: string): boolean {
   const lower = (text: string): string => text.replace(/[A-Z]+/g, (part) => part.toLowerCase());
   const name = lower(host).replace(/\.$/, "");
-  return name !== "" && [name, name.replace(/^\w[\w-]*\./, "*.")].includes(lower(pattern));
+  const isValid = name.split(".").every((label) => /^\w[\w-]*$/.test(label));
+  const forms = isValid ? [name, name.replace(/^[^.]+\./, "*.")] : [];
+  return name !== "" && [lower(host), ...forms].includes(lower(pattern));
 }
 
 function shortAddress(address: string): string {
   const url = `http://[${address}]`;
-  return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : address;
+  const isIpv6 = /^[\da-f:.]+$/i.test(address) && URL.canParse(url);
+  return isIpv6 ? new URL(url).hostname.slice(1, -1) : address;
 }

@@ -2,6 +2,7 @@
  * Compares with Consul at which addresses each port answers, from which address DNS replies, and who may write.
  * @module-tag root-namespaces
  */
+import { constants } from "node:os";
 import { fileURLToPath } from "node:url";
 import { describe, test } from "vitest";
 import { tagsOf } from "../harness/index.ts";
@@ -13,15 +14,15 @@ const SETTINGS = `-hcl=ports { https = 8501, grpc_tls = 8503 }
   tls { defaults { cert_file = "${pathOf("../../src/tls/testdata/server.pem")}", key_file = "${pathOf("../../src/tls/testdata/server.key")}" } }
   http_config { allow_write_http_from = ["127.0.0.0/8", "10.0.0.0/8", "2a01:4f8::/64"] }`;
 
-/**
- * Runs a program for which `socket(AF_INET6, …)` fails with EAFNOSUPPORT, as after booting with `ipv6.disable=1`. The filter of
- * seccomp(2) loads the number of the call, compares it, and does the same with the first argument.
- */
 const [SOCKET, PRCTL] = process.arch === "x64" ? [41, 157] : [198, 167];
-const KERNEL_WITHOUT_IPV6 = [
+/**
+ * Runs a program for which `socket(AF_INET6, …)` fails: with EAFNOSUPPORT after booting with `ipv6.disable=1`, with EACCES under
+ * AppArmor. The filter of seccomp(2) loads the number of the call, compares it, and does the same with the first argument.
+ */
+const withoutIpv6Sockets = (errno: number): readonly string[] => [
   "perl",
   "-e",
-  `$filter = pack "(SCCL)*", 32,0,0,0, 21,0,3,${SOCKET}, 32,0,0,16, 21,0,1,10, 6,0,0,0x50061, 6,0,0,0x7fff0000;
+  `$filter = pack "(SCCL)*", 32,0,0,0, 21,0,3,${SOCKET}, 32,0,0,16, 21,0,1,10, 6,0,0,${0x50000 + errno}, 6,0,0,0x7fff0000;
    $program = pack "S x6 P", 6, $filter;
    syscall(${PRCTL}, 22, 2, $program) == 0 or die "seccomp: $!"; exec @ARGV`,
 ];
@@ -72,7 +73,12 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "a kernel without IPv6": {
     host: "no IPv6",
     advertise: "192.168.1.10",
-    wrapper: KERNEL_WITHOUT_IPV6,
+    wrapper: withoutIpv6Sockets(constants.errno.EAFNOSUPPORT),
+  },
+  "a policy that denies IPv6": {
+    host: "no IPv6",
+    advertise: "192.168.1.10",
+    wrapper: withoutIpv6Sockets(constants.errno.EACCES),
   },
   "addresses that appear later": {
     host: "late address",

@@ -55,7 +55,9 @@ const isWildcard = (host: string): boolean => host === "0.0.0.0" || host === "::
 
 /** Whether binding `::` has failed because the kernel lacks IPv6, or a sandbox forbids it. */
 const lacksIpv6 = (error: unknown): boolean =>
-  ["EAFNOSUPPORT", "EPROTONOSUPPORT", "EADDRNOTAVAIL", "EPERM"].includes(errnoOf(error) ?? "");
+  ["EAFNOSUPPORT", "EPROTONOSUPPORT", "EADDRNOTAVAIL", "EPERM", "EACCES"].includes(
+    errnoOf(error) ?? "",
+  );
 
 async function bindDatagram(
   local: IpAddress,

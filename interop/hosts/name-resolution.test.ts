@@ -3,6 +3,7 @@
  * the agent runs. name-servers.mjs has the names, and the fault of each server.
  * @module-tag root-namespaces
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { describe, test } from "vitest";
 import { http, tagsOf } from "../harness/index.ts";
@@ -18,6 +19,9 @@ interface Step {
   readonly nsswitch?: string;
   readonly ip?: readonly string[];
 }
+
+/** Both programs use a file for 5 s after reading it. Many steps would also pass with the previous file, so no result shows the change. */
+const FILE_CACHE_MS = 5100;
 
 const HOSTS_FILE = `127.0.0.1 localhost\n::1 localhost\n127.0.2.1\tListed.Test short # web.test\n#127.0.2.2 web.test\n`;
 const FAMILIES: Step = {
@@ -138,6 +142,7 @@ describe.for(COMPARED)("%s resolves names as recorded", (implementation) => {
       // Without `search`, the domain of the test machine applies.
       host.writeEtcFile("resolv.conf", ["search invalid", ...lines, ""].join("\n"));
       host.writeEtcFile("nsswitch.conf", `hosts: ${nsswitch}\n`);
+      if (step.resolver !== undefined || step.nsswitch !== undefined) await sleep(FILE_CACHE_MS);
       if (step.ip !== undefined) await host.ip(...step.ip);
       const Checks = step.names.split(/\s+/).map((one) => checkOf(one, at));
       const request = { method: "PUT", body: JSON.stringify({ Name: "names", Checks }) };

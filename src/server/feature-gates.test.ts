@@ -17,9 +17,9 @@ import {
 } from "./state/index.ts";
 import { storedTable, TABLE_NAMES } from "./state/tables.ts";
 
-const server = (id: string, Version: string, Features = {}) =>
-  ({ id, name: `${id}-name`, tags: { Version, Features } }) as KnownServer;
-const ROLLCALL = server("own", "1.16.4", { pv: 1 });
+const server = (id: string, Version: string, Features = {}, RollcallVersion?: string) =>
+  ({ id, name: `${id}-name`, tags: { Version, Features, RollcallVersion } }) as KnownServer;
+const ROLLCALL = server("own", "1.16.4", { pv: 1 }, "9.0.0");
 
 function gatesOf(others: readonly KnownServer[], peerIds: readonly string[] = []) {
   const store = new Store();
@@ -194,7 +194,7 @@ test.each(LATER_TABLES)("a gate keeps the table %s from servers that lack it", (
   store.tables[name].put(storedTable(name)?.codec.read(emptyMap) as never);
   const missing = gates.featureMissingOn(old);
   assert(missing !== undefined, "no gate finds the record");
-  const release1 = { ...ROLLCALL.tags, RollcallVersion: "1.0.0" };
-  const isOpen = gatesOf([{ ...old, tags: release1 }]).gates.isOpen(missing.feature);
+  const release1 = server("b", "1.16.4", { pv: 1 }, "1.0.0");
+  const isOpen = gatesOf([release1]).gates.isOpen(missing.feature);
   expect(isOpen, "beside Rollcall 1.0.0").toBe(name === "systemMetadata");
 });

@@ -58,7 +58,7 @@ function setup(ids: readonly string[], servers: readonly Server[]) {
   });
   const healthy = (): readonly string[] =>
     autopilot.states.filter(({ Healthy }) => Healthy).map(({ Name }) => Name);
-  return { clock, autopilot, conditions, unresponsive, followers, removed, healthy };
+  return { clock, autopilot, conditions, unresponsive, followers, removed, healthy, consensus };
 }
 
 const alive = (id: string): Server => ({ name: id, id, status: "alive" });
@@ -71,6 +71,15 @@ test("an unresponsive server does not affect the health of others", async () => 
   unresponsive.add("c");
   await clock.until(autopilot.start());
   expect(healthy()).toEqual(["a", "b"]);
+  autopilot[Symbol.dispose]();
+});
+
+test("a server that was removed and added again is no voter, also before the next health check", async () => {
+  const { clock, autopilot, consensus } = setup(["a", "b", "c"], ["a", "b", "c"].map(alive));
+  await clock.until(autopilot.start());
+  const members = consensus.members?.map((one) => ({ ...one, isVoter: one.id !== "c" }));
+  Object.assign(consensus, { members });
+  expect(autopilot.states.map(({ Voter }) => Voter)).toEqual([true, true, false]);
   autopilot[Symbol.dispose]();
 });
 

@@ -61,9 +61,11 @@ export class Autopilot implements Disposable {
   /** State of all Raft peers at the last health check. */
   get states(): readonly ServerState[] {
     const { consensus, servers, clock } = this.#options;
-    return statesOf(consensus, servers(), clock).map(
-      (state) => this.#health.get(state.ID) ?? state,
-    );
+    return statesOf(consensus, servers(), clock).map((state) => {
+      const checked = this.#health.get(state.ID) ?? state;
+      // It can have been removed and added since. An operator who sees a voter stops the next server.
+      return checked.Voter && !state.Voter ? { ...checked, Voter: false } : checked;
+    });
   }
 
   [Symbol.dispose](): void {

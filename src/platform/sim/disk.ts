@@ -251,6 +251,7 @@ export class SimDisk implements Disk {
   }
 
   get unusedBytes(): number {
+    if (this.capacityBytes === Infinity) return Infinity;
     let used = 0;
     for (const content of new Set(this.#files.values())) used += content.sizeBytes;
     return Math.max(0, this.capacityBytes - used);

@@ -16,6 +16,7 @@ import {
   type TxnOp,
   type TxnResponse,
 } from "../../model/index.ts";
+import { legacyServerError } from "../../rpc/index.ts";
 import { isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
 import { faultOfCheckKey } from "../state/index.ts";
 import {
@@ -86,22 +87,17 @@ export const txnHandlers: Handlers<"Txn"> = {
   },
   "Txn.Read": async (context, { Ops, Token }) => {
     requireFewOps(Ops);
+    const index = context.isLegacyApi ? 0 : 1;
     // The store would apply a write and roll it back, which takes seconds for a large tree.
     const OpIndex = Ops.findIndex(isTxnWrite);
     if (OpIndex !== -1) {
       const Errors = [{ OpIndex, What: "cannot write in a read-only transaction" }];
-      return {
-        value: { Results: null, Errors },
-        meta: metaOf(context, context.isLegacyApi ? 0 : 1),
-      };
+      return { value: { Results: null, Errors }, meta: metaOf(context, index) };
     }
     const resolved = context.acl?.tokens.resolve(Token);
     // Without a pause if possible, so that the scheduler measures this request before it starts the next one.
     const caller = resolved instanceof Promise ? await resolved : resolved;
-    return {
-      value: read(context, Ops, caller),
-      meta: metaOf(context, context.isLegacyApi ? 0 : 1),
-    };
+    return { value: read(context, Ops, caller), meta: metaOf(context, index) };
   },
 };
 
@@ -180,7 +176,8 @@ function validate(
       denied.find((error) => error.OpIndex === OpIndex)?.What ??
       // Last, because it tells the state of the key.
       (op.KV?.Verb === "lock" ? lockFault(context, op.KV, ops.slice(0, OpIndex)) : undefined);
-    if (What !== undefined) (faults ??= []).push({ OpIndex, What });
+    if (What === undefined) continue;
+    (faults ??= []).push({ OpIndex, What: context.isLegacyApi ? legacyServerError(What) : What });
   }
   return faults;
 }

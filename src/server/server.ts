@@ -4,7 +4,7 @@
  */
 import type { PermissionSource } from "../acl/index.ts";
 import type { GrpcService } from "../grpc/index.ts";
-import type { ServerState } from "../model/index.ts";
+import { SYSTEM_METADATA, type ServerState } from "../model/index.ts";
 import { DisposableScope, type Gauge } from "../platform/index.ts";
 import type {
   DatacenterMap,
@@ -56,6 +56,8 @@ export interface Server extends AsyncDisposable {
   readonly snapshots: Snapshots;
   /** Resolves tokens, if possible from the state store; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
+  /** Returns the token with all permissions that each leader creates for the servers; "" before, and beside Consul 1.8. */
+  readonly serverToken: () => string;
   readonly gauges: readonly Gauge[];
   /** Undefined if cluster peering is disabled. */
   readonly peerListener: PeerListener | undefined;
@@ -197,6 +199,7 @@ async function start(setup: ServerSetup): Promise<Server> {
     consensus,
     snapshots: parts.snapshots,
     permissions: parts.tokens,
+    serverToken: () => parts.store.view().systemMetadata(SYSTEM_METADATA.managementToken) ?? "",
     get gauges() {
       const sources = { consensus, metrics, leaderLoop, routines, backups, verifier, quota };
       metrics.sampleSaturation(platform.host.loopBusyMs());

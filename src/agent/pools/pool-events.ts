@@ -83,6 +83,7 @@ function startExternalNodes({
   logger,
   config,
   pools,
+  role,
   serverModule,
   agentDelegate: delegate,
 }: Core) {
@@ -99,6 +100,7 @@ function startExternalNodes({
       platform,
       logger,
       delegate,
+      serverToken: role.kind === "server" && config().acl.enabled ? role.serverToken : undefined,
       datacenter,
       ownName,
       servers: () => externalNodeServers(pools.lan.members(), { datacenter, ownName }),

@@ -22,6 +22,7 @@ import {
   type HealthCheck,
   type HealthCheckDefinition,
   type Node,
+  type TxnOp,
 } from "../../model/index.ts";
 import {
   pause,
@@ -47,7 +48,9 @@ const SUPPORTED_TYPES: ReadonlySet<string | undefined> = new Set(["http", "tcp",
 export interface ExternalNodeOptions {
   readonly platform: Platform;
   readonly logger: Logger;
+  /** Adds the agent's token to calls without one. */
   readonly delegate: Delegate;
+  readonly serverToken: WatchOptions["serverToken"];
   readonly datacenter: string;
   readonly timetable: Timetable;
   readonly outputMaxBytes: number;
@@ -96,7 +99,7 @@ export class ExternalNode implements Disposable {
 
   /** Deregisters services whose check has been critical for longer than `DeregisterCriticalServiceAfter`. */
   async reap(): Promise<void> {
-    const { platform, delegate, datacenter: Datacenter, logger } = this.#options;
+    const { platform, logger } = this.#options;
     const checks = [...this.#checks].map(([checkId, active]) => ({
       checkId,
       serviceId: this.#records.get(checkId)?.ServiceID ?? "",
@@ -115,15 +118,17 @@ export class ExternalNode implements Disposable {
         { ...NO_OP, Check: { Verb: "delete-cas", Check } },
         { ...NO_OP, Service: { Verb: "delete", Node, Service } },
       ];
-      await this.#attempt(delegate.call("Txn.Apply", { Datacenter, Ops }));
+      await this.#apply(Ops);
     }
   }
 
   async #watchChecks(): Promise<void> {
-    const { platform, logger, delegate } = this.#options;
+    const { platform, logger, delegate, serverToken } = this.#options;
     const { signal } = this.#abort;
-    const results = watchCatalog({ clock: platform.clock, logger, signal }, (options) =>
-      delegate.call("Health.NodeChecks", { ...options, Node: this.#node.Node }, { signal }),
+    const results = watchCatalog(
+      { clock: platform.clock, logger, serverToken, signal },
+      (options) =>
+        delegate.call("Health.NodeChecks", { ...options, Node: this.#node.Node }, { signal }),
     );
     for await (const { HealthChecks } of results) {
       if (!signal.aborted) await this.#updateChecks(HealthChecks);
@@ -226,19 +231,18 @@ export class ExternalNode implements Disposable {
   }
 
   /** Writes a check unless it changed in the catalog meanwhile. Then the next result is compared with the new record. */
-  async #write(Check: HealthCheck): Promise<void> {
-    const { delegate, datacenter: Datacenter } = this.#options;
-    const op = { ...NO_OP, Check: { Verb: "cas", Check } };
-    await this.#attempt(delegate.call("Txn.Apply", { Datacenter, Ops: [op] }));
+  #write(Check: HealthCheck): Promise<void> {
+    return this.#apply([{ ...NO_OP, Check: { Verb: "cas", Check } }]);
   }
 
-  async #attempt(call: Promise<unknown>): Promise<void> {
-    try {
-      await call;
-    } catch (error) {
-      const details = { node: this.#node.Node, error: messageOf(error) };
-      this.#options.logger.warn("Cannot write the health of an external node", details);
-    }
+  /** Logs each failure, except a conflict with another write. */
+  async #apply(Ops: readonly TxnOp[]): Promise<void> {
+    const { delegate, datacenter: Datacenter, serverToken, logger } = this.#options;
+    const error = await delegate
+      .call("Txn.Apply", { Datacenter, Ops, Token: serverToken?.() ?? "" })
+      .then(({ Errors }) => Errors?.[0]?.What, messageOf);
+    if (error === undefined || error.endsWith("index is stale")) return;
+    logger.warn("Cannot write the health of an external node", { node: this.#node.Node, error });
   }
 }
 
@@ -320,18 +324,26 @@ const RETRY_MS = 5000;
 export interface WatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Returns the token that servers have for themselves, or "" until a leader has created it. Undefined without ACLs. */
+  readonly serverToken: (() => string) | undefined;
   readonly signal: AbortSignal;
 }
 
 /** Yields the results of a blocking query whenever they change. @param query sends it with the given options */
 export async function* watchCatalog<T extends object>(
-  { clock, logger, signal }: WatchOptions,
+  { clock, logger, serverToken, signal }: WatchOptions,
   query: (options: QueryOptions) => Promise<Answer<T>>,
 ): AsyncGenerator<T> {
   let lastIndex = 0;
+  let lastToken = "";
   while (!signal.aborted) {
     try {
-      const options = { MinQueryIndex: lastIndex, MaxQueryTimeMs: WAIT_MS };
+      const Token = serverToken?.() ?? "";
+      // The agent's token, which applies meanwhile, can read other records.
+      if (Token !== lastToken) lastIndex = 0;
+      lastToken = Token;
+      const MaxQueryTimeMs = serverToken !== undefined && Token === "" ? RETRY_MS : WAIT_MS;
+      const options = { Token, MinQueryIndex: lastIndex, MaxQueryTimeMs };
       const { value, meta } = await query({ ...DEFAULT_QUERY, Consistency: "stale", ...options });
       lastIndex = meta.Index < lastIndex ? 0 : meta.Index;
       yield value;

@@ -14,9 +14,14 @@ function datacenter(...names: readonly string[]) {
   const catalog = endpointsUnderTest();
   const { platform, store } = catalog;
   const partition = { isActive: false };
+  /** While it is not empty, transactions fail with this text. */
+  const refusal = { What: "" };
+  const warnings: object[] = [];
   const delegate: typeof catalog.delegate = {
     call: (method, args, options) => {
       if (partition.isActive) return Promise.reject(new RollcallError("raft/no-leader")) as never;
+      if (method === "Txn.Apply" && refusal.What !== "")
+        return Promise.resolve({ Results: null, Errors: [{ OpIndex: 0, ...refusal }] }) as never;
       return catalog.delegate.call(method, args, options);
     },
   };
@@ -27,8 +32,9 @@ function datacenter(...names: readonly string[]) {
     names.map((ownName) => {
       const monitor = new ExternalNodes({
         platform,
-        logger: noLogger,
+        logger: { ...noLogger, warn: (text, fields) => void warnings.push({ text, ...fields }) },
         delegate,
+        serverToken: undefined,
         datacenter: "dc1",
         ownName,
         servers: () => [...alive],
@@ -61,6 +67,8 @@ function datacenter(...names: readonly string[]) {
   return {
     ...catalog,
     partition,
+    refusal,
+    warnings,
     register,
     statuses,
     run: (ms: number) => platform.clock.run(ms),
@@ -111,6 +119,20 @@ test.each<[string, Partial<HealthCheckDefinition>, Record<string, string>]>([
   dc.register("db1", definition, { meta });
   await dc.run(60_000);
   expect(dc.statuses("db1")).toEqual(["up passing: "]);
+});
+
+test.each([
+  ["Permission denied", true],
+  ['failed to set check "up" on node "db1", index is stale', false],
+])("logs an update that fails with %s: %s", async (error, isLogged) => {
+  using dc = datacenter("s1");
+  dc.refusal.What = error;
+  dc.register("db1", { TCP: "10.9.0.1:5432" });
+  await dc.run(6000);
+  const text = "Cannot write the health of an external node";
+  expect(dc.warnings.find((line) => "error" in line && "node" in line)).toEqual(
+    isLogged ? { text, node: "db1", error } : undefined,
+  );
 });
 
 test("one server monitors a node, and another one takes over when it stops", async () => {

@@ -107,8 +107,8 @@ export class ExternalNodes implements Disposable {
   }
 
   get #watchOptions(): WatchOptions {
-    const { platform, logger } = this.#options;
-    return { clock: platform.clock, logger, signal: this.#abort.signal };
+    const { platform, logger, serverToken } = this.#options;
+    return { clock: platform.clock, logger, serverToken, signal: this.#abort.signal };
   }
 
   async #watchNodes(): Promise<void> {

@@ -67,6 +67,8 @@ export interface ResolvedToken {
   readonly accessor: string;
   /** Tokens with equal permissions have the same object. */
   readonly authorizer: Authorizer;
+  /** Set if the token has no permissions only because no server responds. */
+  readonly isUnresolved?: true;
 }
 
 export function createAuthorizer(

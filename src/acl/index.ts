@@ -27,6 +27,7 @@ export {
   requireReadOfAll,
   requireAccessToStored,
   tokenNotFound,
+  unresolvedError,
   type PermissionSource,
 } from "./permission.ts";
 export {

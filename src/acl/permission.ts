@@ -48,12 +48,12 @@ export function requireAccessToStored(
 
 /** Requires `write` on a resource without names. @throws {RollcallError} `request/forbidden` that also names the setting */
 export function requireAccessForSetting(
-  { authorizer, accessor }: ResolvedToken,
+  caller: ResolvedToken,
   resource: AclResource,
   setting: string,
 ): void {
-  if (!authorizer.allows(resource, "", "write"))
-    throw lacksPermission(accessor, `'${resource}:write' on ${goQuote(setting)}`);
+  if (!caller.authorizer.allows(resource, "", "write"))
+    throw lacksPermission(caller, `'${resource}:write' on ${goQuote(setting)}`);
 }
 
 /** @throws {RollcallError} `request/forbidden` unless the caller may read the resource with every name */
@@ -64,29 +64,40 @@ export function requireReadOfAll(caller: ResolvedToken, resource: AclResource): 
 
 /** The text is that of Consul 1.16. Clients match its first two words. */
 function deniedError(
-  { accessor }: ResolvedToken,
+  caller: ResolvedToken,
   resource: AclResource,
   name: string,
   access: AclAccess,
 ): RollcallError {
   const on = WITHOUT_NAMES.has(resource) || name === "" ? "" : ` on ${quoteStart(name)}`;
-  return lacksPermission(accessor, `'${resource}:${access}'${on}`);
+  return lacksPermission(caller, `'${resource}:${access}'${on}`);
 }
 
 /** Returns the error for an access to all keys under a prefix, of which the caller may access only some. */
 export const partlyDeniedError = (
-  { accessor }: ResolvedToken,
+  caller: ResolvedToken,
   prefix: string,
   access: AclAccess,
 ): RollcallError =>
-  lacksPermission(accessor, `'key:${access}' on all keys under ${quoteStart(prefix)}`);
+  lacksPermission(caller, `'key:${access}' on all keys under ${quoteStart(prefix)}`);
 
 /** A transaction can have a thousand errors. */
 const QUOTED_MAX_CHARS = 256;
 const quoteStart = (name: string): string =>
   goQuote(name.length > QUOTED_MAX_CHARS ? `${name.slice(0, QUOTED_MAX_CHARS)}…` : name);
 
-function lacksPermission(accessor: string, permission: string): RollcallError {
+/** Returns the error for a token with `isUnresolved`. */
+export const unresolvedError = (): RollcallError =>
+  new RollcallError(
+    "request/forbidden",
+    "Permission denied: no server could resolve the token. Until one responds, use the token acl.tokens.agent_recovery of this agent",
+  );
+
+function lacksPermission(
+  { accessor, isUnresolved }: ResolvedToken,
+  permission: string,
+): RollcallError {
+  if (isUnresolved) return unresolvedError();
   const text =
     accessor === ANONYMOUS_ACCESSOR_ID
       ? `anonymous token lacks permission ${permission}${ANONYMOUS_HINT}`

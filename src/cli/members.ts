@@ -72,6 +72,10 @@ Usage: rollcall members [options]
         })
         .then(decodeMembers),
     );
+    // An agent is always a member itself.
+    if (all?.length === 0 && !flags.has("filter")) {
+      context.stderr("The token may read no member. It needs node:read.\n");
+    }
     const listed = (all ?? [])
       .filter((member) => matches(statusOf(member)))
       .map((member) => withScope(member, segment))

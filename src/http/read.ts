@@ -1,4 +1,5 @@
 /** Reads from the servers, and the response headers that describe their results. */
+import { unresolvedError, type ResolvedToken } from "../acl/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { MILLISECOND } from "../go/index.ts";
 import { bool, int, text } from "../model/index.ts";
@@ -76,9 +77,18 @@ export const metaFields = (request: HttpRequest, meta: QueryMeta, options?: Quer
 
 const NO_HEADERS: readonly string[] = [];
 
-/** Returns the headers of a list that the agent has filtered itself. Requests without a token do not learn that there is more. */
-export const filteredHeaders = (request: HttpRequest, isPartial: boolean): readonly string[] =>
-  isPartial && tokenOf(request) !== "" ? FILTERED_HEADERS : NO_HEADERS;
+/**
+ * Returns the headers of a list that the agent has filtered itself. Requests without a token do not learn that there is more.
+ * @throws {RollcallError} `request/forbidden` if entries are missing because no server could resolve the token
+ */
+export function filteredHeaders(
+  request: HttpRequest,
+  caller: ResolvedToken,
+  isPartial: boolean,
+): readonly string[] {
+  if (isPartial && caller.isUnresolved) throw unresolvedError();
+  return isPartial && tokenOf(request) !== "" ? FILTERED_HEADERS : NO_HEADERS;
+}
 
 export const FAILED_READ_HEADERS = indexHeaders({ Index: 1, KnownLeader: false, LastContactMs: 0 });
 

@@ -216,7 +216,9 @@ export class AclClient implements PermissionSource {
     if (id === ANONYMOUS_SECRET && cached === undefined) {
       return { accessor, authorizer: createAuthorizer([], defaultPolicy) };
     }
-    if (downPolicy === "deny" || cached === undefined) return { accessor, authorizer: DENY_ALL };
+    if (downPolicy === "deny" || cached === undefined) {
+      return { accessor, authorizer: DENY_ALL, isUnresolved: true };
+    }
     // Kept for another TTL, so that not every request waits for the servers.
     return this.#permissionsOf(this.#keep(id, cached.found));
   }

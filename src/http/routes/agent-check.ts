@@ -39,7 +39,7 @@ async function listChecks(request: HttpRequest): Promise<HttpResponse> {
     if (!isReadable) isPartial = true;
     else if (matches(check)) found[id] = checkWithNonNullTags(check);
   }
-  return respond(checksBody(found), filteredHeaders(request, isPartial));
+  return respond(checksBody(found), filteredHeaders(request, caller, isPartial));
 }
 
 const FILTER_ERROR_PREFIX = "Failed to create boolean expression evaluator: ";

@@ -124,7 +124,8 @@ const readDefinition = jsonBodyReader(ServiceDefinition, { unknown: "refuse" });
 async function listServices(request: HttpRequest): Promise<HttpResponse> {
   const filter = request.query.get("filter");
   const matches = filter === "" ? undefined : compileFilter(filter, NodeService);
-  const { authorizer } = await callerOf(request);
+  const caller = await callerOf(request);
+  const { authorizer } = caller;
   const readsAll = authorizer.allowsAll("service", "read");
   const found = Object.create(null) as Record<string, AgentService>;
   let isPartial = false;
@@ -135,7 +136,7 @@ async function listServices(request: HttpRequest): Promise<HttpResponse> {
     }
     if (matches === undefined || matches(service)) found[id] = agentService(service, request);
   }
-  return respond(servicesBody(found), filteredHeaders(request, isPartial));
+  return respond(servicesBody(found), filteredHeaders(request, caller, isPartial));
 }
 
 /** With `hash`, a blocking query that waits until the definition has another hash. */

@@ -75,11 +75,12 @@ async function listMembers(request: HttpRequest): Promise<HttpResponse> {
   const matches = filter === "" ? undefined : compileFilter(filter, Member);
   // Only servers are in the WAN pool.
   if (isWan && !config.server) return respond(membersBody(null));
-  const { authorizer } = await callerOf(request);
+  const caller = await callerOf(request);
+  const { authorizer } = caller;
   const readsAll = authorizer.allowsAll("node", "read");
   const all = context.agent.members(isWan ? "wan" : "lan");
   const members = all.filter(({ Name }) => readsAll || authorizer.allows("node", Name, "read"));
-  const headers = filteredHeaders(request, members.length < all.length);
+  const headers = filteredHeaders(request, caller, members.length < all.length);
   return respond(membersBody(matches === undefined ? members : members.filter(matches)), headers);
 }
 

@@ -51,7 +51,8 @@ async function listEvents(request: HttpRequest): Promise<HttpResponse> {
   const deadline = platform.clock.now() + waitMs;
   for (;;) {
     const all = agent.events();
-    const { authorizer } = await callerOf(request);
+    const caller = await callerOf(request);
+    const { authorizer } = caller;
     const name = request.query.get("name");
     const readsAll = authorizer.allowsAll("event", "read", name || undefined);
     const named = filterByName(all, name);
@@ -62,7 +63,7 @@ async function listEvents(request: HttpRequest): Promise<HttpResponse> {
     const index = last === undefined ? 1n : indexOfId(last.ID);
     const remainingMs = deadline - platform.clock.now();
     if (index !== knownIndex || remainingMs <= 0 || request.signal.aborted) {
-      const filtered = filteredHeaders(request, events.length < named.length);
+      const filtered = filteredHeaders(request, caller, events.length < named.length);
       return respond(eventsBody(events), ["X-Consul-Index", String(index), ...filtered]);
     }
     await agent.waitForEventChange(all, remainingMs, request.signal);

@@ -392,6 +392,21 @@ describe("kubernetes", () => {
     documents[ACCOUNT] = { ...account, metadata: { ...metadata, ...more } };
     await expectEqualLogins(method, token);
   });
+  test("binds the node of the pod, and refuses a token without one", async () => {
+    const Config = { Host: kubernetes, CACert: certificate("ca.pem"), ServiceAccountJWT: token };
+    await call("rollcall", "PUT", "/v1/acl/auth-method", { Name: "n", Type: "kubernetes", Config });
+    const rule = { AuthMethod: "n", BindType: "node", BindName: "${node.name}" };
+    await call("rollcall", "PUT", "/v1/acl/binding-rule", rule);
+    documents[ACCOUNT] = { metadata };
+    const logIn = async (extra: object): Promise<string> => {
+      documents[REVIEW] = { status: { authenticated: true, user: { ...WEB, extra } } };
+      const login = { AuthMethod: "n", BearerToken: token };
+      return (await call("rollcall", "POST", "/v1/acl/login", login)).body;
+    };
+    const extra = { "authentication.kubernetes.io/node-name": ["ip-1.ec2.internal"] };
+    expect(await logIn(extra)).toContain('"NodeName":"ip-1-ec2-internal"');
+    expect(await logIn({})).toContain('bind name for bind target is invalid: ""');
+  });
   test("refuses what is not a token", async () => {
     expect(await expectEqualLogins(method, "zz")).toMatch(/^500 failed to parse and validate JWT/);
   });

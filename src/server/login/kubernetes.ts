@@ -5,19 +5,24 @@ import type { AuthMethodType, Identity, LoginPlatform } from "./auth-method-type
 import { isRecord, parseJws } from "./jws.ts";
 import { isCertificate } from "./key-source.ts";
 import { requestProvider } from "./provider.ts";
-import { textOf, type Settings } from "./settings.ts";
+import { textOf, textsOf, type Settings } from "./settings.ts";
 
 const REQUIRED = ["Host", "CACert", "ServiceAccountJWT"] as const;
 const SERVICE_ACCOUNT = { namespace: text(), name: text(), uid: text() };
 /** An annotation of a service account, which replaces its name. */
 const SERVICE_NAME = "consul.hashicorp.com/service-name";
+/** Kubernetes 1.30 and later name the node of the pod for which they have issued a token. */
+const NODE_NAME = "authentication.kubernetes.io/node-name";
 const TOKEN_REVIEW = { kind: "TokenReview", apiVersion: "authentication.k8s.io/v1" };
 
 export const kubernetes: AuthMethodType = {
   settingNames: new Set(REQUIRED),
   findFault: async (settings) => settingsFault(settings),
   selectable: struct("", { serviceaccount: struct("", SERVICE_ACCOUNT) }),
-  variablesOf: () => Object.keys(SERVICE_ACCOUNT).map((name) => `serviceaccount.${name}`),
+  variablesOf: () => [
+    ...Object.keys(SERVICE_ACCOUNT).map((name) => `serviceaccount.${name}`),
+    "node.name",
+  ],
   open: (settings, platform) => ({
     authenticate: async (bearerToken) => {
       const fault = jwtFault(bearerToken);
@@ -50,6 +55,8 @@ interface ServiceAccount {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
+  /** "" if the token does not belong to a pod. */
+  readonly node: string;
 }
 
 async function reviewToken(
@@ -95,12 +102,17 @@ async function reviewToken(
   });
   const annotations = isRecord(metadata) ? metadata["annotations"] : undefined;
   const serviceName = isRecord(annotations) ? textOf(annotations[SERVICE_NAME]) : "";
-  return { namespace, name: serviceName || name, uid: textOf(user["uid"]) };
+  const [node = ""] = isRecord(user["extra"]) ? textsOf(user["extra"][NODE_NAME]) : [];
+  return { namespace, name: serviceName || name, uid: textOf(user["uid"]), node };
 }
 
-function identityOf(account: ServiceAccount): Identity {
+function identityOf({ node, ...account }: ServiceAccount): Identity {
   const variables = Object.entries(account).map(
     ([name, value]) => [`serviceaccount.${name}`, value] as const,
   );
-  return { selectable: { serviceaccount: account }, variables: new Map(variables) };
+  return {
+    selectable: { serviceaccount: account },
+    // The name of a node identity cannot contain dots.
+    variables: new Map([...variables, ["node.name", node.replaceAll(".", "-")]]),
+  };
 }

@@ -66,7 +66,8 @@ export const ACCESS_CONTROL: Rows = {
   "unknown-token": {
     subject: "A token that an agent does not know, while no server or primary datacenter responds",
     consul: "has all permissions for one request",
-    rollcall: "has none",
+    rollcall:
+      "has none. The error says so, also for the agent's lists of members, services, checks and events",
     reason: "An outage must not grant access",
     noDetector: BY_OUTAGES,
   },
@@ -175,6 +176,13 @@ export const ACCESS_CONTROL: Rows = {
       "Logins with these auth methods fail if their URL redirects. Configure the final URL.",
       authMethods((has) => has("JWKSURL") || has("OIDCDiscoveryURL")),
     ],
+  },
+  "kubernetes-node": {
+    subject: "`${node.name}` in a binding rule of a `kubernetes` auth method",
+    consul: "is unknown",
+    rollcall: "is the node of the pod, with hyphens in place of dots",
+    reason: "The client agents of the [Helm chart](kubernetes.md) get a token for their own node",
+    noDetector: BY_LATER_WRITES,
   },
   "token-locality": {
     subject:

@@ -1,12 +1,22 @@
 /** The Helm chart at a real kube-apiserver, and its pods under runc, each in a network namespace. */
 import { Resolver } from "node:dns/promises";
+import { once } from "node:events";
+import { pipeline } from "node:stream";
 import { readFileSync, writeFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { VERSION } from "../../src/model/index.ts";
 import { CONTAINER_TAGS, type Container } from "./containers.ts";
-import { Kubernetes, passesProbe, requestHttps, type Pod, type Workload } from "./kubernetes.ts";
+import {
+  HOST,
+  Kubernetes,
+  passesProbe,
+  requestHttps,
+  type Pod,
+  type Workload,
+} from "./kubernetes.ts";
 import { Machines } from "../harness/machines.ts";
 import { createDirectory, DEADLINE_MS } from "../harness/index.ts";
 
@@ -28,6 +38,14 @@ interface Service {
   };
 }
 
+interface Registered {
+  readonly Node: { readonly Meta: object };
+}
+interface Token {
+  readonly AuthMethod?: string;
+  readonly NodeIdentities?: readonly { readonly NodeName: string }[];
+}
+
 describe("the installed chart", { tags: ["helm", "kube-apiserver", "etcd"] }, () => {
   let directory: string;
   let kubernetes: Kubernetes;
@@ -38,7 +56,10 @@ describe("the installed chart", { tags: ["helm", "kube-apiserver", "etcd"] }, ()
   beforeAll(async () => {
     directory = createDirectory();
     kubernetes = await Kubernetes.start(directory, "mesh");
-    const values = "--set=clients.enabled=true,servers.config.performance.raft_multiplier=3";
+    const values = `--set=${[
+      "clients.enabled=true,clients.config.node_meta.role=client",
+      "servers.config.performance.raft_multiplier=3,servers.config.node_meta.role=server",
+    ].join(",")}`;
     const { code, stderr } = await kubernetes.helm("install", "rollcall", CHART, values);
     expect([code, stderr]).toEqual([0, ""]);
     secret = await kubernetes.readSecret("rollcall");
@@ -71,6 +92,11 @@ describe("the installed chart", { tags: ["helm", "kube-apiserver", "etcd"] }, ()
       const hosts = join(directory, "hosts");
       const services = await kubernetes.list<Service>("api/v1", "services");
 
+      // Servers verify the logins of clients at the API server.
+      const relay = createServer((from) => pipeline(from, connect(6443, HOST), from, () => {}));
+      await once(relay.listen(443, machines.hostAddress), "listening");
+      using _relay = { [Symbol.dispose]: () => void relay.close() };
+
       /** Publishes the names of the headless Services that list pods before they are ready. */
       function publishAddresses(): void {
         const lines = services
@@ -84,7 +110,7 @@ describe("the installed chart", { tags: ["helm", "kube-apiserver", "etcd"] }, ()
               )
               .map(([name]) => `${addressOf(name)} ${metadata.name}.mesh.svc\n`),
           );
-        writeFileSync(hosts, lines.join(""));
+        writeFileSync(hosts, `${lines.join("")}${machines.hostAddress} kubernetes.default.svc\n`);
       }
       async function start(name: string): Promise<Container> {
         const network = machines.namespacePath(placement.get(name) ?? "");
@@ -172,6 +198,23 @@ describe("the installed chart", { tags: ["helm", "kube-apiserver", "etcd"] }, ()
         .toMatchObject({
           stdout: "4\n",
         });
+      // The agent has logged in, and has written its node.
+      const tagged = async () => (await read<Registered>("catalog/node/node-1")).Node.Meta;
+      await expect.poll(tagged, POLL).toMatchObject({ role: "client" });
+      const serverNodes = () => read<unknown[]>("catalog/nodes?node-meta=role:server");
+      await expect.poll(serverNodes, POLL).toHaveLength(SERVERS.length);
+      const identities = (await read<Token[]>("acl/tokens")).flatMap(
+        (token) => token.NodeIdentities ?? [],
+      );
+      expect(new Set(identities.map(({ NodeName }) => NodeName))).toEqual(
+        new Set(["node-1", ...SERVERS.map((_, at) => `rollcall-server-${at}`)]),
+      );
+      const metrics =
+        'curl -sk -H "X-Consul-Token: $(cat /dev/shm/recovery-token)" https://127.0.0.1:8501/v1/agent/metrics?format=prometheus';
+      expect((await containers.get("c0")?.exec(["sh", "-c", metrics]))?.stdout).toContain(
+        "consul_client_rpc ",
+      );
+      await expect.poll(() => read("operator/backup"), POLL).toMatchObject({ Healthy: true });
       const secrets = await containers.get("c0")?.exec(["sh", "-c", "env; ls /consul/tls"]);
       expect(secrets?.stdout).toContain("client.key");
       expect(secrets?.stdout).not.toMatch(new RegExp(`server.key|${secret["management-token"]}`));
@@ -189,7 +232,10 @@ describe("the installed chart", { tags: ["helm", "kube-apiserver", "etcd"] }, ()
       }
       const repeated = await start("j0");
       expect(await repeated.exited, repeated.output).toBe(0);
-      expect(await read("acl/tokens")).toHaveLength(4);
+      // The management token, the anonymous one, and those of DNS and of the servers.
+      const created = (await read<Token[]>("acl/tokens")).filter(({ AuthMethod }) => !AuthMethod);
+      expect(created).toHaveLength(6);
+      expect(await read("acl/binding-rules")).toHaveLength(1);
     },
   );
 

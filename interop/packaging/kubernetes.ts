@@ -3,13 +3,14 @@
  * They implement only the fields that the Helm chart uses.
  */
 import { generateKeyPairSync } from "node:crypto";
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
 import { join } from "node:path";
 import { Container } from "./containers.ts";
 import { eventually, nextAddress, Program, run, type CommandResult } from "../harness/index.ts";
 
-const HOST = nextAddress();
+/** The address of the API server, which listens on port 6443. */
+export const HOST = nextAddress();
 const TOKEN = "admin";
 
 type Labels = Readonly<Record<string, string>>;
@@ -24,6 +25,8 @@ interface Variable {
 interface Volume {
   readonly name: string;
   readonly emptyDir?: object;
+  /** Only with the token of the service account. */
+  readonly projected?: { readonly sources: readonly [{ serviceAccountToken: { path: string } }] };
   readonly persistentVolumeClaim?: { readonly claimName: string };
   readonly secret?: {
     readonly secretName: string;
@@ -50,6 +53,7 @@ export interface Pod {
   readonly metadata: { readonly name: string; readonly labels: Labels };
   readonly spec: {
     readonly nodeName: string;
+    readonly serviceAccountName?: string;
     readonly containers: readonly [ContainerSpec];
     readonly volumes: readonly Volume[];
     readonly securityContext: Readonly<Record<"runAsUser" | "runAsGroup" | "fsGroup", number>>;
@@ -91,7 +95,7 @@ export class Kubernetes implements AsyncDisposable {
       new Program([
         ...flags(`kube-apiserver --etcd-servers=${etcd} --bind-address=${HOST} --advertise-address=192.0.2.1
           --endpoint-reconciler-type=none --service-cluster-ip-range=10.96.0.0/16 --service-account-issuer=test
-          --disable-admission-plugins=ServiceAccount`),
+          --disable-admission-plugins=ServiceAccount --authorization-mode=RBAC`),
         `--cert-dir=${directory}`,
         `--token-auth-file=${directory}/tokens.csv`,
         `--service-account-key-file=${key}`,
@@ -135,8 +139,21 @@ export class Kubernetes implements AsyncDisposable {
 
   async readSecret(name: string): Promise<Labels> {
     const body = await this.#send(`/api/v1/namespaces/${this.#namespace}/secrets/${name}`);
-    const entries = Object.entries((JSON.parse(body) as { data: Labels }).data);
+    const { type, data } = JSON.parse(body) as { type: string; data: Labels };
+    if (type === "kubernetes.io/service-account-token") {
+      const ca = readFileSync(join(this.#directory, "apiserver.crt"), "utf8");
+      return { "ca.crt": ca, token: await this.#createToken(name) };
+    }
+    const entries = Object.entries(data);
     return Object.fromEntries(entries.map(([key, value]) => [key, atob(value)]));
+  }
+
+  /** Returns a token of a service account, for the pod if one is given. */
+  async #createToken(account: string, pod?: string): Promise<string> {
+    const boundObjectRef = pod && { apiVersion: "v1", kind: "Pod", name: pod };
+    const path = `/api/v1/namespaces/${this.#namespace}/serviceaccounts/${account}/token`;
+    const body = await this.#send(path, { spec: { boundObjectRef } });
+    return (JSON.parse(body) as { status: { token: string } }).status.token;
   }
 
   /** Creates the pods of a workload, and returns them as the API server has admitted them. A DaemonSet has one node. */
@@ -150,7 +167,7 @@ export class Kubernetes implements AsyncDisposable {
       const volumes = [...spec.template.spec.volumes, ...claims];
       const pod = {
         metadata: { ...spec.template.metadata, name },
-        spec: { ...spec.template.spec, volumes, nodeName: "node-1" },
+        spec: { ...spec.template.spec, volumes, nodeName: "node.1" },
       };
       return JSON.parse(await this.#send(`/api/v1/namespaces/${this.#namespace}/pods`, pod)) as Pod;
     });
@@ -183,6 +200,10 @@ export class Kubernetes implements AsyncDisposable {
     const mounts = container.volumeMounts.map(async ({ name, mountPath, readOnly = false }) => {
       const volume = spec.volumes.find((one) => one.name === name);
       const source = await this.#createVolume(required(volume, name), fsGroup);
+      for (const { serviceAccountToken } of volume?.projected?.sources ?? []) {
+        const token = await this.#createToken(spec.serviceAccountName ?? "", metadata.name);
+        writeFileSync(join(source, serviceAccountToken.path), token);
+      }
       return { source, destination: mountPath, isReadOnly: readOnly };
     });
     return Container.start({
@@ -203,10 +224,10 @@ export class Kubernetes implements AsyncDisposable {
 
   /** As in Kubernetes, root owns a volume, and `fsGroup` can use it. Only a claim outlives its pod. */
   async #createVolume(
-    { name, secret, emptyDir, persistentVolumeClaim }: Volume,
+    { name, secret, emptyDir, projected, persistentVolumeClaim }: Volume,
     fsGroup: number,
   ): Promise<string> {
-    required(secret ?? emptyDir ?? persistentVolumeClaim, name);
+    required(secret ?? emptyDir ?? projected ?? persistentVolumeClaim, name);
     const path = persistentVolumeClaim
       ? join(this.#directory, persistentVolumeClaim.claimName)
       : mkdtempSync(join(this.#directory, "volume-"));

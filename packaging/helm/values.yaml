@@ -25,7 +25,7 @@ servers:
   nodeSelector: {}
   tolerations: []
 
-# A client agent on each node. Pods reach the one of their own node at the Service NAME-client.
+# A client agent on each node. Pods reach the one of their own node at the Service NAME-client. Needs Kubernetes 1.30.
 clients:
   enabled: false
   resources:
@@ -35,6 +35,16 @@ clients:
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []
+
+# Only the agents of this release reach the ports 8300 to 8302. The cluster's network plugin must enforce such policies.
+networkPolicy:
+  enabled: true
+  # Further agents, such as those on machines or in other datacenters: `[{ ipBlock: { cidr: 10.1.0.0/16 } }]`.
+  agents: []
+  # The sources that reach HTTPS, gRPC and DNS, in the same format. Default: all.
+  callers: []
+  # IPv4 ranges that agents must not reach, such as the metadata service of a cloud: `[169.254.169.254/32]`.
+  blockedRanges: []
 
 dns:
   # A fixed address for the Service NAME-dns, to which CoreDNS can forward the domain.

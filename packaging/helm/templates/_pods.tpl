@@ -48,12 +48,12 @@ securityContext:
 - { name: CONSUL_TLS_SERVER_NAME, value: "{{ .role }}.{{ .root.Values.datacenter }}.{{ .root.Values.domain }}" }
 {{- end }}
 
-{{/* The configuration of an agent. Kubernetes replaces $(NAME) with the value of a variable. */}}
+{{/* The configuration of an agent. Kubernetes replaces $(NAME) with the value of a variable, and the start script @NAME@. */}}
 {{- define "rollcall.config" -}}
 {{- $values := .root.Values -}}
 datacenter: {{ $values.datacenter | quote }}
 domain: {{ $values.domain | quote }}
-node_name: $(NODE_NAME)
+node_name: "@NODE@"
 bind_addr: $(POD_IP)
 client_addr: $(POD_IP) 127.0.0.1
 ports: { http: -1, https: 8501, grpc_tls: 8503 }
@@ -68,32 +68,52 @@ tls:
     key_file: /consul/tls/{{ .role }}.key
     verify_outgoing: true
   internal_rpc: { verify_incoming: true, verify_server_hostname: true }
+telemetry: { prometheus_retention_time: 60s, disable_hostname: true }
+audit:
+  enabled: true
+  sink:
+    file: { path: /consul/data/audit/audit.json, rotate_bytes: 10000000, rotate_max_files: 19 }
 acl:
   enabled: true
   default_policy: deny
+  {{- /* A reload must not remove the token of the login. */}}
+  enable_token_persistence: {{ eq .role "client" }}
   tokens:
-    agent: $(AGENT_TOKEN)
+    agent_recovery: "@RECOVERY_TOKEN@"
     dns: $(DNS_TOKEN)
 {{- if eq .role "server" }}
+    agent: "@AGENT_TOKEN@"
     initial_management: $(MANAGEMENT_TOKEN)
 server: true
 bootstrap_expect: {{ $values.servers.replicas }}
 {{- /* A server whose pod is being replaced keeps its vote. */}}
 autopilot: { min_quorum: {{ $values.servers.replicas }} }
 ui_config: { enabled: true }
+{{- if not (dig "backup" "s3" "" $values.servers.config) }}
+{{- /* With the default memory, 12 backups of a full cluster use up to 3 GiB of the volume. */}}
+backup: { path: /consul/data/backups, retain: 12 }
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The configuration with the settings of the values, as JSON. */}}
+{{- define "rollcall.mergedConfig" -}}
+{{ mergeOverwrite (include "rollcall.config" . | fromYaml) .values.config | toJson }}
 {{- end }}
 
 {{/* The pod template of an agent; `values` are those of its role. */}}
 {{- define "rollcall.agent" -}}
 {{- $isServer := eq .role "server" }}
-{{- $keys := dict "GOSSIP_KEY" "gossip-key" "AGENT_TOKEN" "agent-token" "DNS_TOKEN" "dns-token" }}
+{{- $keys := dict "GOSSIP_KEY" "gossip-key" "DNS_TOKEN" "dns-token" }}
 {{- if $isServer }}{{ $_ := set $keys "MANAGEMENT_TOKEN" "management-token" }}{{ end -}}
 metadata:
   labels: {{- include "rollcall.labels" . | nindent 4 }}
   annotations: {{ toJson .values.podAnnotations }}
 spec:
   {{- include "rollcall.pod" .root | nindent 2 }}
+  {{- if not $isServer }}
+  serviceAccountName: {{ .root.Release.Name }}-client
+  {{- end }}
   nodeSelector: {{ toJson .values.nodeSelector }}
   tolerations: {{ toJson .values.tolerations }}
   {{- if $isServer }}
@@ -109,7 +129,11 @@ spec:
   containers:
     - name: rollcall
       {{- include "rollcall.container" .root | nindent 6 }}
-      args: [agent]
+      args:
+        - sh
+        - -ec
+        - |
+          {{- include "rollcall.startScript" . | nindent 10 }}
       env:
         - name: POD_IP
           valueFrom: { fieldRef: { fieldPath: status.podIP } }
@@ -117,8 +141,8 @@ spec:
           valueFrom: { fieldRef: { fieldPath: {{ ternary "metadata.name" "spec.nodeName" $isServer }} } }
         {{- include "rollcall.secretVariables" (dict "root" .root "keys" $keys) | indent 8 }}
         {{- include "rollcall.commandVariables" (dict "root" .root "role" .role "host" "127.0.0.1") | nindent 8 }}
-        - name: CONSUL_LOCAL_CONFIG
-          value: {{ mergeOverwrite (include "rollcall.config" . | fromYaml) .values.config | toJson | quote }}
+        - name: AGENT_CONFIG
+          value: {{ include "rollcall.mergedConfig" . | quote }}
       ports:
         - { name: https, containerPort: 8501 }
         - { name: grpc, containerPort: 8503 }
@@ -143,6 +167,9 @@ spec:
       volumeMounts:
         - { name: data, mountPath: /consul/data }
         - { name: tls, mountPath: /consul/tls, readOnly: true }
+        {{- if not $isServer }}
+        - { name: login, mountPath: /consul/login, readOnly: true }
+        {{- end }}
   volumes:
     - name: tls
       secret:
@@ -154,5 +181,8 @@ spec:
           {{- end }}
     {{- if not $isServer }}
     - { name: data, emptyDir: {} }
+    - name: login
+      projected:
+        sources: [{ serviceAccountToken: { path: token } }]
     {{- end }}
 {{- end }}

@@ -26,7 +26,6 @@ data:
   {{- end }}
   gossip-key: {{ randBytes 32 | b64enc }}
   management-token: {{ uuidv4 | b64enc }}
-  agent-token: {{ uuidv4 | b64enc }}
   dns-token: {{ uuidv4 | b64enc }}
 {{- end }}
 {{- end }}

@@ -14,15 +14,32 @@ spec:
         - -ec
         - |
           until rollcall acl token read -self >/dev/null; do sleep 1; done
+          {{- include "rollcall.serverToken" . | nindent 10 }}
           create() {
-            CONSUL_HTTP_TOKEN=$2 rollcall acl token read -self >/dev/null 2>&1 && return
-            rollcall acl policy read -name="$1" >/dev/null 2>&1 || rollcall acl policy create -name="$1" -rules="$3"
-            rollcall acl token create -description="$1" -policy-name="$1" -secret="$2" >/dev/null
+            secret=$1; shift
+            CONSUL_HTTP_TOKEN=$secret rollcall acl token read -self >/dev/null 2>&1 || rollcall acl token create -secret="$secret" "$@" >/dev/null
           }
-          create agents "$AGENT_TOKEN" 'node_prefix "" { policy = "write" } service_prefix "" { policy = "read" }'
-          create dns "$DNS_TOKEN" 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" } query_prefix "" { policy = "read" }'
+          rollcall acl policy read -name=dns >/dev/null 2>&1 || rollcall acl policy create -name=dns \
+            -rules='node_prefix "" { policy = "read" } service_prefix "" { policy = "read" } query_prefix "" { policy = "read" }'
+          create "$DNS_TOKEN" -description=dns -policy-name=dns
+          {{- range until (int .Values.servers.replicas) }}
+          {{- $node := print $.Release.Name "-server-" . }}
+          create "$(server_token {{ $node }})" -description='Agent {{ $node }}' -node-identity={{ $node }}:{{ $.Values.datacenter }}
+          {{- end }}
+          {{- if .Values.clients.enabled }}
+          action=update
+          rollcall acl auth-method read -name=client-agents >/dev/null 2>&1 || action=create
+          [ $action = update ] || type=-type=kubernetes
+          rollcall acl auth-method $action $type -name=client-agents -max-token-ttl=24h -kubernetes-host=https://kubernetes.default.svc \
+            -kubernetes-ca-cert=@/consul/reviewer/ca.crt -kubernetes-service-account-jwt="$(cat /consul/reviewer/token)" >/dev/null
+          # During an upgrade, a leader of version 1.0.0 refuses the rule.
+          until rollcall acl binding-rule list -method=client-agents | grep -F node.name ||
+            rollcall acl binding-rule create -method=client-agents -bind-type=node -bind-name='${node.name}' \
+              -selector='serviceaccount.namespace == "{{ .Release.Namespace }}" and serviceaccount.name == "{{ .Release.Name }}-client"'
+          do sleep 5; done
+          {{- end }}
       env:
-        {{- $keys := dict "CONSUL_HTTP_TOKEN" "management-token" "AGENT_TOKEN" "agent-token" "DNS_TOKEN" "dns-token" }}
+        {{- $keys := dict "CONSUL_HTTP_TOKEN" "management-token" "MANAGEMENT_TOKEN" "management-token" "DNS_TOKEN" "dns-token" }}
         {{- include "rollcall.secretVariables" (dict "root" . "keys" $keys) | indent 8 }}
         {{- include "rollcall.commandVariables" (dict "root" . "role" "server" "host" (print .Release.Name "-server." .Release.Namespace ".svc")) | nindent 8 }}
       resources:
@@ -30,14 +47,23 @@ spec:
         limits: { memory: 256Mi }
       volumeMounts:
         - { name: tls, mountPath: /consul/tls, readOnly: true }
+        {{- if .Values.clients.enabled }}
+        - { name: reviewer, mountPath: /consul/reviewer, readOnly: true }
+        {{- end }}
   volumes:
     - name: tls
       secret:
         secretName: {{ include "rollcall.secret" . | quote }}
         items: [{ key: ca.crt, path: ca.crt }]
+    {{- if .Values.clients.enabled }}
+    - name: reviewer
+      secret:
+        secretName: {{ .Release.Name }}-reviewer
+        items: [{ key: ca.crt, path: ca.crt }, { key: token, path: token }]
+    {{- end }}
 {{- end }}
 {{- $pod := include "rollcall.tokensPod" . -}}
-# Creates the tokens that the agents already have in their configuration, unless they exist.
+# Creates the tokens that the agents already have in their configuration, unless they exist, and the auth method of the client agents.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -107,6 +107,12 @@ test(
     await writeRecords("client");
     await replace([CLIENT], ROLLCALL);
     await waitForSidecars("trial");
+    const shared = await cluster.replaceSharedToken();
+    const forged = await fetch(`http://${CLIENT}:8500/v1/catalog/register?token=${shared}`, {
+      method: "PUT",
+      body: JSON.stringify({ Node: "server-1", Address: "10.0.0.66" }),
+    });
+    expect(await forged.text()).toContain("lacks permission 'node:write'");
     await writeRecords("final", VERSION);
     await expectRecords();
     // Exit code 1: a server could not be compared, which a repetition can change.

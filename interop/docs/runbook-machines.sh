@@ -20,9 +20,8 @@ read_config() {
 start() {
   if is_running; then return; fi
   read_config
-  local identity=()
-  grep -q ^node_name "$MACHINE/run/agent.hcl" || identity=(-node=client -bind="$MACHINE_ADDRESS")
-  setsid rollcall agent -config-file="$HOME/timing.hcl" -config-dir="$MACHINE/run" -client="$MACHINE_ADDRESS" "${identity[@]}" \
+  # All machines share one interface.
+  setsid rollcall agent -config-file="$HOME/timing.hcl" -config-dir="$MACHINE/run" -client="$MACHINE_ADDRESS" -bind="$MACHINE_ADDRESS" \
     >>"$MACHINE/log" 2>&1 </dev/null &
   echo $! >"$MACHINE/pid"
 }
@@ -40,9 +39,12 @@ case ${0##*/} in
     bash -c "$(to_machine_paths <<<"$*")" 2>&1 | sed "s#$MACHINE##g"
     ;;
   scp)
-    target=${*: -1}
-    select_machine "${target%%:*}"
-    cp "${@:1:$#-1}" "$MACHINE${target#*:}"
+    arguments=()
+    for argument; do
+      if [[ $argument = 10.*:* ]]; then select_machine "${argument%%:*}" && argument=$MACHINE${argument#*:}; fi
+      arguments+=("$argument")
+    done
+    cp "${arguments[@]}"
     ;;
   systemctl)
     case $1 in

@@ -35,18 +35,13 @@ const TIMING = `
 retry_interval = "500ms"
 performance { raft_multiplier = 3, leave_drain_time = "100ms" }
 gossip_lan { probe_interval = "500ms", probe_timeout = "300ms" }
-`;
-/** The settings that docs/monitoring.md and docs/backups.md add. */
-const SERVER_SETTINGS = `
-telemetry { prometheus_retention_time = "60s", disable_hostname = true }
-backup { path = "backups" }
 autopilot { server_stabilization_time = "1s" }
 `;
 /** Gives the loopback interface the network 10.0.0.0/8 (SIOCSIFADDR). */
 const ADD_NETWORK = `socket(S, 2, 2, 0) && ioctl(S, 0x8916, $_ = pack("a16 S n C4 x16", "lo:1", 2, 0, 10, 0, 0, 1)) or die $!`;
 
-const install = (directory: string, address: string): string =>
-  `scp -r secure/${directory}/* ${address}:/etc/rollcall.d &&
+const install = (directories: string, address: string): string =>
+  `scp -r secure/${directories}/* ${address}:/etc/rollcall.d &&
   ssh ${address} 'chmod -R u=rwX,g=rX,o= /etc/rollcall.d && systemctl enable --now rollcall'`;
 
 const CREATE_CLUSTER = [
@@ -54,14 +49,13 @@ const CREATE_CLUSTER = [
   "mkdir ~/bin && mv timing.hcl ~ && PATH=~/bin:$PATH",
   "for name in ssh scp systemctl journalctl runuser chown; do ln -s $PWD/interop/docs/runbook-machines.sh ~/bin/$name; done",
   "rollcall secure init 10.0.0.1 10.0.0.2 10.0.0.3",
-  ...[1, 2, 3].map(
-    (n) => `cp more.hcl secure/server-${n} && ${install(`server-${n}`, `10.0.0.${n}`)}`,
-  ),
+  ...[1, 2, 3].map((n) => install(`server-${n}`, `10.0.0.${n}`)),
 ];
 const CREATE_CLIENT = [
   "MANAGEMENT=$CONSUL_HTTP_TOKEN && api acl/token/self | grep SecretID",
-  "sh secure/operator/create-tokens.sh; api acl/tokens | jq -e 'length == 4'",
-  install("client", "10.0.0.11"),
+  "sh secure/operator/create-tokens.sh; api acl/tokens | jq -e 'length == 6'",
+  "rollcall secure add-client client",
+  install("{client,nodes/client}", "10.0.0.11"),
   "api catalog/node/client | grep 10.0.0.11",
   `api operator/autopilot/health | grep '"FailureTolerance":1'`,
 ];
@@ -121,7 +115,6 @@ test.concurrent.for(CLUSTERS.map((pages) => [pages.join(", "), pages] as const))
   async ([, pages]) => {
     using shell = new PageShell();
     shell.write("timing.hcl", TIMING);
-    shell.write("more.hcl", SERVER_SETTINGS);
     await shell.runBlocks([
       ...CREATE_CLUSTER.map(prepare),
       ...parsePage(read("README")),

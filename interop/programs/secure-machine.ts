@@ -69,17 +69,20 @@ export class SecureMachine implements AsyncDisposable {
         `performance { raft_multiplier = 3 }\n${SMALL_QUOTA}`,
       );
     }
-    this.#startAgent("client", "127.0.0.1", 'node_name = "client"');
     await this.until("the cluster has its management token", () => this.api("acl/token/self"));
-    await this.succeed("sh", "-ec", "cd secure/operator; . ./environment.sh; . ./create-tokens.sh");
+    const script = `. secure/operator/environment.sh; . secure/operator/create-tokens.sh
+      rollcall secure add-client client; cp secure/nodes/client/node.hcl secure/client`;
+    await this.succeed("sh", "-ec", script);
+    this.#startAgent("client", "127.0.0.1", "");
     await this.until("the client is in the catalog", () => this.api("catalog/node/client"));
   }
 
   #startAgent(name: string, address: string, settings: string): void {
     const file = `secure/${name}/agent.hcl`;
     const written = readFileSync(this.#path(file), "utf8");
-    this.write(file, written.replaceAll("/etc/rollcall.d", this.#path(`secure/${name}`)));
-    const flags = [`-config-file=${file}`, `-data-dir=/run/${name}`, `-bind=${address}`];
+    const moved = written.replaceAll("/var/lib/rollcall", `/run/${name}`);
+    this.write(file, moved.replaceAll("/etc/rollcall.d", this.#path(`secure/${name}`)));
+    const flags = [`-config-dir=secure/${name}`, `-bind=${address}`];
     const hcl = [this.readPage("tls-only.hcl"), settings, 'retry_interval = "1s"'].join("\n");
     const argv = ["consul", "agent", ...flags, `-client=${address}`, `-hcl=${hcl}`];
     this.#agents.set(address, this.start(name, ...argv));

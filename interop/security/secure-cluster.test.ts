@@ -35,9 +35,11 @@ function startAgent(program: string, directory: string, address: string): Progra
   const config = readFileSync(join(path, "agent.hcl"), "utf8")
     .replaceAll("/etc/rollcall.d", path)
     .replaceAll("/var/lib/rollcall", join(root, `data-${directory}`));
-  writeFileSync(join(path, "agent.hcl"), config);
+  // As in docs/back-to-consul.md.
+  const [known = ""] = config.replace("agent_recovery", "agent_master").split("# Consul does not");
+  writeFileSync(join(path, "agent.hcl"), program === "consul" ? known : config);
   const flags = [`-bind=${address}`, `-client=${address}`];
-  return new Program([program, "agent", `-config-dir=${path}`, `-node=${directory}`, ...flags]);
+  return new Program([program, "agent", `-config-dir=${path}`, ...flags]);
 }
 
 beforeAll(async () => {
@@ -78,8 +80,9 @@ test("the servers elect a leader, and the tokens let all agents register themsel
     () => operate(ROLLCALL, "acl", "policy", "list"),
     ({ code }) => code === 0,
   );
-  const script = 'PATH="$1:$PATH" sh "$0"/operator/create-tokens.sh';
-  const created = await operate("sh", "-c", script, output, dirname(ROLLCALL));
+  const script = `PATH="$1:$PATH"; . "$0"/operator/create-tokens.sh
+    rollcall secure add-client client "$0"; cp "$0"/nodes/client/node.hcl "$0"/client`;
+  const created = await operate("sh", "-ec", script, output, dirname(ROLLCALL));
   expect(created).toMatchObject({ code: 0, stderr: "" });
   startAgent(ROLLCALL, "client", CLIENT);
   const address = `-http-addr=http://${CLIENT}:8500`;

@@ -418,6 +418,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Estimates the round-trip time between nodes",
     load: async () => (await import("./rtt.ts")).rtt,
   },
+  "secure add-client": {
+    synopsis: "Creates the token and the file of one more client of a secure cluster",
+    load: async () => (await import("./secure/add-client.ts")).secureAddClient,
+  },
   "secure add-server": {
     synopsis: "Writes the files of one more server of a secure cluster",
     load: async () => (await import("./secure/add-server.ts")).secureAddServer,

@@ -26,10 +26,18 @@ test("writes a server with the settings of the first one, which does not bootstr
     nodeName: "server-4",
     bindAddr: "10.0.0.4",
     datacenter: "eu",
-    acl: first.acl,
+    acl: { ...first.acl, tokens: { default: first.acl.tokens.default } },
     backup: first.backup,
     gossip: { encrypt: first.gossip.encrypt },
   });
+  for (const slot of ["agent", "agentRecovery"] as const) {
+    expect(added.acl.tokens[slot]).toHaveLength(36);
+    expect(added.acl.tokens[slot]).not.toBe(first.acl.tokens[slot]);
+  }
+  expect(stdout).toContain("sh secure/operator/create-token-server-4.sh\n");
+  expect(await read("secure/operator/create-token-server-4.sh")).toContain(
+    `-node-identity='server-4:eu' -secret=${added.acl.tokens.agent}\n`,
+  );
   expect(JSON.stringify(added).match(/10\.0\.0\.1\b/g)).toHaveLength(1); // In `retry_join`.
 
   const certificate = new X509Certificate(await read("secure/server-4/tls/certificate.pem"));

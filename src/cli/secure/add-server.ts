@@ -15,9 +15,12 @@ import {
   bindAddressOf,
   canonicalAddress,
   checkAddress,
+  createNodeTokens,
   namesOfAddresses,
+  nodeTokenCommand,
   quote,
   writeNewDirectory,
+  type NodeTokens,
 } from "./cluster-files.ts";
 import { describeNewServer } from "./steps.ts";
 
@@ -27,10 +30,10 @@ export const secureAddServer: Command = {
 Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
 
   Adds the files of one more server to the directory that "rollcall secure init"
-  has written (default: secure). The server gets its own certificate, and the
-  configuration of the first server, with the gossip key and the tokens. It joins
-  the other servers, and never starts a cluster of its own. The command changes
-  no existing file, and needs no running agent.
+  has written (default: secure). The server gets its own certificate and tokens,
+  and the other settings of the first server. It joins the other servers, and
+  never starts a cluster of its own. The command changes no existing file, and
+  needs no running agent: it writes a script that creates the token.
 
       $ rollcall secure add-server 10.0.0.4`,
   flags: [
@@ -57,17 +60,18 @@ Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
       );
     }
     const node = flags.text("node") || nextName(servers);
-    if (!/^[a-z\d][a-z\d-]*$/i.test(node)) {
+    if (!/^[a-z\d]([a-z\d-]*[a-z\d])?$/i.test(node)) {
       throw new Failure(`Invalid name ${quote(node)}: use letters, digits and hyphens`);
     }
     await checkGossipKeys(platform.disk, root, issued);
     const templateDir = `${root}/${template.name}`;
     const original = await readConfigFiles(platform.disk, templateDir);
     const peers = servers.flatMap((server) => addressesOf(server).slice(0, 1));
+    const tokens = createNodeTokens(platform);
     const files = new Map<string, string>();
     for (const [name, text] of original) {
       checkShareable(`${templateDir}/${name}`, text, addressesOf(template));
-      files.set(name, adaptConfig(text, { node, address, peers }));
+      files.set(name, adaptConfig(text, { node, address, peers, tokens }));
     }
     const request = { ...template.request, ...namesOfAddresses([address]) };
     const { certificate, privateKey } = createAgentCertificate(platform, authority, request);
@@ -75,6 +79,13 @@ Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
     files.set("tls/key.pem", privateKey).set("tls/certificate.pem", certificate);
     const output = `${root}/${node.startsWith("server-") ? node : `server-${node}`}`;
     await writeNewDirectory(platform.disk, output, files);
+    const hasToken = [...files.values()].some((text) => text.includes(tokens.agent));
+    const tokenScript = hasToken ? `${root}/operator/create-token-${node}.sh` : undefined;
+    if (tokenScript !== undefined) {
+      const command = nodeTokenCommand({ node, datacenter: request.datacenter, tokens });
+      await platform.disk.makeDirectory(`${root}/operator`);
+      await platform.disk.replace(tokenScript, Buffer.from(command));
+    }
     const config = original.get("agent.hcl");
     stdout(
       describeNewServer({
@@ -82,6 +93,7 @@ Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
         address,
         configDir,
         templateDir,
+        tokenScript,
         hasConfig: config !== undefined,
         isTemplateBootstrapping: /^bootstrap_expect *= 1$/m.test(config ?? ""),
       }),
@@ -133,6 +145,7 @@ interface NewServer {
   readonly address: string;
   /** Addresses of the other servers. */
   readonly peers: readonly string[];
+  readonly tokens: NodeTokens;
 }
 
 /** The lines of `secure init` that differ between servers, and their replacements. */
@@ -145,13 +158,17 @@ const OWN_LINES: readonly (readonly [RegExp, (server: NewServer) => string])[] =
     ({ address }) => `addresses { https = ${quote(bindAddressOf(address))} }`,
   ],
 ];
+const OWN_TOKEN = /\b(agent|agent_recovery)("?\s*[=:]\s*)"[^"]*"/g;
 const RETRY_JOIN = /^retry_join *= \[([^\]]*)\]/m;
 const OWN_KEYS = /^(bootstrap(_expect)?|node_(id|name)|bind_addr|advertise_addr.*|serf_[lw]an)$/;
 
 function adaptConfig(text: string, server: NewServer): string {
   const adapted = OWN_LINES.reduce(
     (rest, [line, write]) => rest.replace(line, write(server)),
-    text,
+    text.replace(
+      OWN_TOKEN,
+      (_, key: keyof NodeTokens, sign: string) => key + sign + quote(server.tokens[key]),
+    ),
   );
   return adapted.replace(RETRY_JOIN, (_, entries: string) => {
     const added = server.peers.map(quote).filter((peer) => !entries.includes(peer));

@@ -3,11 +3,12 @@
  *
  *     authority/   signs further certificates; no agent needs it
  *     operator/    certificate and token for commands
- *     server-1/    configuration and certificate of the first server, and so on
- *     client/      the same for all client agents
+ *     server-1/    configuration, tokens and certificate of the first server, and so on
+ *     client/      configuration and certificate of all client agents
+ *     nodes/NAME/  name and tokens of one client agent, from `secure add-client`
  *
  * Certificates are in a directory of their own, because agents warn about other files beside their configuration.
- * The configuration uses keys of Consul 1.8, so that Consul's agents can use it too.
+ * Consul's agents can use the configuration without its last section.
  */
 import {
   createAgentAuthority,
@@ -27,6 +28,8 @@ export interface ClusterOptions {
   /** The directory of the configuration on each machine. */
   readonly configDir: string;
   readonly dataDir: string;
+  /** A directory on the servers, or the URL of a bucket. */
+  readonly backups: string;
   /** Absolute path of the directory to which the files will be written. */
   readonly outputDir: string;
 }
@@ -40,9 +43,19 @@ const HTTPS_PORT = 8501;
 interface Secrets {
   readonly gossipKey: string;
   readonly managementToken: string;
-  readonly agentToken: string;
   readonly dnsToken: string;
 }
+
+/** The secrets of one node, by their keys in `acl.tokens`. */
+export type NodeTokens = Readonly<Record<"agent" | "agent_recovery", string>>;
+
+export const createSecret = ({ random }: Pick<Platform, "random">): string =>
+  createUuid(random.bytes(UUID_BYTES));
+
+export const createNodeTokens = (platform: Pick<Platform, "random">): NodeTokens => ({
+  agent: createSecret(platform),
+  agent_recovery: createSecret(platform),
+});
 
 /** Returns the content of each file by its path below `outputDir`. */
 export function createClusterFiles(
@@ -50,23 +63,24 @@ export function createClusterFiles(
   options: ClusterOptions,
 ): ReadonlyMap<string, string> {
   const { servers, datacenter, domain } = options;
-  const createToken = (): string => createUuid(platform.random.bytes(UUID_BYTES));
   const secrets: Secrets = {
     gossipKey: createGossipKey(platform),
-    managementToken: createToken(),
-    agentToken: createToken(),
-    dnsToken: createToken(),
+    managementToken: createSecret(platform),
+    dnsToken: createSecret(platform),
   };
   const directories = new Map(servers.map((server, at) => [`server-${at + 1}`, server]));
   const addresses = new Map([...directories].map(([directory, server]) => [directory, [server]]));
   const files = createCertificateFiles(platform, { datacenter, domain, servers: addresses });
   const token = secrets.managementToken;
   files.set("operator/environment.sh", environmentScript(servers[0], options.outputDir, token));
-  files.set("operator/create-tokens.sh", tokenScript(secrets));
-  for (const [directory, server] of directories) {
-    files.set(`${directory}/agent.hcl`, serverConfig(options, secrets, directory, server));
+  let script = tokenScript(secrets);
+  for (const [node, address] of directories) {
+    const tokens = createNodeTokens(platform);
+    files.set(`${node}/agent.hcl`, serverConfig(options, secrets, { node, address, tokens }));
+    script += nodeTokenCommand({ node, datacenter, tokens });
   }
-  files.set("client/agent.hcl", commonConfig(options, secrets));
+  files.set("operator/create-tokens.sh", script);
+  files.set("client/agent.hcl", clientConfig(options, secrets));
   return files;
 }
 
@@ -110,13 +124,17 @@ export async function writeNewDirectory(
   output: string,
   files: ReadonlyMap<string, string>,
 ): Promise<void> {
-  if (((await disk.list(output)) ?? []).length > 0) {
-    throw new Failure(`The directory ${output} is not empty. Nothing was written.`);
-  }
+  await requireEmptyDirectory(disk, output);
   for (const [path, text] of files) {
     await disk.makeDirectory(`${output}/${path}`.replace(/\/[^/]*$/, ""));
     await disk.replace(`${output}/${path}`, Buffer.from(text));
   }
+}
+
+/** @throws {Failure} */
+export async function requireEmptyDirectory(disk: Disk, path: string): Promise<void> {
+  if (((await disk.list(path)) ?? []).length === 0) return;
+  throw new Failure(`The directory ${path} is not empty. Nothing was written.`);
 }
 
 const isIp = (text: string): boolean => parseIp(text) !== undefined;
@@ -164,19 +182,45 @@ key_file = ${quote(`${configDir}/tls/key.pem`)}`;
 function serverConfig(
   options: ClusterOptions,
   secrets: Secrets,
-  nodeName: string,
-  address: string,
+  { node, address, tokens }: Readonly<{ node: string; address: string; tokens: NodeTokens }>,
 ): string {
+  const { servers, backups } = options;
   const bindAddress = bindAddressOf(address);
   // The first leader creates the token "master", which has all permissions.
-  const tokens = { master: secrets.managementToken };
-  return `${commonConfig(options, secrets, tokens)}
+  return `${commonConfig(options, secrets, { ...tokens, master: secrets.managementToken })}
 server = true
-bootstrap_expect = ${options.servers.length}
-node_name = ${quote(nodeName)}
+bootstrap_expect = ${servers.length}
+node_name = ${quote(node)}
 bind_addr = ${quote(bindAddress)}
-${httpsConfig(bindAddress)}`;
+${httpsConfig(bindAddress)}${rollcallConfig(options)}
+# The leader saves a backup each hour (docs/backups.md).
+backup { ${backups.startsWith("s3://") ? "s3" : "path"} = ${quote(backups)} }
+`;
 }
+
+const clientConfig = (options: ClusterOptions, secrets: Secrets): string =>
+  `# Each client also needs its own node.hcl, which rollcall secure add-client writes.
+${commonConfig(options, secrets)}${rollcallConfig(options)}`;
+
+/** Returns the settings that Consul lacks. The audit log uses at most 200 MB. */
+const rollcallConfig = ({ dataDir }: ClusterOptions): string => `
+# Consul does not know the following keys.
+
+# Records each write and each denied request.
+audit {
+  enabled = true
+  sink "file" {
+    path = ${quote(`${dataDir}/audit/audit.json`)}
+    rotate_bytes = 10000000
+    rotate_max_files = 19
+  }
+}
+`;
+
+export const tokensConfig = (tokens: Readonly<Record<string, string>>): string => `  tokens {
+${Object.entries(tokens)
+  .map(([name, token]) => `    ${name} = ${quote(token)}\n`)
+  .join("")}  }`;
 
 function commonConfig(
   options: ClusterOptions,
@@ -184,8 +228,6 @@ function commonConfig(
   serverTokens: Readonly<Record<string, string>> = {},
 ): string {
   const { servers, datacenter, domain, configDir, dataDir } = options;
-  const tokens = { agent: secrets.agentToken, default: secrets.dnsToken, ...serverTokens };
-  const tokenLines = Object.entries(tokens).map(([name, token]) => `    ${name} = ${quote(token)}`);
   return `datacenter = ${quote(datacenter)}
 domain = ${quote(domain)}
 data_dir = ${quote(dataDir)}
@@ -204,9 +246,13 @@ verify_server_hostname = true
 acl {
   enabled = true
   default_policy = "deny"
-  tokens {
-${tokenLines.join("\n")}
-  }
+${tokensConfig({ default: secrets.dnsToken, ...serverTokens })}
+}
+
+# Metrics for Prometheus, as the alerts and runbooks need them (docs/monitoring.md).
+telemetry {
+  prometheus_retention_time = "60s"
+  disable_hostname = true
 }
 `;
 }
@@ -233,22 +279,19 @@ export function environmentScript(server: string, outputDir: string, token?: str
 
 const shellQuote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 
-/** The agents' configuration already contains the tokens. */
-function tokenScript({ agentToken, dnsToken }: Secrets): string {
-  const create = (name: string, description: string, secret: string, rules: string): string => `
-rollcall acl policy create -name=${name} -rules='${rules}'
-rollcall acl token create -description='${description}' -policy-name=${name} -secret=${secret}
+/** The agents' configuration already contains the secrets. */
+const tokenScript = ({ dnsToken }: Secrets): string =>
+  `# Creates the tokens in the files of the agents. Run it once, after the servers have elected a leader.
+rollcall acl policy create -name=read-services -rules='node_prefix "" { policy = "read" } service_prefix "" { policy = "read" } query_prefix "" { policy = "read" }'
+rollcall acl token create -description='Requests without a token, such as DNS queries' -policy-name=read-services -secret=${dnsToken}
 `;
-  return `# Creates the tokens of the agents. Run it once, after the servers have elected a leader.
-${create(
-  "agents",
-  "Registers agents in the catalog",
-  agentToken,
-  'node_prefix "" { policy = "write" } service_prefix "" { policy = "read" }',
-)}${create(
-    "read-services",
-    "Requests without a token, such as DNS queries",
-    dnsToken,
-    'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" } query_prefix "" { policy = "read" }',
-  )}`;
+
+/** Returns the line of a script that creates the token with which a server writes its own node, and no other. */
+export function nodeTokenCommand({
+  node,
+  datacenter,
+  tokens,
+}: Readonly<{ node: string; datacenter: string; tokens: NodeTokens }>): string {
+  const identity = shellQuote(`${node}:${datacenter}`.toLowerCase());
+  return `rollcall acl token create -description='Agent ${node}' -node-identity=${identity} -secret=${tokens.agent}\n`;
 }

@@ -36,6 +36,13 @@ test("writes the files of one server with a host name, and tells where to copy t
   expect(environment).toContain("export CONSUL_CACERT='/out/operator/ca.pem'\n");
 });
 
+test("saves backups in a bucket, and says what that needs", async () => {
+  const { stdout, disk } = await init("-backups=s3://b/c", "10.0.0.1");
+  expect(stdout).toContain("in s3://b/c.\n     Give each server access to the bucket");
+  const config = Buffer.from((await disk.read("secure/server-1/agent.hcl")) ?? "").toString();
+  expect(config).toContain('\nbackup { s3 = "s3://b/c" }\n');
+});
+
 /** Runs the command with an agent that describes a cluster with two servers and a client. */
 function initExisting(
   encrypted: "true" | "false",

@@ -25,8 +25,9 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
   Writes everything that a new cluster needs to encrypt and verify all
   connections, and to require tokens: a certificate authority, a certificate
   and a configuration file for each server and for the clients, a gossip
-  encryption key, and ACL tokens. Pass the IP addresses or host names of the
-  servers; three or five are usual. The command never replaces files.
+  encryption key, and ACL tokens. The files also enable backups, the audit log
+  and metrics. Pass the IP addresses or host names of the servers; three or five
+  are usual. The command never replaces files.
 
       $ rollcall secure init 10.0.0.1 10.0.0.2 10.0.0.3
 
@@ -39,6 +40,12 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
   flags: [
     ...clientFlags,
     flag("bool", "existing", "Encrypt the connections of a running cluster, step by step."),
+    flag(
+      "text",
+      "backups",
+      "Directory on the servers, or s3:// URL, for backups. Default: backups in the data directory.",
+      { value: "location" },
+    ),
     flag(
       "text",
       "config-dir",
@@ -64,15 +71,17 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
     };
     if (!flags.bool("existing")) {
       const servers = readServers(args);
-      const files = createClusterFiles(platform, {
+      const dataDir = flags.text("data-dir") || "/var/lib/rollcall";
+      const options = {
         ...paths,
         servers,
-        dataDir: flags.text("data-dir") || "/var/lib/rollcall",
+        dataDir,
+        backups: flags.text("backups") || `${dataDir}/backups`,
         datacenter: flags.text("datacenter") || "dc1",
         domain: flags.text("domain") || "consul",
-      });
-      await writeNewDirectory(platform.disk, output, files);
-      stdout(describeNewCluster(paths, servers));
+      };
+      await writeNewDirectory(platform.disk, output, createClusterFiles(platform, options));
+      stdout(describeNewCluster(options));
       return 0;
     }
     if (args.length > 0)

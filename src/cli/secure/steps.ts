@@ -1,4 +1,5 @@
 /** The steps that the `rollcall secure` commands print after they have written their files. */
+import type { ClusterOptions } from "./cluster-files.ts";
 import type { ExistingCluster } from "./existing-cluster.ts";
 
 /** The directory of packaging/rollcall.service. */
@@ -25,10 +26,11 @@ ${indent}  chown -R root:${groupOf(configDir)} ${configDir}
 ${indent}  chmod -R u=rwX,g=rX,o= ${configDir}
 `;
 
-export function describeNewCluster(
-  { output, configDir }: Paths,
-  servers: readonly string[],
-): string {
+export function describeNewCluster(cluster: Paths & ClusterOptions): string {
+  const { output, configDir, dataDir, servers, backups } = cluster;
+  const backupAdvice = backups.startsWith("s3://")
+    ? "Give each server access to the bucket"
+    : "Copy them to another machine regularly, unless that is a shared disk";
   const copies = servers.map((server, at) => `       ${output}/server-${at + 1} to ${server}\n`);
   return `Wrote the files of a cluster with ${countServers(servers)} to ${output}. They contain secrets:
 only you can read them.
@@ -36,13 +38,19 @@ only you can read them.
 Next steps:
 
   1. Copy the content of these directories to ${configDir}:
-${copies.join("")}       ${output}/client to the machines of all client agents
-${describeAccess(configDir)}  2. Start the servers with their systemd unit, or with this command:
+${copies.join("")}${describeAccess(configDir)}  2. Start the servers with their systemd unit, or with this command:
        rollcall agent -config-dir=${configDir}
-  3. Create the tokens of the agents, once:
+  3. Create the tokens of the servers and of DNS, once:
        . ${output}/operator/environment.sh
        sh ${output}/operator/create-tokens.sh
-  4. Start the clients in the same way as the servers.
+  4. Add each client. This command creates its token, and prints what to copy:
+       rollcall secure add-client NAME
+  5. The leader saves a backup each hour in ${backups}.
+     ${backupAdvice} (docs/backups.md).
+  6. Let Prometheus read the metrics, and load the alerts (docs/monitoring.md).
+
+Each agent writes an audit log to ${dataDir}/audit. While no server
+responds, it accepts the token agent_recovery of its configuration.
 
 ${describeAuthority(output)}`;
 }
@@ -106,10 +114,15 @@ interface NewServerFiles {
   /** False for the directories of `secure init -existing`. */
   readonly hasConfig: boolean;
   readonly isTemplateBootstrapping: boolean;
+  /** The script that creates the server's token; undefined if it has none. */
+  readonly tokenScript: string | undefined;
 }
 
 export function describeNewServer(server: NewServerFiles): string {
-  const { output, address, configDir, templateDir } = server;
+  const { output, address, configDir, templateDir, tokenScript } = server;
+  const token = `     Create its token, once, with the environment of the operator:
+       sh ${tokenScript}
+`;
   const missingConfig = `     These files contain no tokens and no gossip key, because the cluster is older
      than its directory. First copy the configuration of a running server, delete
      bootstrap and bootstrap_expect, and change the name and the addresses.
@@ -123,11 +136,25 @@ The files contain secrets: only you can read them.
 Next steps:
 
   1. Copy the content of ${output} to ${configDir} on ${address}.
-${server.hasConfig ? "" : missingConfig}${describeAccess(configDir)}  2. Start the server with an empty data directory. It votes after about 10 seconds:
+${server.hasConfig ? "" : missingConfig}${describeAccess(configDir)}${tokenScript === undefined ? "" : token}  2. Start the server with an empty data directory. It votes after about 10 seconds:
        rollcall operator raft list-peers
   3. Add ${address} to retry_join of the other agents. They need no restart.
 ${server.isTemplateBootstrapping ? bootstrap : ""}`;
 }
+
+export const describeNewClient = ({
+  root,
+  output,
+  configDir,
+}: Readonly<
+  Record<"root" | "output" | "configDir", string>
+>): string => `Wrote ${output}, and created a token that writes only this node.
+
+Next steps:
+
+  1. Copy the content of ${root}/client and ${output} to ${configDir}.
+${describeAccess(configDir)}  2. Start the agent, or reload it if it runs.
+`;
 
 const describeAuthority = (output: string): string =>
   `Then move ${output}/authority to a safe place without network access. Its key can

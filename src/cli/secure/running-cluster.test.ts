@@ -1,0 +1,181 @@
+/** A server and two client agents with the unchanged files of `secure init` and `secure add-client`, in virtual time. */
+import { describe, expect, test } from "vitest";
+import { startTestAgent, writeFile, type TestAgent } from "../../agent/testkit.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { runCli } from "../run-cli.ts";
+import { createTestHost } from "../testkit.ts";
+import { initCluster } from "./testkit.ts";
+
+/** The last name cannot be that of a node identity. */
+const HOSTS = { "server-1": "10.0.0.1", "app-11": "10.0.0.11", "App.12": "10.0.0.12" } as const;
+type Name = keyof typeof HOSTS;
+const NAMES = Object.keys(HOSTS) as Name[];
+
+async function startCluster() {
+  const { platform: world, read, readAll } = await initCluster(HOSTS["server-1"]);
+  const { clock } = world;
+  const root = /TOKEN='(.*)'/.exec(await read("secure/operator/environment.sh"))?.[1] ?? "";
+  const agents = new Map<Name, TestAgent>();
+  const configs = new Map<Name, string>();
+  const command = async (at: Name, token: string, ...args: readonly string[]) => {
+    world.host.setEnv("CONSUL_HTTP_ADDR", `${HOSTS[at]}:8500`);
+    world.host.setEnv("CONSUL_HTTP_TOKEN", token);
+    const { host, output } = createTestHost(world);
+    return { exitCode: await clock.until(runCli(args, host)), ...output };
+  };
+  async function start(name: Name, ...directories: readonly string[]): Promise<void> {
+    const own = simPlatform({ seed: name, hostname: "machine", beside: world });
+    const platform = { ...own, network: world.network.at(HOSTS[name]) };
+    for (const directory of directories) {
+      for (const [path, text] of Object.entries(await readAll())) {
+        if (!path.startsWith(`${directory}/`)) continue;
+        await writeFile(platform, path.replace(directory, "/etc/rollcall.d"), text);
+        if (path.endsWith(".hcl")) configs.set(name, text);
+      }
+    }
+    const argv = ["-config-dir=/etc/rollcall.d", `-bind=${HOSTS[name]}`, `-client=${HOSTS[name]}`];
+    const agent = await startTestAgent("", { platform, argv });
+    agents.set(name, agent);
+    await clock.until(agent.agent.joinConfigured("lan"));
+  }
+  await start("server-1", "secure/server-1");
+  await clock.run(15_000);
+  for (const line of (await read("secure/operator/create-tokens.sh")).match(/^rollcall .*/gm) ??
+    []) {
+    const words = (line.match(/(?:'[^']*'|\S)+/g) ?? []).map((word) => word.replaceAll("'", ""));
+    expect(await command("server-1", root, ...words.slice(1))).toMatchObject({ exitCode: 0 });
+  }
+  for (const name of NAMES.slice(1)) {
+    const added = await command("server-1", root, "secure", "add-client", name);
+    expect(added).toMatchObject({ exitCode: 0, stderr: "" });
+    await start(name, "secure/client", `secure/nodes/${name.toLowerCase()}`);
+  }
+  await clock.run(15_000);
+  const agentOf = (name: Name) => agents.get(name) as TestAgent;
+  return {
+    world,
+    root,
+    command,
+    agentOf,
+    tokenOf: (name: Name, slot: string): string =>
+      new RegExp(` ${slot} = "(.*)"`).exec(configs.get(name) ?? "")?.[1] ?? "",
+    send: (at: Name, token: string, path: string, body?: object) => {
+      const write = body && { method: "PUT", body: JSON.stringify(body) };
+      const request = { path: `/v1/${path}`, headers: { "X-Consul-Token": token }, ...write };
+      return clock.until(agentOf(at).send(request, HOSTS[at]));
+    },
+    async [Symbol.asyncDispose]() {
+      await clock.until(Promise.all([...agents.values()].map((one) => one[Symbol.asyncDispose]())));
+    },
+  };
+}
+
+describe("a cluster from secure init", { tags: "slow" }, () => {
+  test("each agent writes its own node, and its tokens write no other", async () => {
+    await using cluster = await startCluster();
+    const { send, tokenOf, root } = cluster;
+    for (const victim of NAMES) {
+      const { body } = await send("server-1", root, `catalog/node/${victim}`);
+      const { Node } = JSON.parse(body) as { Node: { ID: string } };
+      expect(Node).toMatchObject({ TaggedAddresses: { lan: HOSTS[victim] } });
+      for (const attacker of NAMES.filter((name) => name !== victim)) {
+        for (const token of ["", tokenOf(attacker, "agent"), tokenOf(attacker, "agent_recovery")]) {
+          const responses = [
+            await send(attacker, token, "catalog/register", {
+              ID: Node.ID,
+              Node: victim,
+              Address: "10.0.0.66",
+            }),
+            await send(attacker, token, "catalog/deregister", { Node: victim }),
+            await send(attacker, token, `internal/ui/agent/${victim}`, {
+              Action: "start-maintenance",
+            }),
+          ];
+          expect(responses.map(({ status }) => status)).toEqual([403, 403, 403]);
+        }
+      }
+    }
+  });
+
+  test("the server marks a dead external service as critical", async () => {
+    await using cluster = await startCluster();
+    const Definition = { TCP: "10.0.0.11:5432", Interval: "5s" };
+    await cluster.send("server-1", cluster.root, "catalog/register", {
+      Node: "db-1",
+      Address: "10.0.0.11",
+      NodeMeta: { "external-node": "true" },
+      Service: { ID: "db", Service: "db" },
+      Checks: [{ CheckID: "tcp", Name: "tcp", ServiceID: "db", Status: "passing", Definition }],
+    });
+    await cluster.world.clock.run(6000);
+    const { body } = await cluster.send("app-11", "", "health/checks/db");
+    expect(JSON.parse(body)).toMatchObject([{ Status: "critical" }]);
+  });
+
+  test("has metrics, backups and an audit log", async () => {
+    await using cluster = await startCluster();
+    const { send, root } = cluster;
+    expect((await send("server-1", root, "operator/backup")).body).toContain('"Healthy":true');
+    for (const name of NAMES) {
+      const { body } = await send(name, root, "agent/metrics?format=prometheus");
+      expect(body).toMatch(/^consul_runtime_alloc_bytes /m);
+      await send(name, root, `kv/${name}`, {});
+      await cluster.world.clock.run(1000);
+      const log = await cluster
+        .agentOf(name)
+        .platform.disk.read("/var/lib/rollcall/audit/audit.json");
+      expect(Buffer.from(log ?? "").toString()).toContain(`"endpoint":"/v1/kv/${name}"`);
+    }
+  });
+
+  test("without servers, errors name the outage, and the recovery token works", async () => {
+    await using cluster = await startCluster();
+    const { command, root } = cluster;
+    const service = { Name: "web", Check: { TTL: "1h" } };
+    const manager = "11111111-1111-4111-8111-111111111111";
+    await cluster.send("server-1", root, "acl/token", {
+      SecretID: manager,
+      Policies: [{ Name: "global-management" }],
+    });
+    await cluster.send("app-11", manager, "agent/service/register", service);
+    cluster.world.network.links.partition([HOSTS["server-1"]], [HOSTS["app-11"], HOSTS["App.12"]]);
+    const reason = /no server could resolve the token.*agent_recovery/;
+    for (const name of ["info", "reload", "maint", "members"]) {
+      const { exitCode, stderr } = await command("app-11", root, name);
+      expect([exitCode, stderr], name).toEqual([1, expect.stringMatching(reason)]);
+    }
+    for (const path of ["agent/metrics", "agent/services", "agent/checks"])
+      expect((await cluster.send("app-11", root, path)).body, path).toMatch(reason);
+    for (const name of ["info", "reload", "members"]) {
+      const result = await command("app-11", cluster.tokenOf("app-11", "agent_recovery"), name);
+      expect(result, name).toMatchObject({ exitCode: 0, stderr: "" });
+    }
+  });
+
+  test("members says that a token may read no member", async () => {
+    await using cluster = await startCluster();
+    expect(await cluster.command("app-11", "anonymous", "members")).toEqual({
+      exitCode: 2,
+      stdout: "",
+      stderr: "The token may read no member. It needs node:read.\n",
+    });
+  });
+});
+
+test.each<[readonly string[], Record<string, string>, string]>([
+  [[], {}, "Missing NAME argument"],
+  [["../server-1"], {}, 'Invalid name "../server-1"'],
+  [["Server-1"], {}, "secure/server-1 already has the name server-1."],
+  [["a", "other"], {}, "other/client/agent.hcl is missing"],
+  [["A"], { "nodes/a/node.hcl": "" }, "The directory secure/nodes/a is not empty."],
+  [["a"], { "client/agent.hcl": 'datacenter = "dc1"\n    agent = "x"' }, "Delete that line first"],
+  [["a"], {}, "Error creating the token, which needs a running cluster"],
+])("add-client %j with %j writes nothing: %s", async (args, files, error) => {
+  const { platform, secure, readAll } = await initCluster("10.0.0.1");
+  for (const [path, text] of Object.entries(files))
+    await writeFile(platform, `secure/${path}`, text);
+  const before = await readAll();
+  const { exitCode, stderr } = await secure("add-client", ...args);
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining(error)]);
+  expect(await readAll()).toEqual(before);
+});

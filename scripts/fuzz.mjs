@@ -58,6 +58,12 @@ const KINDS = [
     file: "src/grpc/http2-connection.test.ts",
     tests: "damaged",
   },
+  {
+    kind: "cache",
+    inputs: "saved agent caches",
+    file: "src/agent/cache-file.test.ts",
+    tests: "mutated",
+  },
   { kind: "hpack", inputs: "HTTP/2 headers", file: "src/grpc/hpack.test.ts", tests: "any bytes" },
 ];
 

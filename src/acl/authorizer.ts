@@ -69,6 +69,9 @@ export interface ResolvedToken {
   readonly authorizer: Authorizer;
   /** Set if the token has no permissions only because no server responds. */
   readonly isUnresolved?: true;
+  /** Equal for equal permissions, also after a restart. Set, with the expiry, for a token that a client agent has read from a server. */
+  readonly fingerprint?: string;
+  readonly expiresAtMs?: number;
 }
 
 export function createAuthorizer(

@@ -160,6 +160,11 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   if (isDurableServer) scope.use(recordLastSeen(platform, logger, config));
   const core = createCore({ ...shared, ...current, options, scope, metrics, role, tls });
   later.delegate = core.agentDelegate;
+  const savesCache = config.cache.persistMs > 0 && config.acl.downPolicy !== "deny";
+  if (savesCache && !isServer && dataDir !== "") {
+    const { CacheFile } = await import("./cache-file.ts");
+    scope.use(await CacheFile.open(core));
+  }
 
   const state = new LocalState(platform.clock);
   const store = scope.use(

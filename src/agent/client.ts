@@ -17,6 +17,7 @@ import {
   requestSnapshot,
   ServerList,
   sharingDelegate,
+  withOutageDeadline,
   type DatacenterMap,
   type Delegate,
   type EventFire,
@@ -50,6 +51,8 @@ export interface Client extends AsyncDisposable {
   datacenterMaps(): Promise<readonly DatacenterMap[]>;
   /** @throws {RollcallError} always: keyring operations need a server */
   keyring(request: KeyringRequest): Promise<readonly KeyringResponse[]>;
+  /** See `withOutageDeadline`. */
+  withOutageDeadline(delegate: Delegate): Delegate;
   readonly knownServerCount: number;
   /** Adds, updates or removes a server after a change of a LAN member. */
   memberChanged(member: PoolMember): void;
@@ -139,6 +142,12 @@ export function startClient(options: ClientOptions): Client {
       restore: async (archive, request) =>
         requestRestore(await dialAny(), withDatacenter(request), archive, clock),
     },
+    withOutageDeadline: (inner) =>
+      withOutageDeadline(inner, clock, () =>
+        servers.all.map(
+          (server) => () => pool.call(server, "Status.Ping", {}, { timeoutMs: PROBE_TIMEOUT_MS }),
+        ),
+      ),
     markAsJoining: () => servers.markAsJoining(),
     fireEvent: async (event) => pool.call(current(), "Internal.EventFire", event),
     datacenterMaps: async () => pool.call(current(), "Coordinate.ListDatacenters", {}),

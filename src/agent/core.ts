@@ -5,6 +5,7 @@ import { cachingDelegate } from "../dns/index.ts";
 import type { HttpContext } from "../http/index.ts";
 import type { MemoryBudget } from "../limits/index.ts";
 import {
+  RepeatLimit,
   timeCall,
   type DisposableScope,
   type Metrics,
@@ -110,6 +111,7 @@ export function createCore(parts: Omit<Core, DerivedKeys>): Core {
     server && !acl.enabled ? delegate : withToken(delegate, () => config().tokens[slot]);
   const permissions =
     role.permissions && withRecoveryToken(timedPermissions(parts, role.permissions), config);
+  const warnings = new RepeatLimit(platform.clock);
   const cache = parts.scope.use(
     new AgentCache({
       memory: parts.memory,
@@ -118,9 +120,16 @@ export function createCore(parts: Omit<Core, DerivedKeys>): Core {
       config,
       delegate: tokenlessDelegate,
       permissions,
+      onOutdated: (ageMs) => {
+        metrics.count("agent.cache.outdated");
+        if (warnings.admit() === undefined) return;
+        const text = "Answering from the agent cache, because no server confirms the result";
+        parts.logger.warn(text, { age_s: Math.floor(ageMs / 1000) });
+      },
     }),
   );
-  const dnsDelegate = cachingDelegate(tokenlessDelegate, cache, () => config().dns);
+  const caching = cachingDelegate(tokenlessDelegate, cache, () => config().dns);
+  const dnsDelegate = role.kind === "client" ? role.withOutageDeadline(caching) : caching;
   return {
     ...parts,
     node: () => toNodeInfo(config(), parts.nodeId),

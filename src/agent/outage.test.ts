@@ -2,7 +2,9 @@
 import { describe, expect, test } from "vitest";
 import { query, showMessage } from "../dns/testkit.ts";
 import { headerOf } from "../http/testkit.ts";
-import { startAgentCluster, type AgentCluster, type ClusterAgent } from "./testkit.ts";
+import { readText, startAgentCluster, type AgentCluster, type ClusterAgent } from "./testkit.ts";
+// Before the simulated clock starts: loading takes real time.
+import "./cache-file.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const TOKEN = "22222222-2222-4222-8222-222222222222";
@@ -57,23 +59,30 @@ async function startDatacenter(hcl: string, downPolicy = "extend-cache") {
     root,
     clock,
     register,
+    client,
+    /** Returns the connections to the new agent. */
+    restartClient: async (token = TOKEN) =>
+      connect(cluster, await cluster.restart(cluster.clients[0] as ClusterAgent), token),
+    stopServer: () => clock.until(Promise.resolve(server[Symbol.asyncDispose]())),
     cut: () => network.links.partition([client.host], [server.host]),
     [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
   };
 }
 
 const HEALTH = "/v1/health/service/db?cached";
+const CATALOG_PATHS = [
+  ...["service", "connect", "ingress"].map((kind) => `/v1/health/${kind}/db?cached`),
+  ...["service/db", "connect/db", "services", "datacenters"].map((x) => `/v1/catalog/${x}?cached`),
+  "/v1/health/service/db?cached&passing",
+  "/v1/query/q/execute?cached",
+];
+const NAMES = ["db.service.consul", "x.node.consul", "q.query.consul"];
 
 describe("?cached", () => {
   test("returns the last result of each endpoint after a minute without servers", async () => {
     await using dc = await startDatacenter("");
     const paths = [
-      ...["service", "connect", "ingress"].map((kind) => `/v1/health/${kind}/db?cached`),
-      ...["service/db", "connect/db", "services", "datacenters"].map(
-        (x) => `/v1/catalog/${x}?cached`,
-      ),
-      "/v1/health/service/db?cached&passing",
-      "/v1/query/q/execute?cached",
+      ...CATALOG_PATHS,
       "/v1/discovery-chain/db?cached",
       "/v1/connect/intentions/match?cached&by=destination&name=db",
       "/v1/agent/connect/ca/roots",
@@ -168,8 +177,6 @@ test("authorizes by the intentions that a client has read, before the cache is r
 });
 
 describe("dns_config.use_cache", () => {
-  const NAMES = ["db.service.consul", "x.node.consul", "q.query.consul"];
-
   test("follows changes, and answers within a second throughout an outage", async () => {
     await using dc = await startDatacenter("dns_config { use_cache = true }");
     for (const name of NAMES) expect(await dc.dig(name)).toBe("10.9.0.1");
@@ -197,6 +204,103 @@ describe("dns_config.use_cache", () => {
     for (const name of NAMES) expect(await dc.dig(name)).toBe("10.9.0.1");
     await dc.clock.run(120_000);
     for (const name of NAMES) expect(await dc.dig(name)).toBe("SERVFAIL");
+  });
+});
+
+describe("cache.persist", () => {
+  const PERSIST = 'dns_config { use_cache = true } cache { persist = "24h" }';
+  const FILE = "/data/agent-cache.json";
+
+  test.each(["stopServer", "cut"] as const)(
+    "answers DNS and ?cached within 2 s after a restart without servers: %s",
+    async (fault) => {
+      await using dc = await startDatacenter(PERSIST);
+      const before = new Map<string, string>();
+      for (const path of CATALOG_PATHS) before.set(path, (await dc.get(path)).body);
+      for (const name of [...NAMES, "none.service.consul", "db.virtual.consul"]) await dc.dig(name);
+      await dc.get("/v1/connect/intentions/match?cached&by=destination&name=db");
+      await dc[fault]();
+      await dc.clock.run(100_000);
+      const { dig, get } = await dc.restartClient();
+      const since = dc.clock.now();
+      for (const name of NAMES) expect(await dig(name)).toBe("10.9.0.1");
+      expect(await dig("none.service.consul")).toBe("NXDOMAIN");
+      expect(await dig("db.virtual.consul")).toBe("240.0.0.1");
+      expect(dc.clock.now() - since).toBeLessThan(2000);
+      expect(await dig("new.service.consul")).toBe("SERVFAIL");
+      for (const path of CATALOG_PATHS) {
+        const response = await get(path);
+        expect([path, response.body]).toEqual([path, before.get(path)]);
+        expect(Number(headerOf(response, "Age")), path).toBeGreaterThan(70);
+      }
+      expect((await get("/v1/connect/intentions/match?cached&by=destination&name=db")).status).toBe(
+        500,
+      );
+      expect((await get("/v1/health/service/db")).status).toBe(500);
+      expect(await readText(dc.client.platform, FILE)).not.toContain(TOKEN);
+      expect((await (await dc.restartClient(ROOT)).get(HEALTH)).status).toBe(500);
+    },
+  );
+
+  test("returns the answer of a server after a restart, also an empty one", async () => {
+    await using dc = await startDatacenter(PERSIST);
+    await dc.dig("db.service.consul");
+    await dc.clock.run(10_000);
+    const { dig } = await dc.restartClient();
+    await dc.root.send("PUT", "/v1/catalog/deregister", { Node: "x" });
+    expect(await readText(dc.client.platform, FILE)).toContain("Reply");
+    expect(await dig("db.service.consul")).toBe("NXDOMAIN");
+  });
+
+  test("discards the results of a token whose policy changes", async () => {
+    await using dc = await startDatacenter(PERSIST);
+    await dc.get("/v1/query/q/execute?cached");
+    const { get } = await dc.restartClient();
+    const { ID } = JSON.parse((await dc.root.get("/v1/acl/policy/name/p")).body) as { ID: string };
+    await dc.root.send("PUT", `/v1/acl/policy/${ID}`, { Name: "p", Rules: "" });
+    await dc.clock.run(31_000);
+    await get(HEALTH);
+    await dc.stopServer();
+    const restarted = await dc.restartClient();
+    expect((await restarted.get(HEALTH)).body).toBe("[]");
+    expect((await restarted.get("/v1/query/q/execute?cached")).status).toBe(500);
+  });
+
+  test("saves nothing with acl.down_policy = deny", async () => {
+    await using dc = await startDatacenter(PERSIST, "deny");
+    await dc.get(HEALTH);
+    await dc.restartClient();
+    expect(await dc.client.platform.disk.read(FILE)).toBeUndefined();
+  });
+});
+
+describe("DNS without a cached result", () => {
+  test.each([
+    ["stopServer", ""],
+    ["cut", ""],
+    ["cut", "dns_config { use_cache = true }"],
+  ] as const)("fails within 2 s while no server responds: %s %s", async (fault, hcl) => {
+    await using dc = await startDatacenter(hcl);
+    await dc.dig("x.node.consul");
+    await dc[fault]();
+    for (let round = 0; round < 10; round += 1) {
+      const since = dc.clock.now();
+      expect(await dc.dig("db.service.consul")).toBe("SERVFAIL");
+      expect(dc.clock.now() - since).toBeLessThan(2000);
+      await dc.clock.run(2000);
+    }
+  });
+
+  test("waits for an election, because a server responds", async () => {
+    await using cluster = await startAgentCluster(3, "performance { raft_multiplier = 3 }");
+    const leader = await cluster.leader();
+    const client = await cluster.addClient("dns_config { allow_stale = false }");
+    const { clock } = cluster.world;
+    await clock.run(5000);
+    await clock.until(Promise.resolve(leader[Symbol.asyncDispose]()));
+    const since = clock.now();
+    expect(await connect(cluster, client, "").dig("c1.node.consul")).toBe(client.host);
+    expect(clock.now() - since).toBeGreaterThan(2000);
   });
 });
 

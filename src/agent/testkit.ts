@@ -270,6 +270,7 @@ export async function startTestAgent(
 export interface AgentCluster extends AsyncDisposable {
   readonly world: SimPlatform;
   readonly agents: readonly ClusterAgent[];
+  readonly clients: readonly ClusterAgent[];
   /** Advances the clock until all agents in `among` report the same leader. Default: all agents. */
   leader(among?: readonly ClusterAgent[]): Promise<ClusterAgent>;
   /** Stops an agent, and starts it again with the same disk. */
@@ -291,6 +292,7 @@ export async function startAgentCluster(count: number, hcl: string): Promise<Age
   const agents: ClusterAgent[] = [];
   type Machine = Pick<ClusterAgent, "name" | "host" | "platform">;
   const clients: ClusterAgent[] = [];
+  const restarts = new Map<ClusterAgent, () => Promise<ClusterAgent>>();
   const server = ["-server", `-bootstrap-expect=${count}`];
   const start = async (machine: Machine, text = hcl, role = server): Promise<ClusterAgent> => {
     const { name, host, platform } = machine;
@@ -305,7 +307,9 @@ export async function startAgentCluster(count: number, hcl: string): Promise<Age
         ...hosts.map((other) => `-retry-join=${other}`),
       ],
     });
-    return { ...running, name, host };
+    const agent = { ...running, name, host };
+    restarts.set(agent, () => start(machine, text, role));
+    return agent;
   };
   const createMachine = (name: string, host: string): Machine => {
     const own = simPlatform({ seed: name, hostname: name, beside: world });
@@ -319,6 +323,7 @@ export async function startAgentCluster(count: number, hcl: string): Promise<Age
   return {
     world,
     agents,
+    clients,
     leader: async (among = agents) => {
       const end = clock.now() + ELECTION_TIMEOUT_MS;
       while (clock.now() < end) {
@@ -335,8 +340,9 @@ export async function startAgentCluster(count: number, hcl: string): Promise<Age
     },
     restart: async (agent) => {
       await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
-      const restarted = await start(agent);
-      agents.splice(agents.indexOf(agent), 1, restarted);
+      const restarted = await (restarts.get(agent)?.() ?? start(agent));
+      const list = clients.includes(agent) ? clients : agents;
+      list.splice(list.indexOf(agent), 1, restarted);
       return restarted;
     },
     addClient: async (text) => {

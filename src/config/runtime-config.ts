@@ -312,8 +312,8 @@ export interface RuntimeConfig {
   readonly defaultQueryTimeMs: number;
   readonly maxQueryTimeMs: number;
   readonly discoveryMaxStaleMs: number;
-  /** Limits the background queries of each cached result. The rate is per second; -1: no limit. */
-  readonly cache: { readonly fetchRate: number; readonly fetchMaxBurst: number };
+  /** The first two limit the background queries of each cached result. The rate is per second; -1: no limit. */
+  readonly cache: Readonly<Record<"fetchRate" | "fetchMaxBurst" | "persistMs", number>>;
   readonly sessionTtlMinMs: number;
   readonly checkUpdateIntervalMs: number;
   readonly checkOutputMaxSizeBytes: number;

@@ -27,6 +27,7 @@ const BACKUP_INTERVAL_MIN_MS = 60_000;
 /** A smaller budget would refuse a transaction of the size that Consul allows. */
 const MEMORY_MIN_BYTES = 16 * 1024 * 1024;
 const REJOIN_AGE_MIN_MS = 6 * 3_600_000;
+const PERSIST_MAX_MS = 72 * 3_600_000;
 const nonNegative =
   (key: string): Rule =>
   (_, settings) =>
@@ -119,6 +120,8 @@ const RULES: readonly Rule[] = [
   ({ cache }) =>
     cache.fetchRate === 0 ? "cache.entry_fetch_rate must be strictly positive, was: 0" : undefined,
   positive("cache.entry_fetch_max_burst"),
+  ({ cache: { persistMs } }) =>
+    persistMs < 0 || persistMs > PERSIST_MAX_MS ? "cache.persist must be from 0 to 72h" : undefined,
   ({ server, gossip }) =>
     server && gossip.advertiseReconnectTimeoutMs !== 0
       ? "advertise_reconnect_timeout can only be used on a client"

@@ -198,6 +198,8 @@ export interface Settings {
     readonly entry_fetch_max_burst?: number;
     /** Maximum refreshes per second of each result in the agent cache. Default: no limit. Default: -1. */
     readonly entry_fetch_rate?: number;
+    /** A client agent saves the results of its cache, and uses them for this long if it starts without servers. At most `72h`. 0 saves nothing. Default: "0s". */
+    readonly persist?: string;
   };
   /** The agent's certificate (PEM), followed by intermediate ones. */
   readonly cert_file?: string;

@@ -5,6 +5,7 @@
  * A result is used until the shortest of `acl.token_ttl`, `acl.policy_ttl` and `acl.role_ttl` has passed. While no server
  * responds, `acl.down_policy` decides. A token that was never resolved has no permissions then, unless that is "allow".
  */
+import { createHash } from "node:crypto";
 import {
   type AccessRecorder,
   ALLOW_ALL,
@@ -23,6 +24,7 @@ import type { Account, MemoryBudget } from "../limits/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   ANONYMOUS_SECRET,
+  expirationMsOf,
   isExpired,
   sameRecord,
   type AclPolicy,
@@ -78,7 +80,10 @@ function resolveWith(
   { token, policies }: Pick<FoundToken, "token" | "policies">,
 ): FoundToken {
   const authorizer = createAuthorizer(policies, defaultPolicy);
-  const resolved = { accessor: token.AccessorID, authorizer };
+  const text = JSON.stringify([defaultPolicy, policies.map(({ rules }) => rules.rules)]);
+  const fingerprint = createHash("sha256").update(text).digest("hex");
+  const expiresAtMs = expirationMsOf(token);
+  const resolved = { accessor: token.AccessorID, authorizer, fingerprint, expiresAtMs };
   const ruleBytes = policies
     .flatMap(({ rules }) => rules.rules)
     .reduce((sum, rule) => sum + RULE_BYTES + ("name" in rule ? rule.name.length : 0), 0);

@@ -4,13 +4,16 @@
  *
  * Blocking queries refresh most results in the background. Their age is 0 until these queries fail, or return an outdated result. Prepared queries and the list of
  * datacenters cannot block: they are fetched again when a caller finds them too old.
+ *
+ * `SavedResults` has results from before a restart. The cache returns one only if no server responds.
  */
-import { ALLOW_ALL, type Authorizer, type PermissionSource } from "../acl/index.ts";
+import { ALLOW_ALL, type PermissionSource, type ResolvedToken } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { RollcallError } from "../errors/index.ts";
+import { messageOf, RollcallError } from "../errors/index.ts";
 import { memoryUpTo, type MemoryBudget } from "../limits/index.ts";
 import { oncePer } from "../model/index.ts";
 import {
+  backoffMs,
   clientOfToken,
   hashableKeyOf,
   pause,
@@ -18,6 +21,7 @@ import {
   type Instant,
   type Scheduler,
 } from "../platform/index.ts";
+import { isOutage, serverFaultOf } from "./call-failure.ts";
 import { LastReply } from "./last-reply.ts";
 import type { Answer, QueryOptions } from "./methods/query.ts";
 import { METHODS, type Delegate, type MethodName, type Methods } from "./methods/table.ts";
@@ -28,6 +32,10 @@ const ENTRY_BYTES = 8192;
 const IDLE_MAX_MS = 3 * 24 * 3600 * 1000;
 /** A caller that accepts the cached result if the servers fail waits this long for them. Failures take longer than DNS clients wait. */
 const FALLBACK_MS = 500;
+/** The same for a saved result: the client response timer of RFC 8767 §5. */
+const SAVED_FALLBACK_MS = 1800;
+/** Longest pause between two attempts to end the use of saved results. */
+const RETRY_MAX_MS = 5000;
 
 export interface CacheControl {
   /** Maximum age of a cached result; Infinity for no limit. */
@@ -37,7 +45,7 @@ export interface CacheControl {
 }
 export const ANY_AGE: CacheControl = { maxAgeMs: Infinity, staleIfErrorMs: 0 };
 
-export interface CacheResult<R> {
+export interface CacheResult<R = unknown> {
   readonly reply: R;
   /** Undefined for a miss: the reply has arrived during this call. */
   readonly ageMs: number | undefined;
@@ -52,18 +60,31 @@ export interface AgentCacheOptions {
   readonly delegate: Delegate;
   /** Undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
+  /** Called for each returned result that no server could confirm. */
+  readonly onOutdated?: (ageMs: number) => void;
 }
 
-interface Query {
+export interface SavedResults {
+  /** Returns undefined if there is none, or if it or its token has expired. */
+  find(query: CachedQuery): { readonly reply: unknown; readonly ageMs: number } | undefined;
+  discard(query: CachedQuery): void;
+  /** Discards the results that a token has read with another `ResolvedToken.fingerprint`. */
+  discardToken(secret: string, fingerprint: string): void;
+}
+
+export interface CachedQuery {
   readonly key: string;
   readonly method: MethodName;
   readonly args: Partial<QueryOptions>;
 }
 
-interface Entry extends Query {
+export interface CachedResult extends CachedQuery {
   readonly last: LastReply<unknown>;
-  /** Permissions of the token when the result was first fetched. */
-  readonly authorizer: Authorizer | undefined;
+  /** The token when the result was first fetched. */
+  readonly caller: ResolvedToken | undefined;
+}
+
+interface Entry extends CachedResult {
   sizeBytes: number;
   usedAt: Instant;
 }
@@ -73,38 +94,37 @@ export class AgentCache implements Disposable {
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
   readonly #fetches = new Map<string, Promise<unknown>>();
-  readonly #maxBytes: number;
+  /** By `routeOf`: the queries that get saved results at once. The signal aborts when a server responds. */
+  readonly #outages = new Map<string, AbortController>();
+  /** The tokens whose results with other permissions were discarded. */
+  readonly #compared = new WeakSet<ResolvedToken>();
+  readonly maxBytes: number;
+  saved: SavedResults | undefined;
   #sizeBytes = 0;
   #isClosed = false;
 
   constructor(options: AgentCacheOptions) {
     this.#options = options;
-    this.#maxBytes = options.memory.cache("agent", () => this.#clear());
+    this.maxBytes = options.memory.cache("agent", () => this.#clear());
   }
 
   /**
    * Returns the cached result, or fetches it. `MaxStaleMs` limits the age too.
    * @throws {RollcallError} the error of the servers, unless `control` allows the cached result; always `request/forbidden`
    */
-  async read<M extends MethodName>(
+  read<M extends MethodName>(
     method: M,
     args: Methods[M]["args"],
     control: CacheControl,
   ): Promise<CacheResult<Methods[M]["reply"]>> {
     const query = queryOf(method, args);
     const known = this.#find(query.key);
-    const authorizer = await this.#authorizerOf(query, known);
-    // `acl.down_policy = "allow"` gives every token all permissions.
-    const entry = known?.authorizer === authorizer || authorizer === ALLOW_ALL ? known : undefined;
-    const maxAgeMs = Math.min(control.maxAgeMs, query.args.MaxStaleMs ?? Infinity);
-    const fetch = async (): Promise<CacheResult<unknown>> => ({
-      reply: await this.#fetch(query, maxAgeMs, authorizer),
-      ageMs: undefined,
-    });
     const result =
-      entry === undefined ? fetch() : this.#validate(entry, { ...control, maxAgeMs }, fetch);
+      known === undefined && this.#findSaved(query, control) !== undefined
+        ? this.#readOrUseSaved(query, control)
+        : this.#read(query, control, known);
     // The key names the method, and so the type of the reply.
-    return (await result) as CacheResult<Methods[M]["reply"]>;
+    return result as Promise<CacheResult<Methods[M]["reply"]>>;
   }
 
   /** Like `read`, but waits for an index greater than `MinQueryIndex`, for at most `MaxQueryTimeMs`. @throws the signal's reason */
@@ -116,13 +136,18 @@ export class AgentCache implements Disposable {
   ): Promise<CacheResult<Methods[M]["reply"]>> {
     const first = await this.read(method, args, control);
     if (!METHODS[method].canBlock || indexOf(first.reply) > args.MinQueryIndex) return first;
-    const last = this.#entries.get(queryOf(method, args).key)?.last as Followed | undefined;
-    // The result is too large for the cache.
-    if (last === undefined) {
+    const query = queryOf(method, args);
+    const last = this.#entries.get(query.key)?.last as Followed | undefined;
+    const outage = this.#outages.get(routeOf(query))?.signal;
+    if (last !== undefined) {
+      await last.waitForChange(args.MinQueryIndex, args.MaxQueryTimeMs, signal);
+    } else if (outage !== undefined) {
+      await pause(this.#options.clock, args.MaxQueryTimeMs, AbortSignal.any([signal, outage]));
+    } else {
+      // The result is too large for the cache.
       const reply = await this.#options.delegate.call(method, args, { signal });
       return { reply, ageMs: undefined };
     }
-    await last.waitForChange(args.MinQueryIndex, args.MaxQueryTimeMs, signal);
     signal.throwIfAborted();
     // One change can end thousands of waits.
     await this.#options.scheduler.wait("normal", clientOfToken(args.Token), signal);
@@ -136,60 +161,144 @@ export class AgentCache implements Disposable {
     if (entry !== undefined && indexOf(entry.last.reply) < index) this.#delete(entry);
   }
 
+  /** Yields the results, least recently used first. The caller may wait between them. */
+  *results(): Generator<CachedResult, void> {
+    for (const entry of Array.from(this.#entries.values())) {
+      if (this.#entries.get(entry.key) === entry) yield entry;
+    }
+  }
+
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#clear();
+    for (const outage of this.#outages.values()) outage.abort();
+  }
+
+  async #read(query: CachedQuery, control = ANY_AGE, known?: Entry): Promise<CacheResult> {
+    const caller = await this.#callerOf(query, known);
+    const authorizer = caller?.authorizer;
+    // `acl.down_policy = "allow"` gives every token all permissions.
+    const isSame = known?.caller?.authorizer === authorizer || authorizer === ALLOW_ALL;
+    const maxAgeMs = Math.min(control.maxAgeMs, query.args.MaxStaleMs ?? Infinity);
+    const fetch = async (): Promise<CacheResult> => ({
+      reply: await this.#fetch(query, maxAgeMs, caller),
+      ageMs: undefined,
+    });
+    return known && isSame ? this.#validate(known, { ...control, maxAgeMs }, fetch) : fetch();
+  }
+
+  #findSaved(query: CachedQuery, { maxAgeMs, staleIfErrorMs }: CacheControl) {
+    const saved = this.saved?.find(query);
+    const limitMs = Math.min(Math.max(maxAgeMs, staleIfErrorMs), query.args.MaxStaleMs ?? Infinity);
+    return saved !== undefined && saved.ageMs < limitMs ? saved : undefined;
+  }
+
+  async #readOrUseSaved(query: CachedQuery, control: CacheControl): Promise<CacheResult> {
+    let reading: Promise<CacheResult> | undefined;
+    if (!this.#outages.has(routeOf(query))) {
+      reading = this.#read(query, control);
+      const responding = this.#unlessSlow(isAnswered(reading), SAVED_FALLBACK_MS);
+      if ((await responding) === true) return reading;
+      void this.#followOutage(query);
+    }
+    const saved = this.#findSaved(query, control);
+    if (saved === undefined) return reading ?? this.#read(query, control);
+    return this.#outdated(saved);
+  }
+
+  /** Repeats one query until a server responds. */
+  async #followOutage(failed: CachedQuery): Promise<void> {
+    const route = routeOf(failed);
+    if (this.#outages.has(route) || this.#isClosed) return;
+    const outage = new AbortController();
+    this.#outages.set(route, outage);
+    const query = { ...failed, args: { ...failed.args, MaxStaleMs: undefined } };
+    for (let count = 1; !outage.signal.aborted; count += 1) {
+      if (await isAnswered(this.#read(query))) break;
+      await pause(this.#options.clock, backoffMs(count, { maxMs: RETRY_MAX_MS }), outage.signal);
+    }
+    this.#outages.delete(route);
+    outage.abort();
+  }
+
+  #outdated<R extends { readonly ageMs: number }>(result: R): R {
+    this.#options.onOutdated?.(result.ageMs);
+    return result;
   }
 
   /** While the servers do not respond, `acl.down_policy` decides whether the token keeps the permissions of the entry. */
-  async #authorizerOf({ args }: Query, known: Entry | undefined): Promise<Authorizer | undefined> {
+  async #callerOf(query: CachedQuery, known: Entry | undefined): Promise<Entry["caller"]> {
     const { permissions, config } = this.#options;
-    if (permissions === undefined || args.Token === undefined) return undefined;
-    const resolving = permissions.resolve(args.Token);
-    if (!(resolving instanceof Promise)) return resolving.authorizer;
-    if (known === undefined || config().acl.downPolicy === "deny") {
-      return (await resolving).authorizer;
+    const { Token } = query.args;
+    if (permissions === undefined || Token === undefined) return undefined;
+    const resolving = permissions.resolve(Token);
+    if (!(resolving instanceof Promise)) return resolving;
+    const mustWait = known === undefined || config().acl.downPolicy === "deny";
+    try {
+      const caller = mustWait
+        ? await resolving
+        : ((await this.#unlessSlow(resolving)) ?? known.caller);
+      if (caller?.fingerprint !== undefined && !this.#compared.has(caller)) {
+        this.#compared.add(caller);
+        this.#discardToken(Token, caller.fingerprint);
+      }
+      return caller;
+    } catch (error) {
+      if (invalidatesResult(error)) this.#discardToken(Token);
+      throw error;
     }
-    return ((await this.#unlessSlow(resolving)) ?? known).authorizer;
+  }
+
+  /** Keeps the results that a token may no longer read out of the saved ones. @param fingerprint of its permissions; default: it has none */
+  #discardToken(secret: string, fingerprint = "revoked"): void {
+    if (this.saved === undefined) return;
+    for (const entry of this.#entries.values()) {
+      const isOther = entry.args.Token === secret && entry.caller?.fingerprint !== fingerprint;
+      if (isOther) this.#delete(entry);
+    }
+    this.saved.discardToken(secret, fingerprint);
   }
 
   /** Returns the result of the entry if it is young enough, or else a new one. */
   async #validate(
     { last, method }: Entry,
     { maxAgeMs, staleIfErrorMs }: CacheControl,
-    fetch: () => Promise<CacheResult<unknown>>,
-  ): Promise<CacheResult<unknown>> {
+    fetch: () => Promise<CacheResult>,
+  ): Promise<CacheResult> {
     const { enabled, tokenTtlMs } = this.#options.config().acl;
     const { reply, ageMs } = last;
     const isYoung = last.isCurrent || (maxAgeMs > 0 && ageMs <= maxAgeMs);
     const needsCheck = enabled && METHODS[method].usesStoredToken && ageMs > tokenTtlMs;
-    if (isYoung && !needsCheck) return { reply, ageMs };
+    if (isYoung && !needsCheck) {
+      const isOutdated = !last.isCurrent && METHODS[method].canBlock;
+      return isOutdated ? this.#outdated({ reply, ageMs }) : { reply, ageMs };
+    }
     if (!isYoung && ageMs >= staleIfErrorMs) return fetch();
     try {
-      return (await this.#unlessSlow(fetch())) ?? { reply, ageMs };
+      return (await this.#unlessSlow(fetch())) ?? this.#outdated({ reply, ageMs });
     } catch (error) {
       if (invalidatesResult(error)) throw error;
-      return { reply, ageMs };
+      return this.#outdated({ reply, ageMs });
     }
   }
 
-  /** Resolves with undefined after `FALLBACK_MS`. */
-  #unlessSlow<T>(promise: Promise<T>): Promise<T | undefined> {
+  /** Resolves with undefined after `maxMs`. */
+  #unlessSlow<T>(promise: Promise<T>, maxMs = FALLBACK_MS): Promise<T | undefined> {
     return new Promise((resolve, reject) => {
-      const timer = this.#options.clock.after(FALLBACK_MS, () => resolve(undefined));
+      const timer = this.#options.clock.after(maxMs, () => resolve(undefined));
       void promise.then(resolve, reject).then(() => timer[Symbol.dispose]());
     });
   }
 
   /** Concurrent callers share one call. */
-  #fetch(query: Query, maxAgeMs: number, authorizer: Authorizer | undefined): Promise<unknown> {
+  #fetch(query: CachedQuery, maxAgeMs: number, caller: Entry["caller"]): Promise<unknown> {
     const id = `${maxAgeMs} ${query.key}`;
     let running = this.#fetches.get(id);
     if (running === undefined) {
       const MaxStaleMs = maxAgeMs === Infinity ? undefined : maxAgeMs;
       running = this.#call(query, { MinQueryIndex: 0, MaxStaleMs })
         .then((reply) => {
-          this.#store(query, reply, authorizer);
+          this.#store(query, reply, caller);
           return reply;
         })
         .finally(() => this.#fetches.delete(id));
@@ -198,22 +307,30 @@ export class AgentCache implements Disposable {
     return running;
   }
 
-  async #call(query: Query, more: Partial<QueryOptions>, signal?: AbortSignal): Promise<unknown> {
+  async #call(
+    query: CachedQuery,
+    more: Partial<QueryOptions>,
+    signal?: AbortSignal,
+  ): Promise<unknown> {
     const { method, args, key } = query;
     try {
       const options = signal === undefined ? {} : { signal };
       return await this.#options.delegate.call(method, { ...args, ...more }, options);
     } catch (error) {
-      if (invalidatesResult(error)) this.#delete(this.#entries.get(key));
+      if (!invalidatesResult(error)) throw error;
+      this.#delete(this.#entries.get(key));
+      this.saved?.discard(query);
+      const isUnknownToken = messageOf(error).includes("ACL not found");
+      if (isUnknownToken && !METHODS[method].usesStoredToken) this.#discardToken(args.Token ?? "");
       throw error;
     }
   }
 
-  #store(query: Query, reply: unknown, authorizer: Authorizer | undefined): void {
+  #store(query: CachedQuery, reply: unknown, caller: Entry["caller"]): void {
     if (this.#isClosed) return;
     const { clock } = this.#options;
     const last = new LastReply(clock, reply);
-    const entry = { ...query, last, authorizer, sizeBytes: 0, usedAt: clock.now() };
+    const entry = { ...query, last, caller, sizeBytes: 0, usedAt: clock.now() };
     this.#delete(this.#entries.get(query.key));
     this.#entries.set(query.key, entry);
     this.#measure(entry, reply);
@@ -262,12 +379,12 @@ export class AgentCache implements Disposable {
    * memory that its state store has replaced.
    */
   #measure(entry: Entry, reply: unknown): void {
-    const sizeBytes = ENTRY_BYTES + memoryUpTo([reply, entry.args], this.#maxBytes);
+    const sizeBytes = ENTRY_BYTES + memoryUpTo([reply, entry.args], this.maxBytes);
     this.#sizeBytes += sizeBytes - entry.sizeBytes;
     entry.sizeBytes = sizeBytes;
-    if (sizeBytes > this.#maxBytes) this.#delete(entry);
+    if (sizeBytes > this.maxBytes) this.#delete(entry);
     for (const oldest of this.#entries.values()) {
-      if (this.#sizeBytes <= this.#maxBytes) return;
+      if (this.#sizeBytes <= this.maxBytes) return;
       this.#delete(oldest);
     }
   }
@@ -293,13 +410,23 @@ const invalidatesResult = (error: unknown): boolean =>
   error instanceof RollcallError &&
   (error.code === "request/forbidden" || error.code === "request/not-found");
 
+/** Resolves to false if a read has failed for lack of a working server or a leader. */
+const isAnswered = (reading: Promise<unknown>): Promise<boolean> =>
+  reading.then(
+    () => true,
+    (error: unknown) => !isOutage(error) && serverFaultOf(error, "own") === undefined,
+  );
+
+/** Queries with the same route need the same servers. */
+const routeOf = ({ args }: CachedQuery): string => `${args.Datacenter} ${args.Consistency}`;
+
 /** Returns the arguments that select the result, as text. DNS uses the same object for each repeated question. */
 const selectionOf = oncePer((args: Partial<QueryOptions>): string => {
   const { MinQueryIndex: _index, MaxQueryTimeMs: _wait, MaxStaleMs: _age, ...selection } = args;
   return hashableKeyOf(JSON.stringify(selection));
 });
 
-function queryOf(method: MethodName, given: unknown): Query {
+function queryOf(method: MethodName, given: unknown): CachedQuery {
   const args = given as Partial<QueryOptions>;
   return { key: `${method} ${selectionOf(args)}`, method, args };
 }

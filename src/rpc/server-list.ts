@@ -49,6 +49,10 @@ export class ServerList implements Disposable {
     return this.#servers.find(({ tags }) => tags?.NonVoter !== true) ?? this.current;
   }
 
+  get all(): readonly RemoteServer[] {
+    return this.#servers;
+  }
+
   get count(): number {
     return this.#servers.length;
   }

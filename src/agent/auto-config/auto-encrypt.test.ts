@@ -68,6 +68,33 @@ test("auto_encrypt.tls: the agent opens no port until a server with auto_encrypt
   await clock.until(server[Symbol.asyncDispose]() as Promise<void>);
 });
 
+test.each([
+  ["starts without servers with a valid certificate", "", 0, true],
+  ["waits for a server with an expired certificate", "", 73, false],
+  ["waits for a server with a certificate for other names", 'dns_san = ["new.example"]', 0, false],
+])("with cache.persist, an agent %s", async (_, more, hours, isStarted) => {
+  const world = simPlatform({ seed: 1 });
+  const { clock } = world;
+  clock.jumpWall(400 * 86_400_000);
+  const hcl = (names: string) => `cache { persist = "1h" } auto_encrypt { tls = true ${names} }`;
+  const server = await clock.until(startServer(world), 60_000);
+  const first = await clock.until(
+    startAgent(world, CLIENT, hcl(""), `-retry-join=${SERVER}`),
+    120_000,
+  );
+  for (const agent of [first, server])
+    await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+  clock.jumpWall(hours * 3_600_000);
+  const argv = ["-data-dir=/data", `-bind=${CLIENT}`, `-retry-join=${SERVER}`];
+  let client: TestAgent | undefined;
+  void startTestAgent(hcl(more), { platform: first.platform, argv }).then(
+    (agent) => (client = agent),
+  );
+  await clock.run(5000);
+  expect(client !== undefined).toBe(isStarted);
+  await clock.until(Promise.resolve(client?.[Symbol.asyncDispose]()));
+});
+
 test("auto_encrypt.dns_san and auto_encrypt.ip_san: names in the certificate request", async () => {
   const hcl = 'auto_encrypt { tls = true dns_san = ["web1.example"] ip_san = ["10.0.0.7", "zz"] }';
   const argv = ["-data-dir=/d", "-bind=10.0.0.2", "-node=Web_1", `-hcl=${hcl}`];

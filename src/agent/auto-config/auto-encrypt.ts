@@ -7,8 +7,9 @@ import type { AutoCertificate } from "../../tls/index.ts";
 import { callAnyServer, type NewClientOptions } from "./call-any-server.ts";
 import { checkCertificate, createAgentRequest, warnOfInvalidNames } from "./certificate-request.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
+import { storedCertificate } from "./stored-certificate.ts";
 
-/** Resolves when a server has issued the certificate. Renews it until disposal. */
+/** Resolves when a server has issued the certificate, at once if a valid one is stored. Renews it until disposal. */
 export async function startAutoEncrypt(given: NewClientOptions): Promise<CertificateRenewal> {
   const { clock, random } = given.platform;
   const logger = given.logger.named("auto_config");
@@ -19,17 +20,23 @@ export async function startAutoEncrypt(given: NewClientOptions): Promise<Certifi
   if (tls.loaded.rpc.context.ca === undefined) {
     logger.warn("without ca_file, the servers that issue the certificate are not verified");
   }
+  const { cache, dataDir } = config();
+  const file = cache.persistMs > 0 && dataDir !== "" ? storedCertificate(options) : undefined;
+  const stored = await file?.read();
   const certificates = new CertificateRenewal({
     clock,
     random: platform.random,
     logger,
     request: (isExpired, signal) => requestCertificate(options, isExpired, signal),
     isRefused: () => tls.isIssuedRefused,
-    use: (issued) => tls.useAutoCertificate(issued),
+    use: (issued) => {
+      tls.useAutoCertificate(issued);
+      if (issued !== stored) void file?.write(issued);
+    },
     onWaiting,
     failureText: "No servers successfully responded to the auto-encrypt request",
   });
-  await certificates.start();
+  await certificates.start(stored);
   return certificates;
 }
 

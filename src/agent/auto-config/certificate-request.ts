@@ -15,7 +15,7 @@ export interface AgentCertificateRequest {
   readonly privateKey: string;
 }
 
-/** Creates a key and a request for it. The key must stay in memory. */
+/** Creates a key and a request for it. The key must not leave this machine. */
 export function createAgentRequest({
   datacenter,
   nodeName,

@@ -12,7 +12,7 @@ const OF_ALL_AGENTS: readonly Row[] = [
   [
     "counter",
     `client.rpc client.rpc.exceeded client.rpc.failed raft.apply raft.state.candidate raft.state.leader
-     rpc.request rpc.request_error rpc.query`,
+     rpc.request rpc.request_error rpc.query agent.cache.outdated`,
   ],
   [
     "sample",

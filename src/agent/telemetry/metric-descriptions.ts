@@ -82,6 +82,7 @@ agent.sync.refused gauge Services, checks and node data of this agent that the s
 agent.tls.cert.expiry gauge Time until the certificate in \`cert_file\` expires, in seconds.
 api.http sample Time to answer an HTTP request, in ms, by \`method\` and \`path\`.
 http.* sample The same, with method and endpoint in the name. Only if \`api_compatibility\` is \`1.8\`.
+agent.cache.outdated counter Results that the [agent cache](agent-cache.md) has returned although no server could confirm them.
 client.rpc counter Requests that this agent sent to servers.
 client.rpc.exceeded counter Requests to servers that this agent refused because of \`limits.rpc_rate\`.
 client.rpc.failed counter Requests to servers that failed.

@@ -127,6 +127,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   "src/agent/later-consul.test.ts": ["skip_record_types"],
   "src/agent/reload-config.test.ts": ["enable_debug"],
   "src/agent/outage.test.ts": below("dns_config", "use_cache cache_max_age"),
+  "src/agent/cache-file.test.ts": below("cache", "persist"),
   "src/rpc/agent-cache.test.ts": below("cache", "entry_fetch_rate entry_fetch_max_burst"),
   "src/http/web-ui.test.ts": [
     ...words("ui ui_dir ui_content_path"),

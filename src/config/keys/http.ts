@@ -26,6 +26,8 @@ export const HTTP_KEYS: readonly KeyRow[] = [
   copied("cache.entry_fetch_max_burst", "int", 2, "cache.fetchMaxBurst",
     "Refreshes that can exceed `cache.entry_fetch_rate` at once.",
     { reloads: true }),
+  copied("cache.persist", "duration", "0s", "cache.persistMs",
+    "A client agent saves the results of its cache, and [uses them for this long](agent-cache.md#restart-without-servers) if it starts without servers. At most `72h`. 0 saves nothing."),
   copied("http_config.max_header_bytes", "int", 1048576, "http.maxHeaderBytes",
     "Maximum size of a request's headers, in bytes.",
     { debugName: "HTTPMaxHeaderBytes" }),

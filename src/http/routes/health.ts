@@ -149,11 +149,12 @@ async function requireServiceRead(
 ): Promise<void> {
   const { datacenter } = request.config;
   if (!request.follows("denied proxies") || (Datacenter || datacenter) !== datacenter) return;
-  const { authorizer } = await callerOf(request);
+  const { authorizer, isUnresolved } = await callerOf(request);
   const isAllowed = PeerName
     ? authorizer.allowsImported("service")
     : authorizer.allows("service", ServiceName, "read");
-  if (!isAllowed) throw new RollcallError("request/forbidden");
+  // Without a server, the empty list is a saved one.
+  if (!isAllowed && !isUnresolved) throw new RollcallError("request/forbidden");
 }
 
 /** Adds the instances of this agent that the servers refused to register, if the caller may see them. */

@@ -194,6 +194,7 @@ export const CATALOG = {
   "Catalog.ListDatacenters": method<{ readonly Datacenter?: string }, readonly string[]>({
     routing: "any-server",
     rate: "read",
+    isSavedInCache: true,
     args: {
       codec: msgpackCodec(struct("DatacentersRequest", DATACENTERS_REQUEST)),
       toWire: () => fromQuery(DEFAULT_QUERY, ""),

@@ -42,8 +42,10 @@ export type MethodTraits<A> = CallTraits &
     readonly timer?: string;
     /** `PeerName` selects an imported catalog. The access rule and the handler then get the permissions for imported records. */
     readonly readsImports?: true;
-    /** `dns_config.use_cache` applies. */
+    /** `dns_config.use_cache` applies, and `cache.persist`. */
     readonly isCachedForDns?: true;
+    /** `cache.persist` applies. */
+    readonly isSavedInCache?: true;
     /** The result depends on a token in a record, which can be deleted while the agent cache has the result. */
     readonly usesStoredToken?: true;
     /** The index of a reply can be one that the client has chosen. */
@@ -63,6 +65,6 @@ export const READ = {
   canBlock: false,
 } as const;
 export const BLOCKING_READ = { ...READ, canBlock: true } as const;
-export const CATALOG_READ = { ...BLOCKING_READ, readsImports: true } as const;
+export const CATALOG_READ = { ...BLOCKING_READ, readsImports: true, isSavedInCache: true } as const;
 /** Operators need the calls about the cluster itself most when a server is overloaded. */
 export const ABOUT_CLUSTER = { rate: "exempt", priority: "liveness" } as const;

@@ -153,6 +153,15 @@ export const DNS: Rows = {
       ),
     ],
   },
+  "dns-without-servers": {
+    subject: "DNS queries to a client agent while no server responds",
+    consul:
+      "fail at once if the servers refuse connections, and otherwise wait for the timeouts of RPC",
+    rollcall:
+      "fail within 2 s, unless the agent cache has the result. `cache.persist` keeps that cache across restarts",
+    reason: "Resolvers give up after 5 s",
+    noDetector: BY_OUTAGES,
+  },
   "empty-names": {
     subject:
       "DNS queries for `service.consul`, `dc1.consul` and other names without records, but with names below them",

@@ -1,0 +1,228 @@
+/**
+ * The results of the agent cache in the data directory (`cache.persist`), for a start without servers. Model: RFC 8767.
+ *
+ * The file has no arguments of queries, because they contain tokens: a result is found by the SHA-256 of its cache key. Callers never
+ * wait for the disk.
+ */
+import { createHash } from "node:crypto";
+import { join } from "node:path";
+import { messageOf } from "../errors/index.ts";
+import { oncePer } from "../model/index.ts";
+import { MsgpackReader } from "../msgpack/index.ts";
+import { every, KeyedQueue, verifiedText, waitAtMost, withChecksum } from "../platform/index.ts";
+import { decodeReply, METHODS } from "../rpc/index.ts";
+import type { CachedQuery, CachedResult, Encoding, SavedResults } from "../rpc/index.ts";
+import type { Core } from "./core.ts";
+
+const FILE_MAX_BYTES = 16 * 1024 * 1024;
+/** A record without its reply. */
+const RECORD_BYTES = 400;
+const CHECK_INTERVAL_MS = 5000;
+const WRITE_INTERVAL_MS = 60_000;
+/** Without a change, only the times of the results are new. */
+const UNCHANGED_INTERVAL_MS = 600_000;
+const SHUTDOWN_MAX_MS = 2000;
+
+const EMPTY_RECORD = {
+  /** SHA-256 of the cache key. */
+  Key: "",
+  /** SHA-256 of the token's secret. */
+  Reader: "",
+  /** `ResolvedToken.fingerprint`. */
+  Permissions: "",
+  /** As in RPC, in base64. */
+  Reply: "",
+  /** The last time at which the reply was known to be current. Both times are milliseconds since 1970. */
+  CurrentAt: 0,
+  TokenExpiresAt: Number.MAX_SAFE_INTEGER,
+};
+type SavedRecord = Readonly<typeof EMPTY_RECORD>;
+
+type CacheFileOptions = Pick<Core, "platform" | "logger" | "config" | "cache">;
+
+export class CacheFile implements SavedResults, AsyncDisposable {
+  readonly #options: CacheFileOptions;
+  readonly #path: string;
+  /** Version, datacenter and ACL policy. A file with other ones is ignored. */
+  readonly #scope: string;
+  /** By `Key`, least recently used first. */
+  readonly #records = new Map<string, SavedRecord>();
+  readonly #encoded = new WeakMap<object, string>();
+  readonly #queue = new KeyedQueue();
+  #timer: Disposable | undefined;
+  #isChanged = false;
+  /** Whether the file has a result that its token may no longer read. */
+  #hasRevoked = false;
+  #writtenAt = -Infinity;
+  #unchangedUntil: number;
+
+  private constructor(options: CacheFileOptions) {
+    const { dataDir, datacenter, acl } = options.config();
+    this.#options = options;
+    this.#path = join(dataDir, "agent-cache.json");
+    this.#scope = `v1 ${datacenter} ${acl.enabled ? acl.defaultPolicy : "without ACLs"}`;
+    this.#unchangedUntil = options.platform.clock.now() + UNCHANGED_INTERVAL_MS;
+  }
+
+  /** Loads the file for the cache, and keeps it current until disposal. Only warns of a file that cannot be used. */
+  static async open(options: CacheFileOptions): Promise<CacheFile> {
+    const file = new CacheFile(options);
+    await file.#load();
+    options.cache.saved = file;
+    file.#timer = every(options.platform.clock, CHECK_INTERVAL_MS, () => void file.#save());
+    return file;
+  }
+
+  find(query: CachedQuery): { readonly reply: unknown; readonly ageMs: number } | undefined {
+    const record = isSaved(query) ? this.#records.get(keyOf(query)) : undefined;
+    if (record === undefined || !this.#isValid(record)) return undefined;
+    this.#put(record);
+    const from = new MsgpackReader(Buffer.from(record.Reply, "base64"));
+    const ageMs = this.#options.platform.clock.wallMs() - record.CurrentAt;
+    try {
+      // Decoded each time, as the reply of a server is: no budget has the memory to keep it.
+      return { reply: decodeReply(encodingOf(query), from, query.args), ageMs };
+    } catch (error) {
+      this.#warn("A result in the saved agent cache is invalid", error);
+      this.#records.delete(record.Key);
+      return undefined;
+    }
+  }
+
+  discard(query: CachedQuery): void {
+    this.#revoke(keyOf(query));
+  }
+
+  discardToken(secret: string, fingerprint: string): void {
+    const reader = sha256(secret);
+    for (const { Key, Reader, Permissions } of this.#records.values()) {
+      if (Reader === reader && Permissions !== fingerprint) this.#revoke(Key);
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    this.#timer?.[Symbol.dispose]();
+    this.#writtenAt = this.#unchangedUntil = -Infinity;
+    return waitAtMost(this.#options.platform.clock, SHUTDOWN_MAX_MS, this.#save());
+  }
+
+  async #load(): Promise<void> {
+    try {
+      const bytes = await this.#options.platform.disk.read(this.#path);
+      if (bytes === undefined) return;
+      const { Scope, Results } = JSON.parse(verifiedText(bytes)) as Record<string, unknown>;
+      if (Scope !== this.#scope)
+        throw new Error("it has another version, datacenter or ACL policy");
+      if (!Array.isArray(Results) || !Results.every(isRecord)) throw new Error("invalid results");
+      for (const record of Results) this.#put(record);
+    } catch (error) {
+      this.#warn("The saved agent cache cannot be used, and will be replaced", error);
+    }
+  }
+
+  #revoke(key: string): void {
+    if (!this.#records.delete(key)) return;
+    this.#hasRevoked = true;
+    void this.#save();
+  }
+
+  /** Writes the file if that is due. Never rejects. */
+  #save(): Promise<void> {
+    const { clock } = this.#options.platform;
+    const save = async (): Promise<void> => {
+      if (!this.#hasRevoked && clock.now() < this.#writtenAt + WRITE_INTERVAL_MS) return;
+      for (const result of this.#options.cache.results()) {
+        if (isSaved(result)) this.#update(result);
+        await this.#options.platform.scheduler.yield("bulk", "agent cache");
+      }
+      if (this.#hasRevoked || this.#isChanged || clock.now() >= this.#unchangedUntil) {
+        await this.#write();
+      }
+    };
+    return this.#queue
+      .run("save", save)
+      .catch((error: unknown) => this.#warn("Failed to save the agent cache", error));
+  }
+
+  #update(result: CachedResult): void {
+    const { caller, args, last } = result;
+    const Key = keyOf(result);
+    const previous = this.#records.get(Key);
+    const { fingerprint: Permissions, expiresAtMs = Infinity } = caller ?? { fingerprint: "" };
+    const TokenExpiresAt = Math.min(expiresAtMs, EMPTY_RECORD.TokenExpiresAt);
+    // No server has resolved the token, so its expiry is known only from an earlier result.
+    const access =
+      Permissions === undefined
+        ? previous
+        : { Reader: previous?.Reader ?? sha256(args.Token ?? ""), Permissions, TokenExpiresAt };
+    if (access === undefined) return;
+    const CurrentAt = Math.floor(this.#options.platform.clock.wallMs() - last.ageMs);
+    const identity = Object(last.reply) as object;
+    const Reply = this.#encoded.get(identity) ?? encode(result);
+    this.#encoded.set(identity, Reply);
+    const record = { ...access, Key, Reply, CurrentAt };
+    if (previous === undefined && !this.#isValid(record)) return;
+    this.#isChanged ||= Reply !== previous?.Reply || access.Permissions !== previous.Permissions;
+    this.#put(record);
+  }
+
+  async #write(): Promise<void> {
+    const { platform, cache } = this.#options;
+    let leftBytes = Math.min(FILE_MAX_BYTES, cache.maxBytes);
+    for (const record of [...this.#records.values()].reverse()) {
+      const sizeBytes = RECORD_BYTES + record.Reply.length;
+      if (sizeBytes <= leftBytes && this.#isValid(record)) leftBytes -= sizeBytes;
+      else this.#records.delete(record.Key);
+    }
+    const text = JSON.stringify({ Scope: this.#scope, Results: [...this.#records.values()] });
+    const hasRevoked = this.#hasRevoked;
+    this.#hasRevoked = this.#isChanged = false;
+    this.#writtenAt = platform.clock.now();
+    this.#unchangedUntil = this.#writtenAt + UNCHANGED_INTERVAL_MS;
+    try {
+      await platform.disk.replace(this.#path, withChecksum(text), { mode: 0o600 });
+    } catch (error) {
+      this.#isChanged = true;
+      // A full disk can still delete.
+      if (hasRevoked) await platform.disk.remove(this.#path);
+      throw error;
+    }
+  }
+
+  #put(record: SavedRecord): void {
+    this.#records.delete(record.Key);
+    this.#records.set(record.Key, record);
+  }
+
+  #isValid({ CurrentAt, TokenExpiresAt }: SavedRecord): boolean {
+    const now = this.#options.platform.clock.wallMs();
+    const { persistMs } = this.#options.config().cache;
+    return CurrentAt <= now && now < Math.min(CurrentAt + persistMs, TokenExpiresAt);
+  }
+
+  #warn(message: string, error: unknown): void {
+    this.#options.logger.warn(message, { path: this.#path, error: messageOf(error) });
+  }
+}
+
+const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
+const keyOf = oncePer(({ key }: CachedQuery): string => sha256(key));
+
+const isSaved = ({ method }: CachedQuery): boolean =>
+  (METHODS[method].isSavedInCache ?? METHODS[method].isCachedForDns) === true;
+
+const isRecord = (value: unknown): value is SavedRecord =>
+  Object.entries(EMPTY_RECORD).every(
+    ([name, empty]) => typeof (value as Record<string, unknown> | null)?.[name] === typeof empty,
+  );
+
+const encodingOf = ({ method }: CachedQuery) => METHODS[method] as Encoding<unknown, unknown>;
+
+function encode(result: CachedResult): string {
+  const { args, reply: codec } = encodingOf(result);
+  const given = result.last.reply as { readonly meta?: object };
+  // This time differs in each reply. It would make an unchanged result a change.
+  const reply = given.meta ? { ...given, meta: { ...given.meta, LastContactMs: 0 } } : given;
+  const wire = codec.toWire?.(reply, args.toWire(result.args, "")) ?? reply;
+  return Buffer.from(codec.codec.encode(wire)).toString("base64");
+}

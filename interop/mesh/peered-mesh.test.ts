@@ -20,6 +20,7 @@ import {
   nextPort,
   tagsOf,
   type Implementation,
+  type Program,
 } from "../harness/index.ts";
 import { startEnvoy } from "./envoy-process.ts";
 import { startMeshAgent } from "./mesh-agent.ts";
@@ -173,6 +174,15 @@ class PeeredCluster implements AsyncDisposable {
     );
   }
 
+  /** Pauses the Envoy of `web` while it applies its first clusters. On a fast machine it can be further. */
+  async pauseStartingWeb(): Promise<Disposable> {
+    const web = this.#owned.at(-1) as Program;
+    const find = async () => /\[(\d+)\]\[info\].* cds: /.exec(web.output)?.[1];
+    const pid = Number(await eventually("Envoy gets clusters", find, Boolean));
+    process.kill(pid, "SIGSTOP");
+    return { [Symbol.dispose]: () => void process.kill(pid, "SIGCONT") };
+  }
+
   /** Returns the reply of a TCP upstream of `web`; "" if the connection fails. */
   readonly receive = (upstream: "db" | "store"): Promise<string> =>
     new Promise((resolve) => {
@@ -244,6 +254,8 @@ for (const [first, second] of [
       afterAll(() => inBothDirections((cluster) => cluster[Symbol.asyncDispose]()));
 
       test("the servers connect through both mesh gateways", async () => {
+        // The host name of the peer's gateway changes the type of a cluster that Envoy is initializing.
+        using _paused = west.isRollcall ? await west.pauseStartingWeb() : undefined;
         const establish = async (): Promise<unknown> => {
           const token = await east.send<object>("POST peering/token", { PeerName: "west" });
           return west.send("POST peering/establish", { ...token, PeerName: "east" });
@@ -253,6 +265,8 @@ for (const [first, second] of [
           const read = () => cluster.send<{ State: string }>(`GET peering/${peer.name}`);
           await until(async () => (await read()).State, "ACTIVE");
         });
+        const readImported = () => west.send<unknown[]>("GET health/connect/db?peer=east");
+        await eventually("west imports db", readImported, ({ length }) => length > 0);
         const stats = await east.request("/stats?filter=peering.*cx_active", {}, GATEWAY_ADMIN);
         expect(stats).toMatch(/cluster\.server\.east\.peering\.\S+: [1-9]/);
         // The dialer bypasses its own gateway while that has no route yet, so the test uses the route itself.

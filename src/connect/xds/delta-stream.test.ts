@@ -20,14 +20,14 @@ const TYPES = {
 } as const;
 type Type = keyof typeof TYPES;
 
-/** Resources by type, as `name@version`. */
+/** Resources by type, as `name@version`. A cluster can have its discovery as a third part. */
 function resources(given: Partial<Record<Type, string>>): ResourceSet {
   const entries = Object.keys(TYPES).map((type) => {
     const names = (given[type as Type] ?? "").split(" ").filter(Boolean);
     const ofType = names.map((text): [string, Resource] => {
-      const [name = "", version = ""] = text.split("@");
-      const child = type === "cluster" ? { child: { type: "endpoints", name } as const } : {};
-      return [name, { version, bytes: new Uint8Array(), ...child }];
+      const [name = "", version = "", discovery = "EDS"] = text.split("@");
+      const ofCluster = { child: { type: "endpoints", name }, discovery } as const;
+      return [name, { version, bytes: new Uint8Array(), ...(type === "cluster" && ofCluster) }];
     });
     return [type, new Map(ofType)];
   });
@@ -104,6 +104,16 @@ test("sends the endpoints of a changed cluster again", () => {
   envoy.answer();
   // Envoy acknowledges the cluster only when it has the endpoints.
   expect(envoy.update({ cluster: "a@2", endpoints: "a@1" })).toBe("cluster: a@2; endpoints: a@1");
+});
+
+test("a cluster keeps its type of discovery until a starting Envoy requests listeners", () => {
+  const envoy = new TestEnvoy();
+  envoy.request("cluster");
+  envoy.update({ cluster: "a@1@EDS b@1@STRICT_DNS c@1" });
+  envoy.answer();
+  expect(envoy.update({ cluster: "a@2@STRICT_DNS b@2@EDS c@2 d@1" })).toBe("cluster: c@2 d@1");
+  expect(envoy.answer()).toBe("");
+  expect(envoy.request("listener")).toBe("cluster: a@2 b@2");
 });
 
 test("sends only differences to an Envoy that reconnects", () => {

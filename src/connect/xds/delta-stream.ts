@@ -11,6 +11,8 @@
  *      cluster only when it has them.
  *   3. A refused resource is sent again only after it has changed. Envoy refuses whole responses, so one with several resources is
  *      sent again in halves: an invalid resource affects only itself.
+ *   4. A cluster keeps its type of discovery until Envoy requests listeners. A starting Envoy would otherwise wait forever for the
+ *      replaced cluster, and open no port.
  */
 import { entriesOf } from "../../model/index.ts";
 
@@ -22,6 +24,8 @@ export interface Resource {
   readonly bytes: Uint8Array;
   /** Name of the resource that Envoy deletes when it receives this one. */
   readonly child?: { readonly type: ResourceType; readonly name: string };
+  /** Set for clusters: how one finds its instances, such as "EDS" or "STRICT_DNS". */
+  readonly discovery?: string;
   /** Set for the listeners of a sidecar that lead to its upstreams. */
   readonly isOutbound?: boolean;
 }
@@ -109,6 +113,8 @@ function splitRefused({ last, parts, sent }: Subscription): void {
 
 export class DeltaStream {
   readonly #subscriptions = new Map<ResourceType, Subscription>();
+  /** The `discovery` of the clusters that a starting Envoy has got, by their names. */
+  readonly #firstDiscoveries = new Map<string, string>();
   #resources: ResourceSet | undefined;
   #nonce = 0;
   /** Of the names and versions that Envoy has sent. */
@@ -162,6 +168,7 @@ export class DeltaStream {
         parts: [],
       };
       this.#subscriptions.set(type, subscription);
+      if (type === "listener") this.#firstDiscoveries.clear();
       for (const [name, version] of subscription.sent) {
         this.#receivedBytes += name.length + version.length;
       }
@@ -201,6 +208,13 @@ export class DeltaStream {
     return responses;
   }
 
+  /** See invariant 4. */
+  #waitsForStart(name: string, { discovery }: Resource): boolean {
+    if (discovery === undefined || this.#subscriptions.has("listener")) return false;
+    if (!this.#firstDiscoveries.has(name)) this.#firstDiscoveries.set(name, discovery);
+    return this.#firstDiscoveries.get(name) !== discovery;
+  }
+
   #changes(
     type: ResourceType,
     subscription: Subscription,
@@ -216,6 +230,7 @@ export class DeltaStream {
     const removed: string[] = [];
     for (const name of wanted) {
       const resource = current.get(name);
+      if (resource !== undefined && this.#waitsForStart(name, resource)) continue;
       if (sent.get(name) === (resource?.version ?? MISSING)) continue;
       if (resource !== undefined) changed.push({ name, ...resource });
       else if (removes) removed.push(name);

@@ -197,9 +197,12 @@ function* encodeAll(
     const version = hash.digest("hex").slice(0, 16);
     const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);
     // Envoy deletes the endpoints of a cluster when the cluster changes.
-    const child = type === "cluster" ? { child: { type: "endpoints", name } as const } : {};
+    const ofCluster = {
+      child: { type: "endpoints", name },
+      discovery: String(message["type"]),
+    } as const;
     const isOutbound = type === "listener" && directionOfListener(message, index) === "outbound";
-    const notes = { ...child, ...(isOutbound && { isOutbound }) };
+    const notes = { ...(type === "cluster" && ofCluster), ...(isOutbound && { isOutbound }) };
     try {
       resources.set(name, known ?? { version, bytes: yield* encodeInSteps(message), ...notes });
     } catch (error) {

@@ -40,7 +40,10 @@ test("calls onEnd after a leave, and rejects invalid settings and ports in use",
   expect(await ended).toEqual({ kind: "left" });
   expect(lines.join("\n")).toContain("[INFO]");
 
-  await expect(startAgent({ mode: "server" })).rejects.toThrow("data_dir cannot be empty");
+  const settings = { bind_addr: "127.0.0.1" };
+  await expect(startAgent({ mode: "server", settings })).rejects.toThrow(
+    "data_dir cannot be empty",
+  );
   await using agent = await startAgent();
   const conflicting = startAgent({ settings: { ports: { http: agent.ports.http } } });
   await expect(conflicting).rejects.toThrow("address already in use");

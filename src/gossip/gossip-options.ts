@@ -80,6 +80,8 @@ export interface Gossip extends AsyncDisposable {
   readonly aliveCount: number;
   /** Lifeguard's local health score: 0 is healthy. */
   readonly healthScore: number;
+  /** Names of the live members that have not answered a direct ping for 20 probe intervals; at most 16. */
+  readonly indirectMembers: readonly string[];
   member(name: string): GossipMember | undefined;
   /**
    * Runs a push/pull with each address: `host`, `host:port` or `name/host:port`.

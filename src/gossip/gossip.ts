@@ -25,6 +25,7 @@ import { addressOf, isPresent, NAME_MAX_CHARS, VSN_BYTES, type GossipMember } fr
 import { Membership, type Effect } from "./membership.ts";
 import { MovedMembers } from "./moved-members.ts";
 import { Packets } from "./packets.ts";
+import { IndirectMembers } from "./indirect-members.ts";
 import { IndirectPings, PendingAcks, pingSourceOf, replyAddress } from "./indirect-pings.ts";
 import { Prober } from "./prober.ts";
 import { pushPullIntervalMs, PushPulls } from "./push-pull.ts";
@@ -82,6 +83,7 @@ class GossipNode implements Gossip {
   readonly #packets: Packets;
   readonly #pending = new PendingAcks();
   readonly #indirectPings: IndirectPings;
+  readonly #indirectMembers: IndirectMembers;
   readonly #streams: Streams;
   readonly #membershipDriver: MembershipDriver;
   readonly #moved: MovedMembers;
@@ -179,8 +181,10 @@ class GossipNode implements Gossip {
       random: random.fork("moved"),
       exchange: (to) => this.#pushPulls.exchange(to, "refresh"),
     });
+    this.#indirectMembers = new IndirectMembers(pinging);
     this.#prober = new Prober({
       ...pinging,
+      onIndirect: ({ name }) => this.#indirectMembers.examine(name),
       pingOverTcp: (member, options) => this.#pingOverTcp(member, options),
       onFailed: (member) =>
         this.#membershipDriver.perform(this.#membership.suspect(member.name, clock.now())),
@@ -217,6 +221,9 @@ class GossipNode implements Gossip {
   }
   get healthScore(): number {
     return this.#awareness.score;
+  }
+  get indirectMembers(): readonly string[] {
+    return this.#indirectMembers.names;
   }
   members(): readonly GossipMember[] {
     return this.#membership.table.members().filter(isPresent);
@@ -280,6 +287,7 @@ class GossipNode implements Gossip {
     this.#prober[Symbol.dispose]();
     this.#membershipDriver[Symbol.dispose]();
     this.#indirectPings[Symbol.dispose]();
+    this.#indirectMembers[Symbol.dispose]();
     this.#moved[Symbol.dispose]();
     this.#rounds[Symbol.dispose]();
     this.#pushPullTimer?.[Symbol.dispose]();

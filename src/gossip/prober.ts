@@ -12,7 +12,13 @@
  * healthy members that it probes, and a large cluster cannot spread all suspicions and refutations in time.
  */
 import { messageOf, unreachable } from "../errors/index.ts";
-import type { Clock, Instant, Logger, Meter } from "../platform/index.ts";
+import {
+  RepeatLimit,
+  type Clock,
+  type Instant,
+  type Logger,
+  type Meter,
+} from "../platform/index.ts";
 import type { GossipMessage } from "./wire/index.ts";
 import type { Awareness } from "./awareness.ts";
 import type { LoopLag } from "./loop-lag.ts";
@@ -46,6 +52,8 @@ interface ProberOptions {
     options: { readonly timeoutMs: number; readonly signal: AbortSignal },
   ) => Promise<void>;
   readonly onFailed: (member: GossipMember) => void;
+  /** Called if a probe succeeds only through other members, or over TCP. */
+  readonly onIndirect: (member: GossipMember) => void;
   readonly onAck: (member: GossipMember, rttMs: number, payload: Uint8Array) => void;
 }
 
@@ -53,7 +61,7 @@ interface ProberOptions {
 const PINGS_PER_TIMEOUT = 4;
 
 /** `unknown`: our event loop was blocked. */
-type Outcome = "acked" | "acked over TCP" | "failed" | "unknown";
+type Outcome = "acked" | "acked indirectly" | "acked over TCP" | "failed" | "unknown";
 
 interface Probe {
   readonly target: GossipMember;
@@ -71,11 +79,13 @@ interface Probe {
 
 export class Prober implements Disposable {
   readonly #options: ProberOptions;
+  readonly #tcpWarnings: RepeatLimit;
   #probe: Probe | undefined;
   #timer: Disposable | undefined;
 
   constructor(options: ProberOptions) {
     this.#options = options;
+    this.#tcpWarnings = new RepeatLimit(options.clock);
   }
 
   start(staggerMs: number): void {
@@ -124,22 +134,26 @@ export class Prober implements Disposable {
 
   /** @returns false if too many pings are pending */
   #ping(probe: Probe): boolean {
-    const { clock, pending, profile } = this.#options;
+    const { clock, profile } = this.#options;
     const sentAt = clock.now();
-    const number = pending.open({
-      onAck: (payload) => this.#onAck(probe, clock.now() - sentAt, payload),
-      onNack: () => {
-        probe.nacksReceived += 1;
-      },
-    });
+    const number = this.#expectAck(probe, (payload) =>
+      this.#onAck(probe, clock.now() - sentAt, payload),
+    );
     if (number === undefined) return false;
-    probe.numbers.push(number);
     if (profile.repeatsPings) {
       const delayMs = profile.probeTimeoutMs / PINGS_PER_TIMEOUT;
       probe.nextPing = clock.after(delayMs, () => this.#ping(probe));
     }
     this.#sendPing(probe, number);
     return true;
+  }
+
+  /** @returns the sequence number for a ping; undefined if too many are pending */
+  #expectAck(probe: Probe, onAck: (payload: Uint8Array) => void): number | undefined {
+    const onNack = (): void => void (probe.nacksReceived += 1);
+    const number = this.#options.pending.open({ onAck, onNack });
+    if (number !== undefined) probe.numbers.push(number);
+    return number;
   }
 
   #sendPing({ target, numbers }: Probe, number: number): void {
@@ -160,7 +174,10 @@ export class Prober implements Disposable {
   #pingIndirectly(probe: Probe): void {
     const { clock, membership, packets, profile, source, lag, pingOverTcp, logger } = this.#options;
     const { target } = probe;
-    const [number = 0] = probe.numbers;
+    logger.debug(`memberlist: Failed UDP ping: ${target.name} (timeout reached)`);
+    const [first = 0] = probe.numbers;
+    // A number of their own tells the acks of other members from a late one of the target.
+    const number = this.#expectAck(probe, () => this.#end(probe, "acked indirectly")) ?? first;
     const self = membership.local.name;
     const helpers = membership.table.pickRandom(profile.indirectChecks, ({ member }) => {
       return member.state === "alive" && member.name !== self && member.name !== target.name;
@@ -181,7 +198,8 @@ export class Prober implements Disposable {
           probe.hasTcpAck = true;
         },
         (error: unknown) => {
-          logger.debug(`memberlist: Failed fallback ping: ${messageOf(error)}`);
+          const cause = signal.aborted ? "no ack before the end of the probe" : messageOf(error);
+          logger.debug(`memberlist: Failed fallback ping: ${target.name}: ${cause}`);
         },
       );
     }
@@ -196,7 +214,7 @@ export class Prober implements Disposable {
     if (this.#probe !== probe) return;
     const { profile, onAck } = this.#options;
     this.#end(probe, "acked");
-    // A later ack came through another member, or was delayed by our event loop.
+    // A later ack was probably delayed by an event loop.
     if (rttMs < profile.probeTimeoutMs) onAck(probe.target, rttMs, payload);
   }
 
@@ -216,8 +234,11 @@ export class Prober implements Disposable {
       case "acked":
         awareness.change(-1);
         break;
+      case "acked indirectly":
       case "acked over TCP":
         awareness.change(-1);
+        this.#options.onIndirect(probe.target);
+        if (outcome !== "acked over TCP" || this.#tcpWarnings.admit(name) === undefined) break;
         logger.warn(
           `memberlist: Was able to connect to ${name} but other probes failed, network may be misconfigured`,
         );

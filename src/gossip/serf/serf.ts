@@ -156,6 +156,11 @@ export class Serf implements AsyncDisposable {
     return this.#components.membership.table.get(name);
   }
 
+  /** See `Gossip.indirectMembers`. */
+  get indirectMembers(): readonly string[] {
+    return this.#gossip.indirectMembers;
+  }
+
   subscribe(listener: SerfListener): Disposable {
     return this.#components.listeners.subscribe(listener);
   }

@@ -2691,6 +2691,8 @@ export interface ExcludedInstance {
 export interface ExplainedInstances {
   readonly Instances: readonly CheckServiceNode[] | null;
   readonly Excluded: readonly ExcludedInstance[] | null;
+  /** Nodes of these instances whose agents cannot update the catalog; only in the agent's datacenter */
+  readonly Unsynced?: readonly UnsyncedNode[] | null;
 }
 
 export interface ExportedService {
@@ -3141,6 +3143,8 @@ export interface InlineCertificateConfigEntry {
 export interface InstancesInDns {
   readonly Instances: readonly CheckServiceNode[] | null;
   readonly Excluded: readonly ExcludedInstance[] | null;
+  /** Nodes of these instances whose agents cannot update the catalog; only in the agent's datacenter */
+  readonly Unsynced?: readonly UnsyncedNode[] | null;
   /** Maximum number of addresses in a DNS response, and the limits that determine it */
   readonly Limit: string;
 }
@@ -4714,6 +4718,11 @@ export interface TxnResult {
 
 export interface URLRewrite {
   readonly Path: string;
+}
+
+export interface UnsyncedNode {
+  readonly Node: string;
+  readonly Reason: string;
 }
 
 export interface Upstream {

@@ -21,6 +21,7 @@ const CLUSTERS: readonly (readonly string[])[] = [
     "full-cluster",
     "loss-of-quorum",
   ],
+  ["hidden-failures"],
   ["renew-certificates", "failed-backups", "replace-mesh-ca", "restore"],
 ];
 /** Pages that promise that no request fails, with the agent that gets requests meanwhile. */
@@ -111,7 +112,7 @@ test("each runbook runs on a cluster", () => {
 
 test.concurrent.for(CLUSTERS.map((pages) => [pages.join(", "), pages] as const))(
   "%s",
-  { tags: SHELL_TAGS },
+  { tags: [...SHELL_TAGS, "iptables"] },
   async ([, pages]) => {
     using shell = new PageShell();
     shell.write("timing.hcl", TIMING);

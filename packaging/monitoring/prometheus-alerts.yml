@@ -121,6 +121,20 @@ groups:
         annotations:
           summary: "The event loop of {{ $labels.instance }} is blocked for more than one second at a time"
           runbook: docs/runbooks/slow-cluster.md#blocked-event-loop
+      - alert: RollcallAgentsUnsynced
+        expr: max by (reason) (consul_members_unsynced) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} agents cannot update the catalog ({{ $labels.reason }}), so their checks may be outdated; `rollcall members` names them"
+          runbook: docs/runbooks/hidden-failures.md#the-catalog-shows-a-broken-instance-as-healthy
+      - alert: RollcallIndirectMembers
+        expr: max by (pool) (consul_members_indirect) > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} agents get no direct answer from a live member of the {{ $labels.pool }} pool; `rollcall members` names the pairs"
+          runbook: docs/runbooks/hidden-failures.md#some-requests-between-two-nodes-fail
       - alert: RollcallRpcErrors
         expr: (sum by (instance) (rate(consul_client_rpc_failed[5m])) or vector(0)) > 1
         for: 5m

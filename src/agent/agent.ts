@@ -38,6 +38,7 @@ import { openRegistrationStore } from "./local/disk-registration-store.ts";
 import { createRegistrations } from "./local/registrations.ts";
 import { serverAddresses } from "./pools/members.ts";
 import { loadNodeId } from "./node-info.ts";
+import { announceFaults } from "./pools/fault-tags.ts";
 import type { GatewayTunnel } from "./pools/gateway-tunnel.ts";
 import { PoolJoiner } from "./pools/pool-joiner.ts";
 import { Pools } from "./pools/pools.ts";
@@ -225,6 +226,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     });
   const userEvents = createUserEvents(core, state);
   handlePoolEvents(core, registrations, userEvents);
+  announceFaults(core, registrations.antiEntropy);
   if (!config.disableCoordinates) {
     scope.use(sendCoordinates({ ...core, delegate: core.agentDelegate }));
   }

@@ -1,5 +1,7 @@
 /** The gauges of an agent: its process, its memberships, and on a server those of server/gauges.ts. */
 import { MILLISECOND } from "../go/index.ts";
+import type { SerfMember } from "../gossip/serf/index.ts";
+import { INDIRECT_TAG, SYNC_ERROR_TAG, SYNC_ERRORS } from "../model/index.ts";
 import { PRIORITIES, type Gauge, type Meter, type Platform } from "../platform/index.ts";
 import type { Pools } from "./pools/pools.ts";
 import type { Role } from "./role.ts";
@@ -7,7 +9,7 @@ import type { Role } from "./role.ts";
 /** They are read when metrics are reported. @param version of Consul, as the agent reports it */
 export function readGauges(
   { host, scheduler }: Platform,
-  { lan }: Pools,
+  { lan, wan }: Pools,
   role: Role,
   { version, datacenter }: Readonly<Record<"version" | "datacenter", string>>,
 ): readonly Gauge[] {
@@ -30,7 +32,37 @@ export function readGauges(
         ["version", version],
       ],
     },
-    ...(role.kind === "server" ? [...role.gauges, ...memberGauges(lan, datacenter)] : []),
+    ...(role.kind === "server"
+      ? [
+          ...role.gauges,
+          ...memberGauges(lan, datacenter),
+          ...faultGauges(lan.members(), wan?.members()),
+        ]
+      : faultGauges([lan.local]).filter(({ value }) => value > 0)),
+  ];
+}
+
+/** No label names a node: metrics do not need `node:read`. */
+function faultGauges(
+  lan: readonly SerfMember[],
+  wan: readonly SerfMember[] = [],
+): readonly Gauge[] {
+  const valuesOf = (members: readonly SerfMember[], tag: string): readonly string[] =>
+    members.flatMap(({ status, tags }) => (status === "alive" ? (tags[tag] ?? []) : []));
+  const reasons = valuesOf(lan, SYNC_ERROR_TAG).map(
+    (value) => SYNC_ERRORS.find((known) => known === value) ?? "other",
+  );
+  return [
+    ...SYNC_ERRORS.map((reason): Gauge => ({
+      name: "members.unsynced",
+      value: reasons.filter((one) => one === reason).length,
+      labels: [["reason", reason]],
+    })),
+    ...Object.entries({ lan, wan }).map(([pool, members]): Gauge => ({
+      name: "members.indirect",
+      value: valuesOf(members, INDIRECT_TAG).length,
+      labels: [["pool", pool]],
+    })),
   ];
 }
 

@@ -164,6 +164,23 @@ test("members: shows clients, unknown roles and IPv6 addresses, and Rollcall's v
   ]);
 });
 
+test("members shows the problems that live members report", async () => {
+  const members = [
+    { Name: "a", Status: 1, Tags: { sync_error: "no-server", indirect: "b,+1" } },
+    { Name: "b", Status: 1, Tags: {} },
+    { Name: "c", Status: 4, Tags: { sync_error: "no-server" } },
+  ];
+  const responses = [{ status: 200, body: JSON.stringify(members) }];
+  const { stdout } = await runScripted({ args: ["members"], responses });
+  expect(stdout.split("\n").map((line) => line.split("  ").at(-1)?.trim())).toEqual([
+    "Problem",
+    "cannot update the catalog: no-server; no direct answer from b,+1",
+    "-",
+    "-",
+    "",
+  ]);
+});
+
 test.each([
   ["(", "missing closing ): `(`"],
   ["a)", "unexpected ): `a)`"],

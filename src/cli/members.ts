@@ -1,11 +1,13 @@
 /** `rollcall members`: lists the members of the gossip pool. */
 import {
+  INDIRECT_TAG,
   jsonDecoder,
   int,
   list,
   map,
   ROLLCALL_TAG,
   struct,
+  SYNC_ERROR_TAG,
   text,
   type Static,
 } from "../model/index.ts";
@@ -38,8 +40,9 @@ Usage: rollcall members [options]
 
   Lists the members of the cluster that the agent knows through gossip. If no
   member matches, the exit code is 2. "Build" is the version of Consul that a
-  member reports. If members run Rollcall, a last column has their versions,
-  unless the program is called as "consul".
+  member reports. Unless the program is called as "consul", further columns have
+  the versions of Rollcall, and the problems that members report: they cannot
+  update the catalog, or get no direct answer from other members.
 
       $ rollcall members -status='failed|left'`,
   flags: [
@@ -86,15 +89,29 @@ Usage: rollcall members [options]
           compare(a.Name, b.Name),
       );
     if (listed.length === 0) return NO_MATCH;
-    const showsRollcall =
-      context.isCalledAsConsul !== true && listed.some((one) => tag(one, ROLLCALL_TAG) !== "");
     const table = flags.bool("detailed") ? detailedRows(listed) : rows(listed);
-    if (showsRollcall && !flags.bool("detailed")) {
-      const column = ["Rollcall", ...listed.map((member) => tag(member, ROLLCALL_TAG) || "-")];
+    const isLikeConsul = context.isCalledAsConsul === true || flags.bool("detailed");
+    for (const [title, cellOf] of isLikeConsul ? [] : Object.entries(OWN_COLUMNS)) {
+      if (listed.every((member) => cellOf(member) === "")) continue;
+      const column = [title, ...listed.map((member) => cellOf(member) || "-")];
       for (const [at, cell] of column.entries()) table[at]?.push(cell);
     }
     stdout(`${formatTable(table)}\n`);
     return 0;
+  },
+};
+
+/** The columns that Consul lacks. An empty one is left out. */
+const OWN_COLUMNS = {
+  Rollcall: (member: Member): string => tag(member, ROLLCALL_TAG),
+  Problem: (member: Member): string => {
+    // A failed member keeps its last tags.
+    if (statusOf(member) !== "alive") return "";
+    const [reason, names] = [tag(member, SYNC_ERROR_TAG), tag(member, INDIRECT_TAG)];
+    return [
+      ...(reason === "" ? [] : [`cannot update the catalog: ${reason}`]),
+      ...(names === "" ? [] : [`no direct answer from ${names}`]),
+    ].join("; ");
   },
 };
 

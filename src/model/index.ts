@@ -47,6 +47,7 @@ export * from "./public-key.ts";
 export * from "./remote-exec.ts";
 export * from "./same-record.ts";
 export * from "./schema.ts";
+export * from "./member-faults.ts";
 export * from "./service-config.ts";
 export * from "./transparent-proxy.ts";
 export * from "./service-ports.ts";

@@ -100,6 +100,8 @@ export class TlsConfigurator {
   #issued: AutoCertificate | undefined;
   /** Whether a server closed a connection, maybe because it does not accept the issued certificate. */
   isIssuedRefused = false;
+  /** Time at which a server last closed a connection before its first reply, on the monotonic clock. */
+  refusedAtMs = -Infinity;
   /** The files, with the issued certificate. */
   #loaded: LoadedTls;
   #mesh: MeshAuthorities | undefined;
@@ -380,6 +382,7 @@ export class TlsConfigurator {
 
   #refused(server: string, error: string): void {
     this.isIssuedRefused = true;
+    this.refusedAtMs = this.#options.platform.clock.now();
     const { settings, rpc } = this.#loaded;
     const certificate =
       rpc.context.cert === undefined ? "without a certificate" : "with a certificate";

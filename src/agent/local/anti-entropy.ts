@@ -71,6 +71,11 @@ export class AntiEntropy implements Disposable {
    * (`EnableTagOverride`).
    */
   #hasCompared = false;
+  /** The error that has ended a sync or a comparison, until a full sync has neither. */
+  #syncError: unknown;
+  /** The last error among `#refusedRemovals`. */
+  #removalError: unknown;
+  #failure: unknown;
   #isPaused = false;
   #isClosed = false;
 
@@ -147,6 +152,11 @@ export class AntiEntropy implements Disposable {
     return refusedServices.size + refusedChecks.size + service.size + check.size + nodeCount;
   }
 
+  /** An error because of which the catalog may differ from the local services and checks, as of the last sync; otherwise undefined. */
+  get failure(): unknown {
+    return this.#failure;
+  }
+
   /** Marks the node's own record as changed. */
   nodeChanged(): void {
     this.#isNodeInSync = false;
@@ -171,8 +181,9 @@ export class AntiEntropy implements Disposable {
   #enqueueFullSync(): Promise<boolean> {
     this.#running = this.#running.then(() =>
       this.#runSync(async () => {
-        await this.#tryToCompare();
+        const isCompared = await this.#tryToCompare();
         await this.#pushChanges();
+        if (isCompared) this.#syncError = undefined;
       }),
     );
     return this.#running;
@@ -181,7 +192,7 @@ export class AntiEntropy implements Disposable {
   /** Returns whether all records were written, except those that ACLs refused. */
   async #runSync(sync: () => Promise<void>): Promise<boolean> {
     if (this.#isClosed) return true;
-    const { logger } = this.#options;
+    const { logger, state } = this.#options;
     this.#refusalCount = 0;
     this.#mustRetry = false;
     try {
@@ -190,23 +201,32 @@ export class AntiEntropy implements Disposable {
       return !this.#mustRetry;
     } catch (error) {
       logger.error("failed to sync remote state", { error: messageOf(error) });
+      this.#syncError = error;
       return false;
     } finally {
+      const [[ofCheck], [ofService]] = [
+        state.refusedChecks.values(),
+        state.refusedServices.values(),
+      ];
+      this.#failure = this.#syncError ?? ofCheck ?? ofService ?? this.#removalError;
       const unloggedCount = this.#refusalCount - LOGGED_REFUSALS_MAX;
       if (unloggedCount > 0) logger.warn("Further records not synced", { count: unloggedCount });
     }
   }
 
-  /** Compares both sides. If the servers refuse to return the catalog, changes are written all the same. */
-  async #tryToCompare(): Promise<void> {
+  /** Compares both sides. Returns false if the servers refuse to return the catalog: changes are written all the same. */
+  async #tryToCompare(): Promise<boolean> {
     try {
       await this.#compareWithCatalog();
+      return true;
     } catch (error) {
       if (isOutage(error)) throw error;
       this.#mustRetry = true;
+      this.#syncError = error;
       const { logger, describeToken, config } = this.#options;
       const token = isForbidden(error) ? await describeToken(config().tokens.agent) : {};
       logger.error("failed to read remote state", { error: messageOf(error), ...token });
+      return false;
     }
   }
 
@@ -228,6 +248,7 @@ export class AntiEntropy implements Disposable {
     await markChecks(platform.scheduler, state, checks.value.HealthChecks, refused.check);
     refused.service.clear();
     refused.check.clear();
+    this.#removalError = undefined;
     this.#hasCompared = true;
   }
 
@@ -316,6 +337,7 @@ export class AntiEntropy implements Disposable {
     if (isUnknownRecord(refusal, kind)) refusal = undefined;
     removed.delete(id);
     if (refusal !== undefined) this.#refusedRemovals[kind].set(id, removal);
+    this.#removalError = refusal ?? this.#removalError;
     const attempt = isService ? "Service deregistration" : "Check deregistration";
     this.#report(refusal, `Deregistered ${kind}`, attempt, { [kind]: id }, token);
     return refusal === undefined;

@@ -5,6 +5,8 @@ import {
   any,
   BUILD_DATE,
   consulVersionOf,
+  filterIndirectTag,
+  INDIRECT_TAG,
   int,
   list,
   map,
@@ -79,7 +81,16 @@ async function listMembers(request: HttpRequest): Promise<HttpResponse> {
   const { authorizer } = caller;
   const readsAll = authorizer.allowsAll("node", "read");
   const all = context.agent.members(isWan ? "wan" : "lan");
-  const members = all.filter(({ Name }) => readsAll || authorizer.allows("node", Name, "read"));
+  const isVisible = (name: string): boolean => authorizer.allows("node", name, "read");
+  const withVisibleTags = (member: (typeof all)[number]): typeof member => {
+    const value = member.Tags[INDIRECT_TAG];
+    if (value === undefined) return member;
+    return {
+      ...member,
+      Tags: { ...member.Tags, [INDIRECT_TAG]: filterIndirectTag(value, isVisible) },
+    };
+  };
+  const members = readsAll ? all : all.filter(({ Name }) => isVisible(Name)).map(withVisibleTags);
   const headers = filteredHeaders(request, caller, members.length < all.length);
   return respond(membersBody(matches === undefined ? members : members.filter(matches)), headers);
 }

@@ -9,10 +9,13 @@ import {
   foldCase,
   HealthCheck,
   list,
+  omitEmpty,
   oncePer,
   struct,
+  SYNC_ERROR_TAG,
   text,
   type NodeService,
+  type Static,
 } from "../../model/index.ts";
 import { filterByStatus, type ExcludedInstance, type HealthServiceQuery } from "../../rpc/index.ts";
 import { callerOf } from "../permission.ts";
@@ -49,10 +52,22 @@ const EXCLUDED = struct("ExcludedInstance", {
     }),
   ),
 });
-const EXPLAINED = struct("ExplainedInstances", { Instances: INSTANCES, Excluded: list(EXCLUDED) });
+const UnsyncedNode = struct("UnsyncedNode", { Node: text(), Reason: text() });
+const UNSYNCED = omitEmpty(
+  list(UnsyncedNode, {
+    description:
+      "Nodes of these instances whose agents cannot update the catalog; only in the agent's datacenter",
+  }),
+);
+const EXPLAINED = struct("ExplainedInstances", {
+  Instances: INSTANCES,
+  Excluded: list(EXCLUDED),
+  Unsynced: UNSYNCED,
+});
 const EXPLAINED_FOR_DNS = struct("InstancesInDns", {
   Instances: INSTANCES,
   Excluded: list(EXCLUDED),
+  Unsynced: UNSYNCED,
   Limit: text({
     description: "Maximum number of addresses in a DNS response, and the limits that determine it",
   }),
@@ -62,6 +77,7 @@ type Checks = { readonly HealthChecks: readonly HealthCheck[] };
 type Instances = {
   readonly Nodes: readonly CheckServiceNode[];
   readonly Excluded: readonly ExcludedInstance[];
+  readonly Unsynced?: readonly Static<typeof UnsyncedNode>[];
 };
 
 const checksBody = cachedJsonBody(CHECKS, (value: Checks) =>
@@ -71,10 +87,14 @@ const checksBody = cachedJsonBody(CHECKS, (value: Checks) =>
 const instancesBody = cachedJsonBody(INSTANCES, (nodes: Instances["Nodes"]) =>
   nodes.map(instanceWithNonNullLists),
 );
-const explainedBody = cachedJsonBody(EXPLAINED, ({ Nodes, Excluded }: Instances) => ({
-  Instances: Nodes.map(instanceWithNonNullLists),
-  Excluded,
-}));
+const explainedBody = cachedJsonBody(
+  EXPLAINED,
+  ({ Nodes, Excluded, Unsynced = [] }: Instances) => ({
+    Instances: Nodes.map(instanceWithNonNullLists),
+    Excluded,
+    Unsynced,
+  }),
+);
 
 const explainedForDnsBody = jsonBody(EXPLAINED_FOR_DNS);
 
@@ -138,7 +158,9 @@ async function listInstances(
   }));
   const headers = [...discoveryHeaders(meta, args), ...cache];
   const isExplained = query.has("explain") && method !== "Health.IngressNodes";
-  const found = isExplained ? await withRefused(request, method, args, translated) : translated;
+  const found = isExplained
+    ? withUnsynced(request, args, await withRefused(request, method, args, translated))
+    : translated;
   return respond(serviceBody(request, found), headers);
 }
 
@@ -191,6 +213,24 @@ async function withRefused(
   return { Nodes: found.Nodes, Excluded: [...found.Excluded, ...added] };
 }
 
+/** Adds the nodes whose checks may be outdated. The caller may read each node that the result names. */
+function withUnsynced(
+  { config: { datacenter }, context }: HttpRequest,
+  { Datacenter, PeerName }: HealthServiceQuery,
+  found: Instances,
+): Instances {
+  if ((Datacenter || datacenter) !== datacenter || PeerName) return found;
+  const names = [...found.Nodes.map(({ Node }) => Node), ...found.Excluded];
+  const nodes = new Set(names.map(({ Node }) => Node));
+  const Unsynced = context.agent.members("lan").flatMap(({ Name: Node, Status, Tags }) => {
+    const Reason = Tags[SYNC_ERROR_TAG];
+    return Reason !== undefined && Status === ALIVE && nodes.has(Node) ? [{ Node, Reason }] : [];
+  });
+  return Unsynced.length === 0 ? found : { ...found, Unsynced };
+}
+/** `Member.Status`. */
+const ALIVE = 1;
+
 const passingOf = oncePer(({ Nodes }: Instances) => filterByStatus(Nodes, "passing"));
 
 const isForDns = ({ query }: HttpRequest): boolean => query.get("explain") === "dns";
@@ -209,6 +249,7 @@ function serviceBody(request: HttpRequest, value: Instances): Body {
   return explainedForDnsBody({
     Instances: selection.included.map(instanceWithNonNullLists),
     Excluded: selection.excluded,
+    Unsynced: value.Unsynced ?? [],
     Limit: selection.limit,
   });
 }

@@ -302,6 +302,14 @@ export const AGENTS: Rows = {
     reason: "Servers in containers change their addresses",
     noDetector: BY_OUTAGES,
   },
+  "fault-tags": {
+    subject: "An agent that cannot update the catalog, or reaches a member only indirectly",
+    consul: "logs it at most",
+    rollcall:
+      "also reports it in [gossip tags](runbooks/hidden-failures.md), which `members` shows",
+    reason: "Checks cannot show these failures",
+    noDetector: BY_OUTAGES,
+  },
   "lone-server": {
     subject: "A server with `bootstrap_expect` whose `retry_join` reaches only itself",
     consul: "stops joining",

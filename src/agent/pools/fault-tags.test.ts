@@ -1,0 +1,372 @@
+/** The faults that agents announce through gossip, and the places that show them. Complete agents in virtual time. */
+import { describe, expect, test } from "vitest";
+import { RollcallError } from "../../errors/index.ts";
+import { encodeTags, type Tags } from "../../gossip/serf/wire/index.ts";
+import type { Member } from "../../http/index.ts";
+import { formatIndirectTag } from "../../model/index.ts";
+import { DisposableScope } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { pem } from "../../tls/testkit.ts";
+import { startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
+import { announceFaults } from "./fault-tags.ts";
+
+const ROOT = "11111111-1111-4111-8111-111111111111";
+const MINUTE_MS = 60_000;
+const ACL = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", agent = "${ROOT}" } }`;
+const TLS = `tls { internal_rpc { ca_file = "/tls/ca.pem", cert_file = "/tls/own.pem", key_file = "/tls/own.key"
+  verify_incoming = true, verify_outgoing = true } }`;
+const SERVER_TAGS = { role: "consul", dc: "dc1", port: "8300", vsn: "2", build: "1.16.4:" };
+const WEB = { Name: "web", Check: { TTL: "24h", Status: "passing" } };
+
+const hostOf = (name: string): string => `10.0.${name.startsWith("s") ? 0 : 1}.${name.slice(1)}`;
+
+/** Starts the servers `s1`, … and the clients `c1`, …, which use the certificate `client`. */
+async function startDatacenter({ servers = 1, clients = 1, hcl = "", serverHcl = "" } = {}) {
+  const world = simPlatform({ seed: "faults" });
+  const { clock } = world;
+  clock.jumpWall(400 * 86_400_000);
+  const namesOf = (prefix: string, length: number) =>
+    Array.from({ length }, (_, i) => `${prefix}${i + 1}`);
+  const [serverNames, clientNames] = [namesOf("s", servers), namesOf("c", clients)];
+  const machines = new Map(
+    [...serverNames, ...clientNames].map((name) => {
+      const own = simPlatform({ seed: name, hostname: name, beside: world });
+      return [name, { ...own, network: world.network.at(hostOf(name)) }];
+    }),
+  );
+  const agents = new Map<string, TestAgent>();
+  const install = async (name: string, certificate: string): Promise<void> => {
+    const files = {
+      "ca.pem": "ca.pem",
+      "own.pem": `${certificate}.pem`,
+      "own.key": `${certificate}.key`,
+    };
+    for (const [to, from] of Object.entries(files))
+      await writeFile(machines.get(name)!, `/tls/${to}`, pem(from));
+  };
+  const start = async (name: string): Promise<void> => {
+    const isServer = serverNames.includes(name);
+    const argv = [
+      ...(isServer ? ["-server", `-bootstrap-expect=${servers}`] : []),
+      ...serverNames.map((server) => `-retry-join=${hostOf(server)}`),
+      "-data-dir=/data",
+      "-retry-interval=1s",
+      `-bind=${hostOf(name)}`,
+      `-client=${hostOf(name)}`,
+    ];
+    const text = `${hcl}\n${isServer ? serverHcl : ""}`;
+    agents.set(
+      name,
+      await clock.until(startTestAgent(text, { platform: machines.get(name)!, argv })),
+    );
+  };
+  const stop = async (name: string): Promise<void> => {
+    await clock.until(Promise.resolve(agents.get(name)?.[Symbol.asyncDispose]()));
+    agents.delete(name);
+  };
+  const send = async <T>(at: string, request: string, body?: object, token = ROOT): Promise<T> => {
+    const [method = "", path = ""] = request.split(" ");
+    const headers = { "X-Consul-Token": token };
+    const sent = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
+    const response = await clock.until(agents.get(at)!.send(sent, hostOf(at)));
+    expect(response.status, response.body).toBe(200);
+    return JSON.parse(response.body || "null") as T;
+  };
+  for (const name of machines.keys()) {
+    await install(name, serverNames.includes(name) ? "server" : "client");
+    await start(name);
+  }
+  await clock.run(20_000);
+  return {
+    clock,
+    links: world.network.links,
+    clientNames,
+    install,
+    start,
+    stop,
+    send,
+    /** Returns `NAME VALUE` for each member with the tag. */
+    tagged: async (tag = "sync_error", { at = "s1", token = ROOT } = {}) =>
+      (await send<Member[]>(at, "GET /v1/agent/members", undefined, token))
+        .flatMap(({ Name, Tags }) => (tag in Tags ? [`${Name} ${Tags[tag]}`] : []))
+        .toSorted(),
+    /** Returns the changes of tags that an agent has received. */
+    updates: (at: string) =>
+      agents.get(at)!.lines.filter((line) => line.includes("EventMemberUpdate")),
+    /** Returns the gauges of faults that are not 0. */
+    gauges: async (at: string) => {
+      type Gauges = { Name: string; Value: number; Labels: object }[];
+      const { Gauges } = await send<{ Gauges: Gauges }>(at, "GET /v1/agent/metrics");
+      return Gauges.filter(({ Name, Value }) => /members\.(uns|ind)/.test(Name) && Value > 0).map(
+        ({ Name, Value, Labels }) =>
+          [Name.split(".").at(-1), Object.values(Labels), Value].join(" "),
+      );
+    },
+    createToken: async (Rules: string) => {
+      const { ID } = await send<{ ID: string }>("s1", "PUT /v1/acl/policy", {
+        Name: `policy-${Math.round(clock.now())}-${Rules.length}`,
+        Rules,
+      });
+      type Token = Record<"SecretID" | "AccessorID", string>;
+      return send<Token>("s1", "PUT /v1/acl/token", { Policies: [{ ID }] });
+    },
+    async [Symbol.asyncDispose]() {
+      for (const name of agents.keys()) await stop(name);
+    },
+  };
+}
+
+describe("an agent that cannot update the catalog", { tags: "slow" }, () => {
+  test("says so after a restart with an expired certificate, until the renewal; the catalog stays as it is", async () => {
+    await using dc = await startDatacenter({ hcl: `${TLS}\n${ACL}` });
+    await dc.send("c1", "PUT /v1/agent/service/register", WEB);
+    const health = () => dc.send<unknown[]>("s1", "GET /v1/health/service/web?passing");
+    const before = await health();
+    expect(before).toHaveLength(1);
+    await dc.stop("c1");
+    await dc.install("c1", "expired");
+    await dc.start("c1");
+    await dc.clock.run(70_000);
+    expect(await dc.tagged()).toEqual(["c1 certificate-expired"]);
+    expect(await health()).toEqual(before);
+    expect(await dc.gauges("s1")).toEqual(["unsynced certificate-expired 1"]);
+
+    const explain = (query: string, token = ROOT) =>
+      dc.send<object>("s1", `GET /v1/health/service/${query}`, undefined, token);
+    const Unsynced = [{ Node: "c1", Reason: "certificate-expired" }];
+    for (const query of ["explain", "explain=dns", "explain&tag=other"])
+      expect(await explain(`web?${query}`)).toMatchObject({ Unsynced });
+    expect(await explain("consul?explain")).not.toHaveProperty("Unsynced");
+    for (const rules of ['service "web" { policy = "read" }', 'node "c1" { policy = "read" }']) {
+      const { SecretID } = await dc.createToken(rules);
+      for (const query of ["explain", "explain&tag=other"])
+        expect(await explain(`web?${query}`, SecretID)).toEqual({ Instances: [], Excluded: [] });
+    }
+
+    await dc.install("c1", "client");
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged()).toEqual([]);
+    expect(await explain("web?explain")).not.toHaveProperty("Unsynced");
+  });
+
+  test("says so if the servers refuse its certificate", async () => {
+    await using dc = await startDatacenter({ hcl: TLS });
+    await dc.stop("c1");
+    await dc.install("c1", "other");
+    await dc.start("c1");
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged()).toEqual(["c1 tls-failed"]);
+  });
+
+  test("says so if it reaches no server, although it has nothing to write", async () => {
+    await using dc = await startDatacenter();
+    const cut = dc.links.partition([hostOf("c1")], [hostOf("s1")], 8300);
+    await dc.clock.run(4 * MINUTE_MS);
+    expect(await dc.tagged()).toEqual(["c1 no-server"]);
+    expect(await dc.gauges("c1")).toEqual(["unsynced no-server 1"]);
+    expect(dc.updates("s1")).toHaveLength(1);
+    cut[Symbol.dispose]();
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged()).toEqual([]);
+  });
+
+  test("says so if it is a server that reaches no leader", async () => {
+    await using dc = await startDatacenter({ servers: 3, clients: 0 });
+    await dc.send("s3", "PUT /v1/agent/service/register", WEB);
+    using _cut = dc.links.partition([hostOf("s3")], [hostOf("s1"), hostOf("s2")], 8300);
+    await dc.clock.run(15_000);
+    await dc.send("s3", "PUT /v1/agent/check/fail/service:web");
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged()).toEqual(["s3 no-leader"]);
+  });
+
+  test.each([
+    ["a check", "PUT /v1/agent/check/warn/service:web"],
+    ["a service", "PUT /v1/agent/service/register"],
+  ])("says so if the token of %s is denied, until it has another one", async (_, change) => {
+    await using dc = await startDatacenter({ hcl: ACL });
+    const { SecretID, AccessorID } = await dc.createToken('service "web" { policy = "write" }');
+    await dc.send("c1", "PUT /v1/agent/service/register", WEB, SecretID);
+    await dc.send("s1", `DELETE /v1/acl/token/${AccessorID}`);
+    // The agent still has the token in its cache.
+    await dc.send("c1", change, { Name: "web", Port: 81 }, SecretID);
+    await dc.clock.run(4 * MINUTE_MS);
+    expect(await dc.tagged()).toEqual(["c1 token-denied"]);
+    expect(dc.updates("s1")).toHaveLength(1);
+    await dc.send("c1", "PUT /v1/agent/service/register", WEB);
+    await dc.clock.run(15_000);
+    expect(await dc.tagged()).toEqual([]);
+  });
+
+  test("says so if it may not deregister a service", async () => {
+    await using dc = await startDatacenter({ hcl: ACL });
+    const agent = await dc.createToken(
+      'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }',
+    );
+    await dc.send("c1", "PUT /v1/agent/token/agent", { Token: agent.SecretID });
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged()).toEqual([]);
+    const { SecretID, AccessorID } = await dc.createToken('service "web" { policy = "write" }');
+    await dc.send("c1", "PUT /v1/agent/service/register", WEB, SecretID);
+    await dc.send("s1", `DELETE /v1/acl/token/${AccessorID}`);
+    await dc.send("c1", "PUT /v1/agent/service/deregister/web", undefined, SecretID);
+    await dc.clock.run(4 * MINUTE_MS);
+    expect(await dc.tagged()).toEqual(["c1 token-denied"]);
+    expect(dc.updates("s1")).toHaveLength(1);
+  });
+
+  test("says so if its own token is unknown, although it has nothing to write", async () => {
+    await using dc = await startDatacenter({ hcl: ACL });
+    await dc.send("c1", "PUT /v1/agent/token/agent", { Token: ROOT.replaceAll("1", "2") });
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged()).toEqual(["c1 token-denied"]);
+    await dc.send("c1", "PUT /v1/agent/token/agent", { Token: ROOT });
+    await dc.clock.run(15_000);
+    expect(await dc.tagged()).toEqual([]);
+  });
+
+  test.each([
+    ["storage-full", "limits { storage_max_bytes = 1 }"],
+    ["rate-limited", 'limits { request_limits { mode = "enforcing", write_rate = 0.001 } }'],
+  ])("reports %s with %s", async (reason, serverHcl) => {
+    await using dc = await startDatacenter({ serverHcl });
+    for (const Name of ["a", "b", "c"])
+      await dc.send("c1", "PUT /v1/agent/service/register", { Name });
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged()).toContain(`c1 ${reason}`);
+  });
+
+  test("reports any other error without its text", async () => {
+    await using dc = await startDatacenter();
+    await dc.stop("c1");
+    // Another node has the name now, and is healthy.
+    await dc.send("s1", "PUT /v1/catalog/deregister", { Node: "c1" });
+    const Check = { CheckID: "serfHealth", Name: "serfHealth", Status: "passing" };
+    await dc.send("s1", "PUT /v1/catalog/register", {
+      Node: "c1",
+      ID: ROOT,
+      Address: "10.9.9.9",
+      Check,
+    });
+    await dc.start("c1");
+    await dc.clock.run(50_000);
+    expect(await dc.tagged()).toEqual(["c1 other"]);
+  });
+});
+
+describe("gossip stays quiet", { tags: "slow" }, () => {
+  const registerEverywhere = async (dc: Awaited<ReturnType<typeof startDatacenter>>) => {
+    for (const name of dc.clientNames) await dc.send(name, "PUT /v1/agent/service/register", WEB);
+  };
+
+  test.each([
+    ["an election", 3, ["leader"]],
+    ["a loss of quorum", 2, ["s1"]],
+    ["a loss of all servers", 1, ["s1"]],
+  ])("during and after %s", async (_, servers, lost) => {
+    await using dc = await startDatacenter({ servers, clients: 2 });
+    const leader = `s${(await dc.send<string>("c1", "GET /v1/status/leader")).split(/[.:]/)[3]}`;
+    const names = lost.map((name) => (name === "leader" ? leader : name));
+    for (const name of names) await dc.stop(name);
+    await registerEverywhere(dc);
+    await dc.clock.run(80_000);
+    for (const name of names) await dc.start(name);
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.send("c1", "GET /v1/health/service/web")).toHaveLength(2);
+    expect(dc.updates("c1")).toEqual([]);
+  });
+
+  test("with one announcement of each agent if all lose port 8300", async () => {
+    await using dc = await startDatacenter({ clients: 3 });
+    const cut = dc.links.partition(dc.clientNames.map(hostOf), [hostOf("s1")], 8300);
+    await registerEverywhere(dc);
+    await dc.clock.run(2 * MINUTE_MS);
+    expect(await dc.tagged()).toHaveLength(3);
+    expect(dc.updates("s1")).toHaveLength(3);
+    cut[Symbol.dispose]();
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged()).toEqual([]);
+    expect(dc.updates("s1")).toHaveLength(6);
+  });
+});
+
+describe("in a pool of 1,000 members", () => {
+  /** Runs only the timers of the agents. Returns the times of their announcements, in seconds. */
+  function announcementsOf(agentCount: number, failsAt: (second: number) => boolean) {
+    const platform = simPlatform({ seed: 1 });
+    const startMs = platform.clock.now();
+    const second = (): number => (platform.clock.now() - startMs) / 1000;
+    const times: number[] = [];
+    const server = { status: "alive", tags: SERVER_TAGS };
+    const error = new RollcallError("request/rate-limited");
+    for (let i = 0; i < agentCount; i += 1) {
+      const lan = {
+        state: "alive",
+        local: { tags: {} },
+        indirectMembers: [],
+        members: () => [server],
+        stats: () => ({ members: 1000 }),
+        setTags: async (tags: Tags) => void (times.push(second()), (lan.local = { tags })),
+      };
+      const core = { platform, scope: new DisposableScope(), pools: { lan } };
+      announceFaults(core as never, {
+        get failure() {
+          return failsAt(second()) ? error : undefined;
+        },
+      });
+    }
+    platform.clock.advance(10 * MINUTE_MS);
+    return times;
+  }
+
+  test("about five agents a second announce and withdraw a fault of all", { tags: "slow" }, () => {
+    const times = announcementsOf(1000, (second) => second < 300);
+    expect(times).toHaveLength(2000);
+    const perWindow = new Map<number, number>();
+    for (const window of times.map((time) => Math.floor(time / 20)))
+      perWindow.set(window, (perWindow.get(window) ?? 0) + 1);
+    expect(Math.max(...perWindow.values()) / 20).toBeLessThan(7);
+  });
+
+  test("no agent announces a fault that ends every 30 seconds", () => {
+    expect(announcementsOf(100, (second) => second % 30 !== 0)).toEqual([]);
+  });
+});
+
+test(
+  "each agent names a pair with one-way loss, to callers that may read its nodes",
+  { tags: "slow" },
+  async () => {
+    await using dc = await startDatacenter({ clients: 2, hcl: ACL });
+    const cut = dc.links.cut([hostOf("c1")], [hostOf("c2")]);
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged("indirect")).toEqual(["c1 c2", "c2 c1"]);
+    expect(await dc.gauges("s1")).toEqual(["indirect lan 2"]);
+    const { SecretID: token } = await dc.createToken('node "c1" { policy = "read" }');
+    expect(await dc.tagged("indirect", { token })).toEqual(["c1 +1"]);
+    const filter = encodeURIComponent('Tags.indirect == "c2"');
+    expect(await dc.send("s1", `GET /v1/agent/members?filter=${filter}`, undefined, token)).toEqual(
+      [],
+    );
+    cut[Symbol.dispose]();
+    await dc.clock.run(MINUTE_MS);
+    expect(await dc.tagged("indirect")).toEqual([]);
+  },
+);
+
+test("both tags fit beside those of a server with a datacenter name of 64 characters", async () => {
+  const hcl = `datacenter = "${"d".repeat(64)}", read_replica = true, ports { grpc = 8502, grpc_tls = 8503 } ${TLS}`;
+  const platform = simPlatform({ seed: 1 });
+  for (const [to, from] of [
+    ["ca.pem", "ca.pem"],
+    ["own.pem", "server.pem"],
+    ["own.key", "server.key"],
+  ] as const)
+    await writeFile(platform, `/tls/${to}`, pem(from));
+  const argv = ["-server", "-data-dir=/data", "-bind=127.0.0.1"];
+  await using agent = await startTestAgent(hcl, { platform, argv });
+  const [{ Tags }] = (await agent.get("/v1/agent/members")) as [Member];
+  const indirect = formatIndirectTag(["a".repeat(100)], 15);
+  const tags = { ...Tags, sync_error: "certificate-expired", indirect };
+  expect(encodeTags(tags).length).toBeLessThanOrEqual(512);
+});

@@ -1,0 +1,108 @@
+/**
+ * Announces the faults of this agent in its gossip tags (model/member-faults.ts). Gossip needs neither a server, nor a
+ * certificate, nor a token, so it works when the updates of the catalog do not.
+ *
+ * Each change of a tag reaches every member. So a change must last before it is announced, and its time is random.
+ */
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import type { Serf } from "../../gossip/serf/index.ts";
+import {
+  formatIndirectTag,
+  INDIRECT_TAG,
+  SYNC_ERROR_TAG,
+  type SyncError,
+} from "../../model/index.ts";
+import { every } from "../../platform/index.ts";
+import { isNoLeader, isOutage, outcomeOf, serverFaultOf } from "../../rpc/index.ts";
+import { serverOf } from "../../rpc/wire/index.ts";
+import type { Core } from "../core.ts";
+import type { AntiEntropy } from "../local/anti-entropy.ts";
+
+const POLL_MS = 5000;
+/** If all agents have a fault at once, the pool gets five announcements a second. Gossip carries that with thousands of members. */
+const SPREAD_MS_PER_MEMBER = 200;
+/** Time for which a closed connection explains the failures of calls. */
+const TLS_REFUSAL_MS = 120_000;
+
+interface FaultTag {
+  readonly name: string;
+  /** Returns the current value: "" without a fault; undefined to keep the announced one. */
+  readonly read: () => string | undefined;
+  /** Time for which a fault must last before it is announced, and be over before it is withdrawn. */
+  readonly delayMs: Readonly<Record<"announce" | "withdraw", number>>;
+}
+
+export function announceFaults(core: Core, antiEntropy: Pick<AntiEntropy, "failure">): void {
+  const { lan, wan } = core.pools;
+  announceTag(core, lan, {
+    name: SYNC_ERROR_TAG,
+    read: () => {
+      if (antiEntropy.failure === undefined) return "";
+      const reason = syncErrorOf(core, antiEntropy.failure);
+      return isOutageOfAll(lan, reason) ? undefined : reason;
+    },
+    // Longer than an election, and than the retry after it.
+    delayMs: { announce: 30_000, withdraw: 0 },
+  });
+  for (const pool of wan === undefined ? [lan] : [lan, wan]) {
+    announceTag(core, pool, {
+      name: INDIRECT_TAG,
+      read: () => formatIndirectTag(pool.indirectMembers),
+      // A single ack ends the fault, also on a link that loses most packets.
+      delayMs: { announce: 0, withdraw: 30_000 },
+    });
+  }
+}
+
+function announceTag({ scope, platform, logger }: Core, pool: Serf, tag: FaultTag): void {
+  const { clock } = platform;
+  const random = platform.random.fork(tag.name);
+  let waiting: { readonly sinceMs: number; readonly spreadMs: number } | undefined;
+  const update = (): void => {
+    if (pool.state !== "alive") return;
+    const { [tag.name]: announced = "", ...others } = pool.local.tags;
+    const value = tag.read() ?? announced;
+    if (value === announced) return void (waiting = undefined);
+    waiting ??= {
+      sinceMs: clock.now(),
+      spreadMs: random.float() * pool.stats().members * SPREAD_MS_PER_MEMBER,
+    };
+    const delayMs = tag.delayMs[value === "" ? "withdraw" : "announce"];
+    if (clock.now() < waiting.sinceMs + delayMs + waiting.spreadMs) return;
+    waiting = undefined;
+    // The tags have changed also if the broadcast times out.
+    pool.setTags(value === "" ? others : { ...others, [tag.name]: value }).catch((error) => {
+      logger.warn("Failed to announce a gossip tag", { tag: tag.name, error: messageOf(error) });
+    });
+  };
+  scope.use(every(clock, POLL_MS, update));
+}
+
+/** Whether gossip already shows every member that no agent can write: all servers have failed, or their majority. */
+function isOutageOfAll(lan: Serf, reason: SyncError): boolean {
+  const servers = lan.members().filter(({ tags }) => serverOf(tags) !== undefined);
+  const count = (status: string): number => servers.filter((one) => one.status === status).length;
+  return count("alive") <= (reason === "no-leader" ? count("failed") : 0);
+}
+
+const REASONS: Partial<Record<RollcallError["code"], SyncError>> = {
+  "request/forbidden": "token-denied",
+  "storage/full": "storage-full",
+  "request/rate-limited": "rate-limited",
+  "request/overloaded": "rate-limited",
+};
+
+/** Never returns a part of the error's text, which can name tokens and records. */
+function syncErrorOf({ tls, platform: { clock } }: Core, error: unknown): SyncError {
+  const reason = error instanceof RollcallError ? REASONS[error.code] : undefined;
+  if (reason !== undefined) return reason;
+  if (!isOutage(error) && serverFaultOf(error, "own") === undefined) return "other";
+  const { hasCertificate, certificates } = tls.current.rpc;
+  const expiresAtWallMs = (hasCertificate && certificates[0]?.expiresAtWallMs) || Infinity;
+  if (expiresAtWallMs <= clock.wallMs()) return "certificate-expired";
+  // A server has replied.
+  if (isNoLeader(error) || (!isOutage(error) && outcomeOf(error) === undefined)) return "no-leader";
+  // With TLS 1.3, a server refuses a certificate after the handshake, by closing the connection.
+  const isRefused = clock.now() - tls.refusedAtMs < TLS_REFUSAL_MS;
+  return isRefused || /\b(tls|x509): /.test(messageOf(error)) ? "tls-failed" : "no-server";
+}

@@ -1,0 +1,39 @@
+/** The gossip tags with which an agent reports faults that the catalog cannot show. Consul ignores them. */
+
+/** Set while the agent cannot update the catalog, so that its checks there may be outdated. The value is a `SyncError`. */
+export const SYNC_ERROR_TAG = "sync_error";
+export const SYNC_ERRORS = [
+  "certificate-expired",
+  "tls-failed",
+  "no-server",
+  "no-leader",
+  "token-denied",
+  "storage-full",
+  "rate-limited",
+  "other",
+] as const;
+export type SyncError = (typeof SYNC_ERRORS)[number];
+
+/** Lists the live members that do not answer the agent's pings: `app-1,app-2`. A last item such as `+3` counts further ones. */
+export const INDIRECT_TAG = "indirect";
+/** All tags of a member share 512 bytes. */
+const INDIRECT_TAG_MAX_CHARS = 100;
+
+/** Returns the value of `INDIRECT_TAG`. Names that do not fit, or that have unusual characters, are only counted. */
+export function formatIndirectTag(names: readonly string[], unnamedCount = 0): string {
+  const listed: string[] = [];
+  for (const name of names.toSorted()) {
+    const fits = [...listed, name].join().length <= INDIRECT_TAG_MAX_CHARS;
+    if (fits && /^[\w.-]+$/.test(name)) listed.push(name);
+  }
+  const restCount = names.length - listed.length + unnamedCount;
+  return [...listed, ...(restCount > 0 ? [`+${restCount}`] : [])].join();
+}
+
+/** Returns a value of `INDIRECT_TAG` in which the hidden members are only counted. */
+export function filterIndirectTag(value: string, isVisible: (name: string) => boolean): string {
+  const [, list = "", rest = 0] = /^(.*?)(?:,?\+(\d{1,9}))?$/s.exec(value) ?? [];
+  const names = list.split(",").filter((name) => name !== "");
+  const visible = names.filter(isVisible);
+  return formatIndirectTag(visible, Number(rest) + names.length - visible.length);
+}

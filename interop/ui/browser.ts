@@ -26,7 +26,7 @@ export const openBrowser = (): Promise<Browser> =>
 
 export interface CheckedPage extends AsyncDisposable {
   readonly page: Page;
-  /** Messages of the console, and requests to other origins. */
+  /** Messages of the console, invalid reads, and requests to other origins. */
   readonly faults: string[];
 }
 
@@ -45,6 +45,11 @@ export async function openPage(
     if (!isExpected(message.text())) faults.push(`console: ${message.text()}`);
   });
   page.on("pageerror", (error) => faults.push(`error: ${error.message}`));
+  page.on("response", (response) => {
+    // The UI composes its reads itself, so none may be invalid.
+    const isInvalid = response.status() === 400 && response.request().method() === "GET";
+    if (isInvalid) faults.push(`invalid request: ${response.url()}`);
+  });
   page.on("request", (request) => {
     const url = request.url();
     if (!url.startsWith(`${origin}/`) && !url.startsWith("data:")) faults.push(`request: ${url}`);

@@ -42,6 +42,19 @@ test("says what happened in words, latest first", () => {
   ]);
 });
 
+test("names the node of an instance's check, and begins with the result", () => {
+  const Output = "HTTP GET http://a/: 503 Service Unavailable Output: full";
+  const failed = change(1, { ...web, ...critical, Name: "Service 'web' check", Output });
+  expect(changeLines([failed], "dc1")).toMatchObject([
+    {
+      subject: "web-1",
+      node: "n1",
+      text: "check: passing → critical",
+      detail: "503 Service Unavailable: full (GET http://a/)",
+    },
+  ]);
+});
+
 test("folds equal changes of ten seconds, and all writes of the same key", () => {
   const key = { Kind: "key", Name: "leader" };
   expect(

@@ -2,7 +2,7 @@
 import type { CatalogSummary, FailingCheck, StateChange } from "@rollcall/client";
 import { parseTimeMs } from "./browser.ts";
 import type { Page } from "./routes.ts";
-import { isMaintenanceCheck, isUnreachable, type Status } from "./status.ts";
+import { isMaintenanceCheck, isUnreachable, outputLine, type Status } from "./status.ts";
 
 /** The changes that the agent recorded, or that this tab has observed. */
 export interface RecordedChanges {
@@ -21,6 +21,8 @@ export interface ChangeLine {
   /** undefined for changes that are neither good nor bad. */
   readonly status: Status | undefined;
   readonly subject: string;
+  /** The node of a subject that is the instance of a check. */
+  readonly node?: string;
   readonly text: string;
   readonly detail: string;
   readonly page: Page | undefined;
@@ -131,11 +133,12 @@ const nodePage = (dc: string, node: string): Page => ({ name: "node", dc, node }
 function describeCheck(change: StateChange, dc: string): Description {
   const { Node = "", Service = "", ServiceID = "", CheckID = "", Action, Name } = change;
   const { Before = "", Status = "", Output = "" } = change;
-  const [detail = ""] = Output.split("\n");
+  const detail = outputLine(Output);
   const isEnd = Action === "deleted";
   const common = {
     group: "health",
     subject: ServiceID || Node,
+    ...(ServiceID !== "" && { node: Node }),
     page:
       ServiceID === ""
         ? nodePage(dc, Node)
@@ -156,10 +159,11 @@ function describeCheck(change: StateChange, dc: string): Description {
     const text = isDown ? "node became unreachable" : "node is reachable again";
     return { ...common, status: isDown ? "critical" : "passing", text, detail: "" };
   }
+  const name = Name === `Service '${Service}' check` ? "check" : Name;
   if (isEnd)
-    return { ...common, status: undefined, text: `${Name}: removed while ${Before}`, detail: "" };
+    return { ...common, status: undefined, text: `${name}: removed while ${Before}`, detail: "" };
   const status = Status === "critical" || Status === "warning" ? Status : "passing";
-  const text = Before === "" ? `${Name}: ${Status}` : `${Name}: ${Before} → ${Status}`;
+  const text = Before === "" ? `${name}: ${Status}` : `${name}: ${Before} → ${Status}`;
   return { ...common, status, text, detail };
 }
 

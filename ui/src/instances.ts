@@ -1,5 +1,6 @@
 /** The instances of a service: their addresses and status, and what the failing ones have in common. */
 import type { CheckServiceNode } from "@rollcall/client";
+import { NO_FAULTS } from "./member-faults.ts";
 import { compareStatus, isUnreachable, statusOfChecks, type Status } from "./status.ts";
 
 export interface Instance {
@@ -72,7 +73,11 @@ function hostPort(host: string, port: number): string {
 const isFailing = ({ status }: Instance): boolean => status === "critical" || status === "warning";
 
 /** Returns the heading of a service. */
-export function serviceTitle(service: string, instances: readonly Instance[]): string {
+export function serviceTitle(
+  service: string,
+  instances: readonly Instance[],
+  { unsynced } = NO_FAULTS,
+): string {
   const total = instances.length;
   if (total === 0) return `${service} has no instances`;
   const with_ = (status: Status): number => instances.filter((one) => one.status === status).length;
@@ -86,6 +91,11 @@ export function serviceTitle(service: string, instances: readonly Instance[]): s
     if (total === 1) return `${service}: the only instance is ${words}`;
     if (count === total) return `${service}: all ${total} instances are ${words}`;
     return `${service}: ${count} of ${total} instances ${count === 1 ? "is" : "are"} ${words}`;
+  }
+  const unknownCount = instances.filter(({ node }) => unsynced.has(node)).length;
+  if (unknownCount > 0) {
+    const subject = total === 1 ? "the only instance" : `${unknownCount} of ${total} instances`;
+    return `${service}: the health of ${subject} is unknown`;
   }
   if (total === 1) return `${service}: the only instance is healthy`;
   return `${service}: all ${total} instances are healthy`;

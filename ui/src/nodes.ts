@@ -1,12 +1,13 @@
 /** The nodes of the datacenter, from the summary of the catalog. */
 import type { CatalogSummary } from "@rollcall/client";
+import { faultReason, NO_FAULTS } from "./member-faults.ts";
 import { sinceMsOf } from "./services-overview.ts";
 import { compareStatus, reasonOf, type Status } from "./status.ts";
 
 export interface NodeHealth {
   readonly name: string;
   readonly address: string;
-  /** Of the checks of the node itself. */
+  /** Of the checks of the node itself. A fault that its agent reports is a warning. */
   readonly status: Status;
   readonly instances: number;
   readonly isServer: boolean;
@@ -23,7 +24,10 @@ const NODE_STATUSES: Readonly<Record<string, Status>> = {
   maintenance: "maintenance",
 };
 
-export function nodeHealths({ Nodes, FailingChecks }: CatalogSummary): readonly NodeHealth[] {
+export function nodeHealths(
+  { Nodes, FailingChecks }: CatalogSummary,
+  faults = NO_FAULTS,
+): readonly NodeHealth[] {
   const ofNodes = (FailingChecks ?? []).filter(({ ServiceID }) => ServiceID === undefined);
   // The first check of a node is its worst one.
   const checks = new Map(ofNodes.toReversed().map((check) => [check.Node, check]));
@@ -31,13 +35,15 @@ export function nodeHealths({ Nodes, FailingChecks }: CatalogSummary): readonly 
     .map(({ Node: name, Address: address, Status, Instances = 0, IsServer = false }) => {
       const check = checks.get(name);
       const isUnreachable = Status === "unreachable";
+      const fault = faultReason(faults, name);
+      const reasons = [fault, check === undefined ? "" : reasonOf(check)].filter(Boolean);
       return {
         name,
         address,
-        status: NODE_STATUSES[Status] ?? "passing",
+        status: NODE_STATUSES[Status] ?? (fault === "" ? "passing" : "warning"),
         instances: Instances,
         isServer: IsServer,
-        reason: isUnreachable ? "unreachable" : check === undefined ? "" : reasonOf(check),
+        reason: isUnreachable ? "unreachable" : reasons.join("; "),
         sinceMs: sinceMsOf(check),
       };
     })

@@ -10,7 +10,8 @@ import { useLive, type Live } from "./live-query.ts";
 const OBSERVED_MAX = 1000;
 /** As many as a server keeps. */
 const RECORDED_MAX = 10_000;
-const NONE_AFTER = Number.MAX_SAFE_INTEGER;
+/** The greatest index that the agent accepts. */
+const NONE_AFTER = 10 ** 15 - 1;
 
 const observed = signal<RecordedChanges>({ server: "", sinceMs: 0, changes: [] });
 

@@ -4,6 +4,7 @@
  */
 import type { CatalogSummary, FailingCheck, NodeState, ServiceState } from "@rollcall/client";
 import { parseTimeMs } from "./browser.ts";
+import { NO_FAULTS, type MemberFaults } from "./member-faults.ts";
 import {
   compareStatus,
   isMaintenanceCheck,
@@ -42,7 +43,7 @@ export interface NodeProblem {
 }
 
 export interface Overview {
-  /** Failing nodes that have services. */
+  /** Failing nodes that have services, and nodes that cannot update the catalog. */
   readonly nodes: readonly NodeProblem[];
   /** Each service, by name. */
   readonly all: ReadonlyMap<string, ServiceHealth>;
@@ -56,13 +57,23 @@ export interface Overview {
   readonly total: number;
 }
 
-export function overviewOf({ Services, Nodes, FailingChecks }: CatalogSummary): Overview {
+export function overviewOf(
+  { Services, Nodes, FailingChecks }: CatalogSummary,
+  faults = NO_FAULTS,
+): Overview {
   const causes = causesOf(Nodes ?? [], FailingChecks ?? []);
   const proxies = proxiesByService(Services ?? []);
   const merged = new Set([...proxies.values()].flat());
   const services = (Services ?? []).filter((service) => !merged.has(service));
   const partsOf = (service: ServiceState) => [service, ...(proxies.get(service.Name) ?? [])];
-  const healths = services.map((service) => healthOf(service, partsOf(service), causes));
+  const doubts = doubtsOf(faults);
+  const healths = services.map((service) => {
+    const health = healthOf(service, partsOf(service), causes);
+    const reason = doubts.get(service.Name);
+    return reason === undefined || isProblem(health.status)
+      ? health
+      : { ...health, status: "warning" as const, reason };
+  });
   const all = new Map(healths.map((health) => [health.name, health]));
   const withOwnProblem = new Set(
     services.filter((service) => partsOf(service).some(hasOwnProblem)).map(({ Name }) => Name),
@@ -75,8 +86,12 @@ export function overviewOf({ Services, Nodes, FailingChecks }: CatalogSummary): 
   return {
     nodes: (Nodes ?? [])
       .flatMap((node) => {
-        const names = (node.Services ?? []).flatMap((name) => targets.get(name) ?? name);
-        return problemOf(node, checks.get(node.Node), [...new Set(names)], all);
+        const own = faults.services.get(node.Node) ?? node.Services ?? [];
+        const names = [...new Set(own.flatMap((name) => targets.get(name) ?? name))];
+        return [
+          ...problemOf(node, checks.get(node.Node), names, all),
+          ...unsyncedProblemOf(node, faults, names),
+        ];
       })
       .toSorted(
         (a, b) => compareStatus(a.status, b.status) || b.services.length - a.services.length,
@@ -116,6 +131,28 @@ function problemOf(
   });
   const title = `Node ${node} ${words}`;
   return [{ node, status, title, reason, services, down, sinceMs: sinceMsOf(check) }];
+}
+
+/** Returns, for each service on a node that cannot update the catalog, why its status may be outdated. */
+function doubtsOf({ unsynced, services }: MemberFaults): ReadonlyMap<string, string> {
+  return new Map(
+    [...unsynced].flatMap(([node, reason]) =>
+      (services.get(node) ?? []).map(
+        (name) => [name, `Node ${node} cannot update the catalog: ${reason}`] as const,
+      ),
+    ),
+  );
+}
+
+function unsyncedProblemOf(
+  { Node: node }: NodeState,
+  { unsynced }: MemberFaults,
+  services: readonly string[],
+): readonly NodeProblem[] {
+  const reason = unsynced.get(node)?.replace(/^./, (first) => first.toUpperCase());
+  if (reason === undefined) return [];
+  const title = `Node ${node} cannot update the catalog`;
+  return [{ node, status: "warning", title, reason, services, down: [], sinceMs: 0 }];
 }
 
 const NAMES_MAX = 3;
@@ -236,11 +273,12 @@ const count = (n: number, one: string, many = `${one}s`): string =>
   `${n.toLocaleString("en")} ${n === 1 ? one : many}`;
 
 /** The heading of the page: the answer to "What is broken?". */
-export function overviewTitle({ affectedCount, maintenance, total }: Overview): string {
+export function overviewTitle({ affectedCount, maintenance, nodes, total }: Overview): string {
   if (total === 0) return "No services are registered";
   if (affectedCount > 0) {
     return `${count(affectedCount, "service needs", "services need")} attention`;
   }
+  if (nodes.length > 0) return `${count(nodes.length, "node needs", "nodes need")} attention`;
   if (maintenance.length > 0) return "No service needs attention";
   return total === 1 ? "The only service is healthy" : `All ${count(total, "service")} are healthy`;
 }

@@ -43,10 +43,28 @@ export function statusOfChecks(checks: readonly Check[]): Status {
 export const worstOf = (statuses: readonly Status[]): Status =>
   statuses.reduce((worst, each) => (compareStatus(each, worst) < 0 ? each : worst), "none");
 
-/** Returns the first line of a check's output: the reason in a list. */
+/** Patterns for the outputs of HTTP and TCP checks, which begin with their target, and replacements that begin with the result. */
+const OUTPUTS: readonly (readonly [RegExp, string])[] = [
+  [/^HTTP (\S+ \S+): (\d{3}.*?) {1,2}Output:\s*$/, "$2 ($1)"],
+  [/^HTTP (\S+ \S+): (\d{3}.*?) {1,2}Output: (.*)$/s, "$2: $3 ($1)"],
+  [/^(?:\w+ "\S+": )?dial \w+ (\S+): (?:connect: )?(.*)$/, "$2 ($1)"],
+  [/^\w+ "(\S+)": (.*)$/, "$2 ($1)"],
+];
+/** A list shows less. The limit also bounds the time of the patterns. */
+const OUTPUT_MAX_CHARS = 500;
+
+/** Returns the output of a check as one line. A narrow list cuts off its end, so the result is first. */
+export function outputLine(output: string): string {
+  const text = output.slice(0, OUTPUT_MAX_CHARS).trim();
+  const rule = OUTPUTS.find(([pattern]) => pattern.test(text));
+  return rule ? text.replace(...rule).replaceAll(/\s+/g, " ") : (text.split("\n")[0] ?? "");
+}
+
+/** Returns the reason in a list. The default name of a check only repeats that of its service. */
 export function reasonOf(check: FailingCheck): string {
   if (isUnreachable(check)) return `Node ${check.Node} is unreachable`;
-  const [line = ""] = (check.Output ?? "").split("\n");
+  const line = outputLine(check.Output ?? "");
   if (isMaintenanceCheck(check)) return line;
-  return line === "" ? check.Name : `${check.Name}: ${line}`;
+  if (line === "") return check.Name;
+  return check.Name === `Service '${check.ServiceName}' check` ? line : `${check.Name}: ${line}`;
 }

@@ -51,9 +51,9 @@ function ChangeList({ dc, recorded }: ChangeListProps) {
   const startMs = startOf(window);
   const { changes } = shown.current;
   const matching = useMemo(() => changeLines(changes, dc), [changes, dc]).filter(
-    ({ group, subject, text, detail }) =>
+    ({ group, subject, node = "", text, detail }) =>
       (kind === "" || kind === group) &&
-      `${subject} ${text} ${detail}`.toLowerCase().includes(filter),
+      `${subject} ${node} ${text} ${detail}`.toLowerCase().includes(filter),
   );
   const lines = matching.filter(({ atMs, index }) => atMs >= startMs || at === String(index));
   const earlierCount =
@@ -141,7 +141,7 @@ function Filters({ window, kind }: { readonly window: ChangeWindow; readonly kin
 }
 
 function Cells({ line, isMarked }: { readonly line: ChangeLine; readonly isMarked: boolean }) {
-  const { index, atMs, status, subject, text, detail, page, count } = line;
+  const { index, atMs, status, subject, node, text, detail, page, count } = line;
   const share = (): void => {
     setQueryValue("at", String(index));
     void copy(urlOf(location.href), "Link");
@@ -156,6 +156,7 @@ function Cells({ line, isMarked }: { readonly line: ChangeLine; readonly isMarke
       {status === undefined ? <span /> : <StatusIcon status={status} label="" />}
       <span role="cell" class="name">
         {page === undefined ? subject : <a href={hrefOf(page)}>{subject}</a>}
+        {node !== undefined && <small> on {node}</small>}
       </span>
       <span role="cell" class="text">
         {text}
@@ -171,8 +172,8 @@ function Cells({ line, isMarked }: { readonly line: ChangeLine; readonly isMarke
 function textOf(lines: readonly ChangeLine[], title: string): string {
   return [
     title,
-    ...lines.map(({ atMs, subject, text, detail }) =>
-      `- ${secondOfDay(atMs)} ${subject}: ${text} ${detail}`.trimEnd(),
+    ...lines.map(({ atMs, subject, node, text, detail }) =>
+      `- ${secondOfDay(atMs)} ${subject}${node === undefined ? "" : ` on ${node}`}: ${text} ${detail}`.trimEnd(),
     ),
     urlOf(location.href),
   ].join("\n");

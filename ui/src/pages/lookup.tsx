@@ -2,7 +2,7 @@
 import type { ExplainedInstances } from "@rollcall/client";
 import { useEffect, useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
-import { datacenters, loadDatacenters, overview } from "../catalog.ts";
+import { datacenters, faults, loadDatacenters, overview } from "../catalog.ts";
 import { client } from "../connection.ts";
 import { sidecarText, type Instance } from "../instances.ts";
 import { useLive, withoutIndex } from "../live-query.ts";
@@ -20,7 +20,9 @@ import {
   type LookupRequest,
   type LookupResult,
 } from "../lookup.ts";
+import { NO_FAULTS, unsyncedTexts } from "../member-faults.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
+import { Findings } from "../parts/findings.tsx";
 import { Command, Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { isAllowed } from "../permission.ts";
@@ -92,6 +94,8 @@ function Result({ request, result, page }: ResultProps) {
   const sidecars = useSidecars(request.service, request.dc) ?? [];
   const failing = sidecars.filter(({ status }) => status === "critical");
   const sidecarFinding = sidecarText(request.service, sidecars);
+  const nodes = [...returned, ...excluded.map(({ instance }) => instance)].map(({ node }) => node);
+  const unsynced = unsyncedTexts(faults.value ?? NO_FAULTS, nodes);
   const text = (): string => lookupText(request, result, urlOf(location.href));
   return (
     <>
@@ -99,8 +103,7 @@ function Result({ request, result, page }: ResultProps) {
         <h1>{lookupTitle(request.service, result)}</h1>
         <CopyButton label="Copy as text" what="Result" text={text} />
       </div>
-      {finding !== "" && <p class="finding">{finding}</p>}
-      {sidecarFinding !== "" && <p class="finding">{sidecarFinding}</p>}
+      <Findings texts={[...unsynced, finding, sidecarFinding]} />
       <Questions request={request} result={result} page={page} />
       {excluded.length > 0 && (
         <section>

@@ -2,20 +2,23 @@
 import type { NodeInfo, Session } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { faults } from "../catalog.ts";
 import { client } from "../connection.ts";
 import { polled, useLive } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
+import { indirectTexts, NO_FAULTS, unsyncedTexts, type MemberFaults } from "../member-faults.ts";
 import { Maintenance } from "../parts/agent-form.tsx";
 import { Checks } from "../parts/checks.tsx";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
 import { Dialog, DialogHeading } from "../parts/dialog.tsx";
 import { Fields } from "../parts/fields.tsx";
+import { Findings } from "../parts/findings.tsx";
 import { sayChanged } from "../parts/messages.tsx";
 import { Failure, Loading, Notice } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { distancesFrom, type Distance } from "../round-trip.ts";
 import type { Page } from "../routes.ts";
-import { isMaintenanceCheck, isUnreachable, statusOfChecks } from "../status.ts";
+import { isMaintenanceCheck, isUnreachable, statusOfChecks, worstOf } from "../status.ts";
 
 export function NodePage({ page }: { readonly page: Extract<Page, { name: "node" }> }) {
   const { dc, node } = page;
@@ -30,7 +33,7 @@ export function NodePage({ page }: { readonly page: Extract<Page, { name: "node"
       <a href={hrefOf({ name: "nodes", dc })}>Nodes</a>
     </nav>
   );
-  if (value === undefined) {
+  if (value === undefined || faults.value === undefined) {
     if (error === undefined) return <Loading title={node} />;
     const isUnknown = "status" in error && error.status === 404;
     return (
@@ -61,10 +64,11 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
   const checks = info.Checks ?? [];
   const services = info.Services ?? [];
   const isDown = checks.some(isUnreachable);
+  const reported = faults.value ?? NO_FAULTS;
   return (
     <>
       <div class="heading">
-        <h1>{titleOf(info)}</h1>
+        <h1>{titleOf(info, reported)}</h1>
         <a class="button" href={hrefOf({ name: "changes", dc }, { filter: name })}>
           Changes
         </a>
@@ -76,6 +80,7 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
           )
         )}
       </div>
+      <Findings texts={[...unsyncedTexts(reported, [name]), ...indirectTexts(reported, name)]} />
       <Section tab="health-checks" title="Checks" count={checks.length}>
         <div class="panel">
           <Checks checks={checks} isMixed />
@@ -88,7 +93,8 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
               const relevant = checks.filter(
                 ({ ServiceID }) => ServiceID === id || ServiceID === "",
               );
-              const status = statusOfChecks(relevant);
+              const last = statusOfChecks(relevant);
+              const status = reported.unsynced.has(name) ? worstOf([last, "warning"]) : last;
               return (
                 <div key={id} class="row" role="row">
                   <StatusIcon status={status} label="" />
@@ -160,9 +166,10 @@ function Section({ tab, title, count, children }: SectionProps) {
   );
 }
 
-function titleOf({ Node, Checks: all }: NodeInfo): string {
+function titleOf({ Node, Checks: all }: NodeInfo, { unsynced }: MemberFaults): string {
   const checks = all ?? [];
   if (checks.some(isUnreachable)) return `${Node} is unreachable`;
+  if (unsynced.has(Node)) return `${Node} cannot update the catalog`;
   const active = checks.filter((check) => !isMaintenanceCheck(check));
   const failing = active.filter(({ Status }) => Status !== "passing").length;
   if (failing > 0) {

@@ -1,6 +1,6 @@
 /** All nodes of the datacenter, with those that need attention first. */
 import { useMemo } from "preact/hooks";
-import { catalog } from "../catalog.ts";
+import { catalog, faults, faultsNote } from "../catalog.ts";
 import { datacenter } from "../connection.ts";
 import { hrefOf, queryValue, setQueryValue } from "../location.ts";
 import { nodeHealths, nodesTitle, type NodeHealth } from "../nodes.ts";
@@ -14,7 +14,11 @@ import { STATUS_WORDS } from "../status.ts";
 export function NodesPage() {
   const dc = datacenter.value;
   const { value, error, isPartial } = catalog.value;
-  const nodes = useMemo(() => (value === undefined ? [] : nodeHealths(value)), [value]);
+  const reported = faults.value;
+  const nodes = useMemo(
+    () => (value === undefined ? [] : nodeHealths(value, reported)),
+    [value, reported],
+  );
   const filter = queryValue("filter").trim().toLowerCase();
   const status = queryValue("status");
   const shown = nodes.filter(
@@ -23,7 +27,7 @@ export function NodesPage() {
       (status === "" || (status === "problems") === (node.status !== "passing")),
   );
   const held = useHeldOrder(shown, ({ name }) => name, `${filter} ${status}`);
-  if (value === undefined) {
+  if (value === undefined || reported === undefined) {
     if (error === undefined) return <Loading title="Nodes" />;
     return <Failure title="The nodes cannot be shown" error={error} needs="`node:read`" />;
   }
@@ -33,6 +37,7 @@ export function NodesPage() {
     <>
       <h1>{nodesTitle(nodes)}</h1>
       <PartialNote isPartial={isPartial} />
+      {faultsNote.value !== "" && <p class="detail">{faultsNote.value}</p>}
       <div class="filters">
         <input
           type="search"
@@ -97,7 +102,7 @@ function Cells({ node, dc }: { readonly node: NodeHealth; readonly dc: string })
       <span role="cell" class="number">
         {instances === 1 ? "1 instance" : `${instances} instances`}
       </span>
-      <span role="cell" class="reason">
+      <span role="cell" class="reason" title={reason}>
         {[...(isServer ? ["server"] : []), ...(reason === "" ? [] : [reason])].join(", ")}
       </span>
       <Since ms={sinceMs} />

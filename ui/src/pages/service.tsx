@@ -4,6 +4,7 @@ import type { ComponentType } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { agentSettings, dashboardUrlOf } from "../agent-settings.ts";
 import { wallMs } from "../browser.ts";
+import { faults } from "../catalog.ts";
 import { client } from "../connection.ts";
 import {
   commonTraitText,
@@ -18,9 +19,11 @@ import {
 } from "../instances.ts";
 import { useLive } from "../live-query.ts";
 import { hrefOf, urlOf } from "../location.ts";
+import { NO_FAULTS, unsyncedTexts } from "../member-faults.ts";
 import { Checks } from "../parts/checks.tsx";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { Fields } from "../parts/fields.tsx";
+import { Findings } from "../parts/findings.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
 import { InstanceActions } from "../parts/instance-actions.tsx";
 import { lazy } from "../parts/lazy.tsx";
@@ -28,7 +31,7 @@ import { Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import type { InstanceKey, Page, ServiceTab } from "../routes.ts";
 import { useSidecars } from "../sidecars.ts";
-import { isMaintenanceCheck, STATUS_WORDS } from "../status.ts";
+import { isMaintenanceCheck, STATUS_WORDS, worstOf } from "../status.ts";
 import { timeOfDay } from "../time.ts";
 import { LookupPage } from "./lookup.tsx";
 
@@ -60,7 +63,7 @@ export function ServicePage({ page }: { readonly page: Extract<Page, { name: "se
   );
   const [hadInstances, setHadInstances] = useState("");
   const proxies = useSidecars(service, dc);
-  if (value === undefined || proxies === undefined) {
+  if (value === undefined || proxies === undefined || faults.value === undefined) {
     if (error === undefined) return <Loading title={service} />;
     return (
       <Failure
@@ -106,7 +109,15 @@ function Instances({ service, dc, records, proxies, opened, tab }: InstancesProp
   const gone = useGone(instances);
   const dashboard = dashboardUrlOf(agentSettings.dashboardUrl, service, dc);
   const openedKey = opened && instanceKey(opened.node, opened.id);
-  const findings = [sidecarText(service, proxies), commonTraitText(instances)];
+  const reported = faults.value ?? NO_FAULTS;
+  const findings = [
+    ...unsyncedTexts(
+      reported,
+      rows.map(({ node }) => node),
+    ),
+    sidecarText(service, proxies),
+    commonTraitText(instances),
+  ];
   const Content = TABS.find((one) => one.tab === tab)?.Content;
   return (
     <>
@@ -114,7 +125,7 @@ function Instances({ service, dc, records, proxies, opened, tab }: InstancesProp
         <a href={hrefOf({ name: "services", dc })}>Services</a>
       </nav>
       <div class="heading">
-        <h1>{serviceTitle(service, instances)}</h1>
+        <h1>{serviceTitle(service, instances, reported)}</h1>
         <a class="button" data-key="w" href={hrefOf({ name: "lookup", dc, service })}>
           Why is one missing? <kbd>w</kbd>
         </a>
@@ -135,14 +146,7 @@ function Instances({ service, dc, records, proxies, opened, tab }: InstancesProp
           text={() => urlOf(hrefOf({ name: "service", dc, service }))}
         />
       </div>
-      {findings.map(
-        (text) =>
-          text !== "" && (
-            <p key={text} class="finding">
-              {text}
-            </p>
-          ),
-      )}
+      <Findings texts={findings} />
       <nav class="tabs" aria-label="Views of the service">
         <a
           href={hrefOf({ name: "service", dc, service })}
@@ -241,16 +245,18 @@ function InstanceRow({
   const [isOpen, setOpen] = useState(isOpened || isOpenAtFirst(instance));
   const { id, node, address, status, record, sidecars = [] } = instance;
   const maintenance = (record.Checks ?? []).find(isMaintenanceCheck);
+  const isUnknown = faults.value?.unsynced.has(node) === true;
+  const words = isUnknown ? `last known as ${STATUS_WORDS[status]}` : STATUS_WORDS[status];
   return (
     <div class={isOpen ? "instance open" : "instance"} role="rowgroup">
       <div class="row" role="row">
-        <StatusIcon status={status} label="" />
+        <StatusIcon status={isUnknown ? worstOf([status, "warning"]) : status} label="" />
         <span role="cell" class="name">
           <button
             type="button"
             class="opener"
             aria-expanded={isOpen}
-            aria-label={`${id} on ${node}, ${STATUS_WORDS[status]}`}
+            aria-label={`${id} on ${node}, ${words}`}
             onClick={() => setOpen(!isOpen)}
           >
             {id}
@@ -263,7 +269,7 @@ function InstanceRow({
           {node}
         </span>
         <span role="cell" class="reason">
-          {maintenance?.Notes ?? (record.Service.Tags ?? []).join(", ")}
+          {isUnknown ? words : (maintenance?.Notes ?? (record.Service.Tags ?? []).join(", "))}
         </span>
         <span role="cell" class="row-actions">
           <InstanceActions instance={instance} />

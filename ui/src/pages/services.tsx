@@ -1,7 +1,7 @@
 /** Home: which services need attention, and all others. */
 import { useMemo } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
-import { catalog, overview } from "../catalog.ts";
+import { catalog, faultsNote, overview } from "../catalog.ts";
 import { datacenter } from "../connection.ts";
 import { hrefOf, queryValue, setQueryValue, urlOf } from "../location.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
@@ -95,6 +95,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
       </div>
       <p class="detail">{overviewDetail(found, dc)}</p>
       <PartialNote isPartial={catalog.value.isPartial} />
+      {faultsNote.value !== "" && <p class="detail">{faultsNote.value}</p>}
       <Filters found={found} sort={sort} />
       <div {...handlers}>
         {movedCount > 0 && (
@@ -143,7 +144,7 @@ function sortedItems(found: Overview, sort: string): readonly Item[] {
   return [
     ...found.nodes.map((node) => ({
       group: "attention" as const,
-      key: `node ${node.node}`,
+      key: node.title,
       text: "",
       node,
     })),
@@ -269,7 +270,7 @@ function Cells({ item, dc }: { readonly item: Item; readonly dc: string }) {
       <span role="cell" class="number">
         {passing} of {total} passing
       </span>
-      <span role="cell" class="reason">
+      <span role="cell" class="reason" title={reason}>
         {reason || tags.map((tag) => <Tag key={tag} tag={tag} />)}
       </span>
       <Since ms={sinceMs} />

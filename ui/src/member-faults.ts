@@ -1,0 +1,78 @@
+/** The faults that agents report in their gossip tags, because the catalog cannot show them (src/model/member-faults.ts). */
+import type { Member } from "@rollcall/client";
+
+/** Selects the live members that report a fault. */
+export const FAULTS_FILTER = 'Status == 1 and ("sync_error" in Tags or "indirect" in Tags)';
+
+export interface MemberFaults {
+  /** Why each of these nodes cannot update the catalog. */
+  readonly unsynced: ReadonlyMap<string, string>;
+  /** The members that do not answer each of these nodes directly, as a text. */
+  readonly indirect: ReadonlyMap<string, string>;
+  /** The names of the services on each unsynced node. */
+  readonly services: ReadonlyMap<string, readonly string[]>;
+}
+export const NO_FAULTS: MemberFaults = {
+  unsynced: new Map(),
+  indirect: new Map(),
+  services: new Map(),
+};
+
+const SYNC_ERRORS: Readonly<Record<string, string>> = {
+  "certificate-expired": "its certificate has expired",
+  "tls-failed": "TLS with the servers fails",
+  "no-server": "it reaches no server",
+  "no-leader": "it reaches no leader",
+  "token-denied": "a token is denied",
+  "storage-full": "the storage is full",
+  "rate-limited": "a rate limit refuses it",
+};
+
+export function memberFaultsOf(members: readonly Pick<Member, "Name" | "Tags">[]): MemberFaults {
+  const read = (tag: string, describe: (value: string) => string) =>
+    new Map(
+      members.flatMap(({ Name, Tags }) =>
+        Tags?.[tag] === undefined ? [] : [[Name, describe(Tags[tag])] as const],
+      ),
+    );
+  return {
+    ...NO_FAULTS,
+    unsynced: read("sync_error", (value) => SYNC_ERRORS[value] ?? "see its log"),
+    indirect: read("indirect", (value) =>
+      value.replaceAll(",", ", ").replace(/\+(\d+)$/, (_, count: string) => {
+        return count === "1" ? "1 other node" : `${count} other nodes`;
+      }),
+    ),
+  };
+}
+
+/** Returns the faults of a node in short, for a list; "" without any. */
+export function faultReason({ unsynced, indirect }: MemberFaults, node: string): string {
+  return [
+    ...(unsynced.has(node) ? [`cannot update the catalog: ${unsynced.get(node)}`] : []),
+    ...(indirect.has(node) ? [`no direct answer from ${indirect.get(node)}`] : []),
+  ].join("; ");
+}
+
+/** Returns a sentence for each reason for which some of these nodes cannot update the catalog. */
+export function unsyncedTexts({ unsynced }: MemberFaults, nodes: readonly string[]): string[] {
+  const byReason = new Map<string, Set<string>>();
+  for (const node of nodes) {
+    const reason = unsynced.get(node);
+    if (reason !== undefined) byReason.set(reason, (byReason.get(reason) ?? new Set()).add(node));
+  }
+  return [...byReason].map(
+    ([reason, names]) =>
+      `The checks of ${[...names].join(", ")} may be outdated. The agent cannot update the catalog: ${reason}.`,
+  );
+}
+
+/** Returns a sentence for each side of the pairs that a node belongs to. */
+export function indirectTexts({ indirect }: MemberFaults, node: string): string[] {
+  return [...indirect]
+    .filter(([name, others]) => name === node || others.split(", ").includes(node))
+    .map(
+      ([name, others]) =>
+        `${name} gets no direct answer from ${others}. Requests between them may fail: check the firewalls and routes.`,
+    );
+}

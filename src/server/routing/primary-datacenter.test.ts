@@ -93,7 +93,7 @@ async function setUp(secondaryAcl: Partial<AclConfig> = {}) {
       return "allowed";
     } catch (error) {
       return (error as Error).message.replace(
-        /^rpc error making call: |: (?:anonymous )?token.*/g,
+        /^rpc error making call: |: (?:anonymous )?token.*|, because .*/g,
         "",
       );
     }
@@ -204,10 +204,11 @@ test("a login in a secondary datacenter creates a local token, with token replic
   await other.stop(other.secondary, other.primary);
 });
 
+const UNRESOLVED = "Permission denied: no server could resolve the token";
 test.each<[AclConfig["downPolicy"], known: string, unknown: string]>([
-  ["extend-cache", "allowed", "Permission denied"],
-  ["async-cache", "allowed", "Permission denied"],
-  ["deny", "Permission denied", "Permission denied"],
+  ["extend-cache", "allowed", UNRESOLVED],
+  ["async-cache", "allowed", UNRESOLVED],
+  ["deny", UNRESOLVED, UNRESOLVED],
   ["allow", "allowed", "allowed"],
 ])(
   "without the primary datacenter, acl.down_policy = %s: known tokens %s, others %s",

@@ -417,6 +417,8 @@ export interface Endpoints {
       readonly passing?: boolean;
       /** Also list the excluded instances and the reasons; with dns, for a DNS response */
       readonly explain?: string;
+      /** With passing: failing instances if none passes, and the service has opted in */
+      readonly "fail-open"?: boolean;
     };
     readonly body: undefined;
     readonly answer: readonly CheckServiceNode[] | ExplainedInstances | InstancesInDns | null;
@@ -2693,6 +2695,8 @@ export interface ExplainedInstances {
   readonly Excluded: readonly ExcludedInstance[] | null;
   /** Nodes of these instances whose agents cannot update the catalog; only in the agent's datacenter */
   readonly Unsynced?: readonly UnsyncedNode[] | null;
+  /** No instance is healthy, and the service fails open */
+  readonly FailOpen?: boolean;
 }
 
 export interface ExportedService {
@@ -3145,6 +3149,8 @@ export interface InstancesInDns {
   readonly Excluded: readonly ExcludedInstance[] | null;
   /** Nodes of these instances whose agents cannot update the catalog; only in the agent's datacenter */
   readonly Unsynced?: readonly UnsyncedNode[] | null;
+  /** No instance is healthy, and the service fails open */
+  readonly FailOpen?: boolean;
   /** Maximum number of addresses in a DNS response, and the limits that determine it */
   readonly Limit: string;
 }

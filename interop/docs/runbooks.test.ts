@@ -17,6 +17,7 @@ const CLUSTERS: readonly (readonly string[])[] = [
     "server-conditions",
     "different-data",
     "failed-requests",
+    "bad-check",
     "slow-cluster",
     "full-cluster",
     "loss-of-quorum",

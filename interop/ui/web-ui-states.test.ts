@@ -54,6 +54,49 @@ describe("web UI", () => {
     expect(faults).toEqual([]);
   });
 
+  test("overrules a bad check with one click, and shows while that applies", async () => {
+    await using agent = await startDevAgent({ name: "s1" });
+    const at = agent.address;
+    const register = (Node: string, Status: string) => {
+      const Check = { Name: "ready", ServiceID: "shop", Status, Output: "503 Service Unavailable" };
+      const body = { Node, Address: "10.9.0.1", Service: { Service: "shop", Port: 80 }, Check };
+      return send(at, "catalog/register", "PUT", JSON.stringify(body));
+    };
+    for (const node of ["app-1", "app-2"]) await register(node, "critical");
+    const entry = { Kind: "service-defaults", Name: "shop", Protocol: "http", Meta: { team: "a" } };
+    await send(at, "config", "PUT", JSON.stringify(entry));
+    const stored = async () => JSON.parse(await send(at, "config/service-defaults/shop")) as object;
+    await using opened = await openPage(browser, `http://${at}:8500`, { bypassCSP: true });
+    const { page, faults } = opened;
+    const look = async (name: string): Promise<void> => {
+      for (const colorScheme of ["dark", "light"] as const) {
+        await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
+        await screenshot(page, `fail-open ${name} ${colorScheme}`);
+        faults.push(...(await accessibilityFaults(page, ["color-contrast"])));
+      }
+    };
+    await page.goto(`http://${at}:8500/ui/dc1/services/shop`);
+    const switchOn = page.getByRole("button", { name: "Fail open" });
+    await switchOn.waitFor();
+    await look("offered");
+    await switchOn.click();
+    await page.getByText("This service fails open").waitFor();
+    expect(await stored()).toMatchObject({ ...entry, Meta: { team: "a", "fail-open": "true" } });
+    await look("service");
+    await page.getByLabel("Path").getByRole("link", { name: "Services" }).click();
+    await page.getByText("fails open", { exact: true }).waitFor();
+    await page.getByText("DNS returns failing ones of").waitFor();
+    await look("list");
+    await register("app-1", "passing");
+    await page.getByText("1 of 2 passing").waitFor();
+    await page.getByText("fail-open is on", { exact: true }).waitFor();
+    await page.getByRole("link", { name: /^shop,/ }).click();
+    await page.getByRole("button", { name: "Switch off fail-open" }).click();
+    await page.getByText("Fail-open is off for shop", { exact: true }).waitFor();
+    expect(await stored()).toEqual(expect.objectContaining(entry));
+    expect(faults).toEqual([]);
+  });
+
   test("says that the storage is nearly full, until data is deleted", async () => {
     const quota = "-hcl=limits { storage_max_bytes = 100000 }";
     await using agent = await startDevAgent({ name: "s1", flags: [quota] });

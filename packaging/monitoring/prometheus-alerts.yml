@@ -88,6 +88,12 @@ groups:
         annotations:
           summary: The data uses more than 80 % of the storage quota; new keys fail at 90 %, sessions and registrations at 100 %
           runbook: docs/runbooks/full-cluster.md
+      - alert: RollcallServiceFailsOpen
+        expr: (sum by (service) (increase(consul_discovery_fail_open[5m])) or vector(0)) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "No instance of {{ $labels.service }} is healthy, so lookups return failing ones"
+          runbook: docs/runbooks/bad-check.md#repair-the-check
       - alert: RollcallLimitExceeded
         expr: sum by (instance, limit) (increase(consul_limits_exceeded[15m])) > 0
         labels: { severity: ticket }

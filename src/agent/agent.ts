@@ -22,7 +22,7 @@ import {
   type Platform,
   type TlsOptions,
 } from "../platform/index.ts";
-import type { Delegate } from "../rpc/index.ts";
+import { createFailOpenReporter, withFailOpen, type Delegate } from "../rpc/index.ts";
 import { openAuditLog } from "./audit-log.ts";
 import type { AutoConfig, CertificateRenewal, NewClientOptions } from "./auto-config/index.ts";
 import type { CaRootsCache } from "./mesh/ca-roots.ts";
@@ -242,7 +242,9 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   followMeshRoots(core, mesh.roots, certificates);
   const actions = { ...mesh, reload, setToken, leave };
   const agent = createLocalAgent(core, registrations, userEvents, actions);
-  const dns = scope.use(await startDnsServer({ ...serverOptions, delegate: core.dnsDelegate }));
+  const reportFailOpen = createFailOpenReporter(platform.clock, metrics, logger);
+  const dnsDelegate = withFailOpen(core.dnsDelegate, reportFailOpen);
+  const dns = scope.use(await startDnsServer({ ...serverOptions, delegate: dnsDelegate }));
   if (config.dnsAddrs.length > 0) watchDnsAccess(core);
   const http = scope.use(
     await startHttpServer({
@@ -255,6 +257,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
       logs: { subscribe: (sink) => options.logger.subscribe?.(sink) ?? NO_SUBSCRIPTION },
       agent,
       readWebUi: options.readWebUi ?? (() => Promise.resolve(undefined)),
+      reportFailOpen,
       dnsSelection: (instances) => dnsSelection({ ...instances, config: core.config() }),
     }),
   );

@@ -110,8 +110,8 @@ export class ApiClient implements Disposable {
   }
 
   /** Like `fetch`, but returns undefined for status 404. */
-  async fetchIfFound(path: string): Promise<string | undefined> {
-    const { status, body } = await this.send({ method: "GET", path });
+  async fetchIfFound(path: string, query: ApiRequest["query"] = []): Promise<string | undefined> {
+    const { status, body } = await this.send({ method: "GET", path, query });
     if (status === 404) return undefined;
     if (status === 200) return body;
     throw unexpectedStatus(status, body);

@@ -119,6 +119,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "services deregister": `${client} ${server} id namespace partition`,
   "services export": `${client} consumer-partitions consumer-peers name namespace partition`,
   "services exported-services": `${client} format partition`,
+  "services fail-open": `${client} ${server} disable`,
   "services register": `${client} ${server} address id kind meta name namespace partition port tag tagged-address socket`,
   "snapshot decode": "",
   "snapshot inspect": "format kvdepth kvdetails kvfilter",

@@ -446,6 +446,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Lists the exported services and their peers",
     load: async () => (await import("./services/export.ts")).servicesExportedServices,
   },
+  "services fail-open": {
+    synopsis: "Overrules a wrong health check that removes a whole service from DNS",
+    load: async () => (await import("./services/fail-open.ts")).servicesFailOpen,
+  },
   "services register": {
     synopsis: "Registers services with the local agent",
     load: async () => (await import("./services/register.ts")).servicesRegister,

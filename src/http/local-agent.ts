@@ -30,6 +30,7 @@ import type {
   Delegate,
   ExcludedInstance,
   KeyringResponse,
+  ReportFailOpen,
   Snapshots,
 } from "../rpc/index.ts";
 
@@ -206,6 +207,7 @@ export interface HttpContext {
   readonly permissions: PermissionSource | undefined;
   /** undefined if requests are not audited. */
   readonly audit: AuditLog | undefined;
+  readonly reportFailOpen: ReportFailOpen;
   /** Selects the instances of a DNS response from `nodes`; `excluded` are those that the catalog read excluded. */
   readonly dnsSelection: (instances: {
     readonly nodes: readonly CheckServiceNode[];

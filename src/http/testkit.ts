@@ -233,6 +233,7 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
     permissions,
     audit: undefined,
     readWebUi: options.readWebUi ?? (async () => undefined),
+    reportFailOpen: () => {},
     dnsSelection: ({ nodes, excluded }) => ({ included: nodes, excluded, limit: "all" }),
   };
   const server = await startHttpServer(context);

@@ -71,6 +71,7 @@ test("fills the settings of the agent into the start page, with ui_config.dashbo
   expect(JSON.parse(json)).toMatchObject({
     consulVersion: "1.16.4",
     datacenter: "dc1",
+    primaryDatacenter: "dc1",
     hasAcls: false,
     apiPath: "",
     dashboardUrl: 'https://x/{{Service.Name}}?"<',

@@ -143,6 +143,7 @@ function settingsElements(config: RuntimeConfig, prefix: string): string {
     version: VERSION,
     consulVersion: consulVersionOf(config.http.apiCompatibility),
     datacenter: config.datacenter,
+    primaryDatacenter: config.primaryDatacenter,
     node: config.nodeName,
     hasAcls: config.acl.enabled,
     apiPath: prefix,

@@ -355,6 +355,8 @@ export type DeregisterRequest = Static<typeof DeregisterRequest>;
 /** The service of each server, and the check with the gossip state of each node. */
 export const CONSUL_SERVICE = "consul";
 export const SERF_HEALTH = "serfHealth";
+/** With "true" for this key in the `Meta` of its `service-defaults`, a service fails open (rpc/fail-open.ts). */
+export const FAIL_OPEN = "fail-open";
 export const EXTERNAL_NODE_HEALTH = "externalNodeHealth";
 export const NODE_MAINTENANCE = "_node_maintenance";
 export const SERVICE_MAINTENANCE_PREFIX = "_service_maintenance:";

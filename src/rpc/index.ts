@@ -92,6 +92,7 @@ export { AgentCache, ANY_AGE, type CacheControl } from "./agent-cache.ts";
 export type { CachedQuery, CachedResult, SavedResults } from "./agent-cache.ts";
 export { decodeReply, type Encoding } from "./methods/method.ts";
 export { withOutageDeadline } from "./outage-deadline.ts";
+export * from "./fail-open.ts";
 export { followQuery } from "./follow-query.ts";
 export { LastReply } from "./last-reply.ts";
 export { filterByStatus } from "./methods/health.ts";

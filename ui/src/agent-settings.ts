@@ -6,6 +6,7 @@ export interface AgentSettings {
   /** Datacenter and node of the agent that serves this page. */
   readonly datacenter: string;
   readonly node: string;
+  readonly primaryDatacenter: string;
   readonly hasAcls: boolean;
   /** Path before `/v1`; not empty behind a reverse proxy. */
   readonly apiPath: string;
@@ -23,6 +24,7 @@ const DEFAULTS: AgentSettings = {
   consulVersion: "",
   datacenter: "dc1",
   node: "",
+  primaryDatacenter: "dc1",
   hasAcls: false,
   apiPath: "",
   dnsDomain: "consul",

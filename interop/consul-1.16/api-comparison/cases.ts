@@ -35,7 +35,9 @@ for (const { prefix, operations } of ROUTES) {
     const names = OPERATIONS.get(`${method} ${prefix}`);
     if (names === undefined) OWN_OPERATIONS.push(`${method} ${prefix}`);
     // Where Consul ignores `peer`, it returns local records. src/server/endpoints/imported-catalog.test.ts covers these reads.
-    for (const name of Object.keys(query)) if (name !== "peer") names?.add(name);
+    // Consul does not know `fail-open`: see interop/cluster/fail-open.test.ts.
+    for (const name of Object.keys(query))
+      if (name !== "peer" && name !== "fail-open") names?.add(name);
   }
 }
 

@@ -75,6 +75,7 @@ runtime.total_gc_* gauge Sum (\`pause_ns\`) and number (\`runs\`) of these pause
 memory.used_bytes gauge Memory that the clients of this agent use, by \`pool\`, in bytes.
 memory.pool_bytes gauge Size of each \`pool\` of the memory budget, in bytes.
 version gauge Always 1. The label \`version\` has the Consul version that the agent reports.
+discovery.fail_open counter Lookups that returned failing instances, because their service fails open. The label \`service\` has its name.
 dns.domain_query sample Time to answer a DNS query for a name, in ms.
 dns.ptr_query sample Time to answer a reverse DNS query, in ms.
 memberlist.health.score gauge 0 if the agent is healthy. Higher if its own probes fail, which indicates an overloaded agent or network.

@@ -5,6 +5,7 @@ import { RollcallError } from "../../errors/index.ts";
 import { parseBool } from "../../go/index.ts";
 import {
   any,
+  bool,
   CheckServiceNode,
   foldCase,
   HealthCheck,
@@ -17,7 +18,15 @@ import {
   type NodeService,
   type Static,
 } from "../../model/index.ts";
-import { filterByStatus, type ExcludedInstance, type HealthServiceQuery } from "../../rpc/index.ts";
+import {
+  failOpen,
+  filterByStatus,
+  type Answer,
+  type ExcludedInstance,
+  type FailOpenRead,
+  type HealthServiceQuery,
+  type Instances as CatalogInstances,
+} from "../../rpc/index.ts";
 import { callerOf } from "../permission.ts";
 import {
   INSTANCES_PARAMETERS,
@@ -59,26 +68,27 @@ const UNSYNCED = omitEmpty(
       "Nodes of these instances whose agents cannot update the catalog; only in the agent's datacenter",
   }),
 );
-const EXPLAINED = struct("ExplainedInstances", {
+const EXPLANATION = {
   Instances: INSTANCES,
   Excluded: list(EXCLUDED),
   Unsynced: UNSYNCED,
-});
+  FailOpen: omitEmpty(bool({ description: "No instance is healthy, and the service fails open" })),
+};
+const EXPLAINED = struct("ExplainedInstances", EXPLANATION);
 const EXPLAINED_FOR_DNS = struct("InstancesInDns", {
-  Instances: INSTANCES,
-  Excluded: list(EXCLUDED),
-  Unsynced: UNSYNCED,
+  ...EXPLANATION,
   Limit: text({
     description: "Maximum number of addresses in a DNS response, and the limits that determine it",
   }),
 });
 
 type Checks = { readonly HealthChecks: readonly HealthCheck[] };
-type Instances = {
-  readonly Nodes: readonly CheckServiceNode[];
-  readonly Excluded: readonly ExcludedInstance[];
-  readonly Unsynced?: readonly Static<typeof UnsyncedNode>[];
-};
+type Instances = CatalogInstances & { readonly Unsynced?: readonly Static<typeof UnsyncedNode>[] };
+type InstancesMethod = "Health.ServiceNodes" | "Health.ConnectNodes" | "Health.IngressNodes";
+type Found = { readonly reply: Answer<Instances>; readonly cache: readonly string[] };
+
+/** A blocking query does not notice a change of the config entry, so it ends after this time while no instance is healthy. */
+const FAIL_OPEN_WAIT_MS = 5000;
 
 const checksBody = cachedJsonBody(CHECKS, (value: Checks) =>
   value.HealthChecks.map(checkWithNonNullTags),
@@ -87,14 +97,12 @@ const checksBody = cachedJsonBody(CHECKS, (value: Checks) =>
 const instancesBody = cachedJsonBody(INSTANCES, (nodes: Instances["Nodes"]) =>
   nodes.map(instanceWithNonNullLists),
 );
-const explainedBody = cachedJsonBody(
-  EXPLAINED,
-  ({ Nodes, Excluded, Unsynced = [] }: Instances) => ({
-    Instances: Nodes.map(instanceWithNonNullLists),
-    Excluded,
-    Unsynced,
-  }),
-);
+const explainedBody = cachedJsonBody(EXPLAINED, (value: Instances) => ({
+  Instances: value.Nodes.map(instanceWithNonNullLists),
+  Excluded: value.Excluded,
+  Unsynced: value.Unsynced ?? [],
+  FailOpen: value.FailOpen === true,
+}));
 
 const explainedForDnsBody = jsonBody(EXPLAINED_FOR_DNS);
 
@@ -128,10 +136,7 @@ async function listChecksInState(request: HttpRequest): Promise<HttpResponse> {
   return respond(checksBody(value), discoveryHeaders(meta, args));
 }
 
-async function listInstances(
-  request: HttpRequest,
-  method: "Health.ServiceNodes" | "Health.ConnectNodes" | "Health.IngressNodes",
-): Promise<HttpResponse> {
+async function listInstances(request: HttpRequest, method: InstancesMethod): Promise<HttpResponse> {
   const { query } = request;
   const args = {
     ...catalogOptions(request),
@@ -143,15 +148,15 @@ async function listInstances(
     NodeMetaFilters: nodeMetaFilters(request),
     Status: requestedStatus(request),
   };
-  // As in Consul, requests with and without `?passing` share a cached result.
-  const isFilteredHere = request.wantsCached && args.Status === "passing" && !query.has("explain");
-  const sent = isFilteredHere ? ({ ...args, Status: "any" } as const) : args;
-  const { reply, cache } = await readCacheable(request, method, sent);
-  const { meta } = reply;
-  if (method !== "Health.ServiceNodes" && reply.value.Nodes.length === 0) {
+  // `?passing` alone stays strict, because deployments wait for it.
+  const mayFailOpen = isForDns(request) || isSet(request, "fail-open");
+  const { reply, cache } = await (method === "Health.ServiceNodes" && mayFailOpen
+    ? readFailingOpen(request, args)
+    : readInstances(request, method, args));
+  const { value, meta } = reply;
+  if (method !== "Health.ServiceNodes" && value.Nodes.length === 0) {
     await requireServiceRead(request, args);
   }
-  const value = isFilteredHere ? passingOf(reply.value) : reply.value;
   const translated = translateAddresses(request, args.Datacenter, value, (found) => ({
     ...found,
     Nodes: found.Nodes.map(instanceWithWanAddress),
@@ -162,6 +167,37 @@ async function listInstances(
     ? withUnsynced(request, args, await withRefused(request, method, args, translated))
     : translated;
   return respond(serviceBody(request, found), headers);
+}
+
+async function readInstances(
+  request: HttpRequest,
+  method: InstancesMethod,
+  args: HealthServiceQuery,
+): Promise<Found> {
+  if (!request.wantsCached || args.Status !== "passing" || request.query.has("explain"))
+    return await readCacheable(request, method, args);
+  // As in Consul, requests with and without `?passing` share a cached result.
+  const { reply, cache } = await readCacheable(request, method, { ...args, Status: "any" });
+  return { reply: { ...reply, value: passingOf(reply.value) }, cache };
+}
+
+async function readFailingOpen(request: HttpRequest, args: HealthServiceQuery): Promise<Found> {
+  const readMore: FailOpenRead = async (method, query) =>
+    (await readCacheable(request, method, query)).reply;
+  const readWith = async (wait: Partial<HealthServiceQuery>): Promise<Found> => {
+    const strict = await readInstances(request, "Health.ServiceNodes", { ...args, ...wait });
+    return { ...strict, reply: await failOpen(readMore, args, strict.reply) };
+  };
+  let found = await readWith({ MinQueryIndex: 0 });
+  const { value, meta } = found.reply;
+  // The index can decrease when the config entry no longer counts, so each other one is a change.
+  if (Math.max(meta.Index, 1) === args.MinQueryIndex) {
+    const isHealthy = value.Nodes.length > 0 && value.FailOpen !== true;
+    const MaxQueryTimeMs = Math.min(args.MaxQueryTimeMs || Infinity, FAIL_OPEN_WAIT_MS);
+    found = await readWith(isHealthy ? {} : { MaxQueryTimeMs });
+  }
+  if (!request.query.has("explain")) request.context.reportFailOpen(found.reply.value);
+  return found;
 }
 
 /** Servers return an empty list instead, which proxies and subscriptions rely on. Another datacenter resolves the token itself. */
@@ -210,7 +246,7 @@ async function withRefused(
       ServiceID: service.ID,
       Reasons: [{ Kind: "registration", Error: error }],
     }));
-  return { Nodes: found.Nodes, Excluded: [...found.Excluded, ...added] };
+  return { ...found, Excluded: [...found.Excluded, ...added] };
 }
 
 /** Adds the nodes whose checks may be outdated. The caller may read each node that the result names. */
@@ -250,15 +286,18 @@ function serviceBody(request: HttpRequest, value: Instances): Body {
     Instances: selection.included.map(instanceWithNonNullLists),
     Excluded: selection.excluded,
     Unsynced: value.Unsynced ?? [],
+    FailOpen: value.FailOpen === true,
     Limit: selection.limit,
   });
 }
 
-export function wantsPassing({ query }: HttpRequest): boolean {
-  if (!query.has("passing")) return false;
-  const text = query.get("passing");
+export const wantsPassing = (request: HttpRequest): boolean => isSet(request, "passing");
+
+function isSet({ query }: HttpRequest, name: "passing" | "fail-open"): boolean {
+  if (!query.has(name)) return false;
+  const text = query.get(name);
   const { value } = text === "" ? { value: true } : parseBool(text);
-  if (value === undefined) throw badRequest("Invalid value for ?passing");
+  if (value === undefined) throw badRequest(`Invalid value for ?${name}`);
   return value;
 }
 
@@ -304,7 +343,14 @@ export const healthRoutes = [
     GET: {
       summary: "List the instances of a service, with their nodes and checks",
       permission: "by-server",
-      query: SERVICE_PARAMETERS,
+      query: {
+        ...SERVICE_PARAMETERS,
+        "fail-open": {
+          description:
+            "With passing: failing instances if none passes, and the service has opted in",
+          type: "boolean",
+        },
+      },
       responseHeaders: "index and consistency",
       responses: SERVICE_RESPONSES,
       handle: (request) => listInstances(request, "Health.ServiceNodes"),

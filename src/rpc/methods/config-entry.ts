@@ -216,6 +216,7 @@ const apply = method<EntryUpsert, boolean>({
 
 const get = query<EntryQuery, OneEntry>({
   ...BLOCKING_READ,
+  isCachedForDns: true,
   args: queryArgs({ Kind: text(), Name: text() }),
   reply: rawAnswer<OneEntry, OneEntry & WireMeta>(
     ENTRY,

@@ -55,6 +55,8 @@ export interface Instances {
   readonly Nodes: readonly CheckServiceNode[];
   /** The service's other instances, with the reasons why they are not in `Nodes`. */
   readonly Excluded: readonly ExcludedInstance[];
+  /** Whether `Nodes` has failing instances, because none is healthy. Only agents set it (../fail-open.ts). */
+  readonly FailOpen?: boolean;
 }
 export interface Checks {
   readonly HealthChecks: readonly HealthCheck[];

@@ -22,6 +22,7 @@ import {
 } from "../lookup.ts";
 import { NO_FAULTS, unsyncedTexts } from "../member-faults.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
+import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
 import { Findings } from "../parts/findings.tsx";
 import { Command, Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
@@ -104,6 +105,11 @@ function Result({ request, result, page }: ResultProps) {
         <CopyButton label="Copy as text" what="Result" text={text} />
       </div>
       <Findings texts={[...unsynced, finding, sidecarFinding]} />
+      <FailOpenNotice
+        service={request.service}
+        dc={request.dc}
+        instances={[...returned, ...excluded.map(({ instance }) => instance)]}
+      />
       <Questions request={request} result={result} page={page} />
       {excluded.length > 0 && (
         <section>

@@ -22,6 +22,7 @@ import { hrefOf, urlOf } from "../location.ts";
 import { NO_FAULTS, unsyncedTexts } from "../member-faults.ts";
 import { Checks } from "../parts/checks.tsx";
 import { CopyButton } from "../parts/copy-button.tsx";
+import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
 import { Fields } from "../parts/fields.tsx";
 import { Findings } from "../parts/findings.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
@@ -147,6 +148,7 @@ function Instances({ service, dc, records, proxies, opened, tab }: InstancesProp
         />
       </div>
       <Findings texts={findings} />
+      <FailOpenNotice service={service} dc={dc} instances={instances} />
       <nav class="tabs" aria-label="Views of the service">
         <a
           href={hrefOf({ name: "service", dc, service })}

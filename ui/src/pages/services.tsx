@@ -3,6 +3,7 @@ import { useMemo } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { catalog, faultsNote, overview } from "../catalog.ts";
 import { datacenter } from "../connection.ts";
+import { useFailOpen, type FailOpenState } from "../fail-open.ts";
 import { hrefOf, queryValue, setQueryValue, urlOf } from "../location.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
@@ -87,6 +88,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
   const reset = [dc, filter, status, source, sort].join("\n");
   const { items: held, movedCount, sortAgain, handlers } = useHeldOrder(items, keyOf, reset);
   const title = overviewTitle(found);
+  const failOpen = useFailOpen(dc, hasNoPassingInstance);
   return (
     <>
       <div class="heading">
@@ -96,6 +98,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
       <p class="detail">{overviewDetail(found, dc)}</p>
       <PartialNote isPartial={catalog.value.isPartial} />
       {faultsNote.value !== "" && <p class="detail">{faultsNote.value}</p>}
+      <FailingOpen states={failOpen} dc={dc} />
       <Filters found={found} sort={sort} />
       <div {...handlers}>
         {movedCount > 0 && (
@@ -114,7 +117,9 @@ function ServiceList({ found }: { readonly found: Overview }) {
                 {group !== "attention" && <small> {rows.length.toLocaleString("en")}</small>}
               </h2>
               <Rows label={label} items={rows} keyOf={keyOf} stateOf={stateOf} class="services">
-                {(item) => <Cells item={item} dc={dc} />}
+                {(item) => (
+                  <Cells item={item} dc={dc} failOpen={failOpen?.get(item.key.toLowerCase())} />
+                )}
               </Rows>
             </section>
           );
@@ -122,6 +127,35 @@ function ServiceList({ found }: { readonly found: Overview }) {
       </div>
       {held.length === 0 && <NoMatch filter={filter} />}
     </>
+  );
+}
+
+const hasNoPassingInstance = (lowerCaseName: string): boolean =>
+  [...(overview.peek()?.all.values() ?? [])].some(
+    ({ name, passing }) => passing === 0 && name.toLowerCase() === lowerCaseName,
+  );
+
+/** The line of a failing node can stand for such a service, and a filter can hide it. */
+function FailingOpen({
+  states,
+  dc,
+}: {
+  readonly states: ReturnType<typeof useFailOpen>;
+  readonly dc: string;
+}) {
+  const names = [...(overview.value?.all.keys() ?? [])].filter(
+    (name) => states?.get(name.toLowerCase()) === "active",
+  );
+  if (names.length === 0) return null;
+  return (
+    <p class="finding with-action">
+      <span>No instance is healthy, so DNS returns failing ones of:</span>
+      {names.map((service) => (
+        <a key={service} class="button" href={hrefOf({ name: "service", dc, service })}>
+          {service}
+        </a>
+      ))}
+    </p>
   );
 }
 
@@ -235,7 +269,13 @@ function Choice({ name, label, options }: ChoiceProps) {
   );
 }
 
-function Cells({ item, dc }: { readonly item: Item; readonly dc: string }) {
+interface CellsProps {
+  readonly item: Item;
+  readonly dc: string;
+  readonly failOpen: FailOpenState | undefined;
+}
+
+function Cells({ item, dc, failOpen }: CellsProps) {
   const { node, service } = item;
   if (node !== undefined) {
     return (
@@ -263,6 +303,11 @@ function Cells({ item, dc }: { readonly item: Item; readonly dc: string }) {
         >
           {name}
         </a>
+        {failOpen !== undefined && (
+          <small class={`fail-open ${failOpen}`}>
+            {failOpen === "active" ? "fails open" : "fail-open is on"}
+          </small>
+        )}
       </span>
       <span role="cell">
         <InstanceStrip counts={counts} />

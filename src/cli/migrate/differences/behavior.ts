@@ -1,7 +1,8 @@
 /** The differences in the HTTP API, in DNS, for names in two spellings, and in agents. */
 import { parseIp } from "../../../go/index.ts";
+import { FAIL_OPEN } from "../../../model/index.ts";
 import type { ServiceRecord } from "../../../server/state/index.ts";
-import { NO_CONFIG, ofConfig, type Facts } from "../facts.ts";
+import { entries, NO_CONFIG, ofConfig, type Facts } from "../facts.ts";
 import { BY_LATER_WRITES, BY_OUTAGES, BY_REQUESTS, EVERYWHERE, type Rows } from "./row.ts";
 
 /** Names the services whose instances match. */
@@ -169,6 +170,17 @@ export const DNS: Rows = {
     rollcall: "NOERROR without records",
     reason: "After NXDOMAIN, resolvers may deny all names below (RFC 8020)",
     noDetector: BY_REQUESTS,
+  },
+  "fail-open": {
+    subject:
+      'A service without a healthy instance, with `fail-open = "true"` in the `Meta` of its `service-defaults`',
+    consul: "NXDOMAIN",
+    rollcall: "returns [failing instances](runbooks/bad-check.md)",
+    reason: "A wrong check must not remove a whole service",
+    difference: [
+      "DNS will return failing instances of these services while none is healthy. To prevent it, remove fail-open from their Meta.",
+      entries("service-defaults", ({ Meta }) => Meta?.[FAIL_OPEN] === "true"),
+    ],
   },
   "host-names": {
     subject: "A and AAAA queries for an address that is a host name",

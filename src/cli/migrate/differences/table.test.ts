@@ -68,6 +68,10 @@ const FOR_PEER = entry({
 
 const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   [{ health: unhealthy }, "wait servers-not-ready: s3"],
+  [
+    entry({ Kind: "service-defaults", Name: "a", Meta: { "fail-open": "true" } }),
+    "difference fail-open: service-defaults a",
+  ],
   [config('client_addr = "0.0.0.0"'), "difference dns-source-address: 0.0.0.0"],
   [
     [

@@ -1,0 +1,27 @@
+import { expect, test } from "vitest";
+import { runScripted } from "../testkit.ts";
+
+const ok = (body: unknown) => ({ status: 200, body: JSON.stringify(body) });
+const SELF = ok({ Config: { PrimaryDatacenter: "main" } });
+const STORED = { Kind: "service-defaults", Name: "web", Protocol: "http", ModifyIndex: 7 };
+const run = (...responses: readonly { status: number; body: string }[]) =>
+  runScripted({ args: ["services", "fail-open", "web"], responses });
+
+test("writes with the index of the primary datacenter, and fails after another change", async () => {
+  const { requests, exitCode, stderr } = await run(SELF, ok(STORED), ok(false));
+  expect(requests.slice(1).map(({ request }) => request)).toEqual([
+    "GET /v1/config/service-defaults/web?dc=main",
+    "PUT /v1/config?cas=7&dc=main",
+  ]);
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining("has changed meanwhile")]);
+});
+
+test.each([
+  [{ Instances: [{}], FailOpen: true }, "returns failing ones now"],
+  [{ Instances: [{}] }, "no effect while an instance is healthy"],
+  [{ Instances: [] }, "check the name"],
+  [[], "This agent runs Consul"],
+])("tells the effect from %j", async (explained, text) => {
+  const { stdout } = await run(SELF, { status: 404, body: "" }, ok(true), ok(explained));
+  expect(stdout).toContain(text);
+});

@@ -1,0 +1,77 @@
+/** `rollcall services fail-open`: sets or removes `fail-open` in the `Meta` of a service's `service-defaults`. */
+import { FAIL_OPEN } from "../../model/index.ts";
+import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api-client.ts";
+import { clientFlags, serverFlags } from "../client-flags.ts";
+import { Failure, prefixErrors, type Command } from "../command.ts";
+import { flag } from "../flags.ts";
+
+const Kind = "service-defaults";
+type Entry = Readonly<{ Meta?: Record<string, string>; ModifyIndex?: number }>;
+/** The fields that an entry without settings has. */
+const IDENTITY = /^(Kind|Name|Hash|CreateIndex|ModifyIndex)$/;
+
+export const servicesFailOpen: Command = {
+  name: "services fail-open",
+  usage: `
+Usage: rollcall services fail-open [options] SERVICE
+
+  Overrules a wrong health check: while no instance of the service is healthy,
+  DNS returns the failing ones. Never use it for a check that selects the
+  primary of a database. It changes only Meta in the service's service-defaults.
+
+      $ rollcall services fail-open web
+      $ rollcall services fail-open -disable web`,
+  flags: [...clientFlags, ...serverFlags, flag("bool", "disable", "Switch it off.")],
+  async run(context) {
+    const { args, flags, stdout } = context;
+    const [name = ""] = args;
+    if (args.length !== 1 || name === "") throw new Failure("Name one service, after the options");
+    const isOn = !flags.bool("disable");
+    using api = await createApiClient(context);
+    // The primary datacenter compares the index, and its replicas have other ones.
+    const self = flags.text("datacenter") === "" ? await readSelfIfAllowed(api) : undefined;
+    const { Config } = JSON.parse(self ?? "{}") as { Config?: { PrimaryDatacenter?: string } };
+    const writing = write(api, { name, dc: Config?.PrimaryDatacenter ?? "" }, isOn);
+    if (!(await prefixErrors(`Error changing ${Kind}/${name}`, writing))) {
+      throw new Failure(
+        `${Kind}/${name} has changed meanwhile: try again. In a secondary datacenter, name the primary one with -datacenter.`,
+      );
+    }
+    stdout(`Fail-open is ${isOn ? "on" : "off"} for ${name}.\n`);
+    if (isOn) stdout(`${await prefixErrors("Error reading the effect", effectOf(api, name))}\n`);
+    return 0;
+  },
+};
+
+/** Deletes an entry that has nothing else. @returns false if the entry has changed since it was read */
+async function write(
+  api: ApiClient,
+  { name, dc }: Readonly<Record<"name" | "dc", string>>,
+  isOn: boolean,
+): Promise<boolean> {
+  const path = `/v1/config/${Kind}/${name}`;
+  const inPrimary = dc === "" ? [] : [["dc", dc] as const];
+  const stored = JSON.parse((await api.fetchIfFound(path, inPrimary)) ?? "{}") as Entry;
+  const { [FAIL_OPEN]: old, ...others } = stored.Meta ?? {};
+  if (old === (isOn ? "true" : undefined)) return true;
+  const Meta = isOn ? { ...others, [FAIL_OPEN]: "true" } : others;
+  const entry = { Kind, Name: name, ...stored, Meta };
+  const query = [...inPrimary, ["cas", String(stored.ModifyIndex ?? 0)] as const];
+  const isEmpty = Object.entries(entry).every(
+    ([field, value]) => IDENTITY.test(field) || ["{}", '""'].includes(JSON.stringify(value)),
+  );
+  const response = await (isEmpty
+    ? api.fetch("DELETE", path, { query })
+    : api.fetch("PUT", "/v1/config", { query, body: JSON.stringify(entry) }));
+  return response.trim() !== "false";
+}
+
+async function effectOf(api: ApiClient, name: string): Promise<string> {
+  const query = [["explain", "dns"]] as const;
+  const body = await api.fetch("GET", `/v1/health/service/${name}`, { query });
+  const { Instances, FailOpen } = JSON.parse(body) as { Instances?: unknown[]; FailOpen?: true };
+  if (Instances === undefined) return "This agent runs Consul, whose DNS ignores it.";
+  if (FailOpen) return "No instance is healthy, so DNS returns failing ones now.";
+  if (Instances.length > 0) return "It has no effect while an instance is healthy.";
+  return "DNS returns no instance yet: check the name, maintenance mode, and node:read of your token.";
+}

@@ -9,6 +9,14 @@ import {
   type LockDependencies,
   type LockOptions,
 } from "./lock.ts";
+import {
+  createSocketFetch,
+  createTlsFetch,
+  isTrue,
+  readTlsEnvironment,
+  readTokenEnvironment,
+  type TlsOptions,
+} from "./node-fetch.ts";
 import { Registration, type RegistrationOptions } from "./registration.ts";
 import type { CallRequest, Endpoint } from "./request.ts";
 import { resolveService, type Instance } from "./resolve.ts";
@@ -31,19 +39,18 @@ import { Status } from "./resources/status.ts";
 import { runTxn, type Operation, type TxnOutcome } from "./resources/txn.ts";
 import { systemRuntime, type Runtime } from "./runtime.ts";
 import { createServiceFetch, type ServiceFetch } from "./service-fetch.ts";
-import { createTlsFetch, isTrue, readTlsEnvironment, type TlsOptions } from "./tls.ts";
 import { Transport, type Answer } from "./transport.ts";
 import { watch, type Watch, type Watchable, type WatchOptions } from "./watch.ts";
 
 export interface ClientOptions {
   /**
-   * HTTP address of the agent. Default: CONSUL_HTTP_ADDR, or `http://127.0.0.1:8500`. CONSUL_HTTP_SSL=true selects HTTPS for
-   * the default.
+   * Address of the agent; in Node also `unix:///path`. Default: CONSUL_HTTP_ADDR, or `127.0.0.1:8500`. CONSUL_HTTP_SSL=true and `tls`
+   * select HTTPS, unless this option starts with `http://`.
    */
   readonly address?: string;
   /** Certificates for HTTPS, in Node. Default: those of CONSUL_CACERT, CONSUL_CLIENT_CERT and Consul's other variables. */
   readonly tls?: TlsOptions;
-  /** ACL token. Default: CONSUL_HTTP_TOKEN. */
+  /** ACL token. Default: that in CONSUL_HTTP_TOKEN_FILE, or CONSUL_HTTP_TOKEN. */
   readonly token?: string;
   /** Used for calls without `dc`. Default: the agent's datacenter. */
   readonly datacenter?: string;
@@ -55,7 +62,7 @@ export interface ClientOptions {
   readonly runtime?: Runtime;
 }
 
-const DEFAULT_ADDRESS = "http://127.0.0.1:8500";
+const DEFAULT_ADDRESS = "127.0.0.1:8500";
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_ATTEMPTS = 4;
 
@@ -82,15 +89,13 @@ export class Client {
     const options =
       typeof addressOrOptions === "string" ? { address: addressOrOptions } : addressOrOptions;
     const { runtime = systemRuntime }: ClientOptions = options;
-    const address = normalizeAddress(options.address ?? defaultAddress(runtime));
-    const tls = address.startsWith("https:")
-      ? (options.tls ?? readTlsEnvironment(runtime))
-      : undefined;
+    const { address, fetch } = connectionOf(options, runtime);
     const transport = new Transport({
-      runtime: tls === undefined ? runtime : { ...runtime, fetch: createTlsFetch(tls) },
+      runtime: fetch === undefined ? runtime : { ...runtime, fetch },
       serviceFetch: (url, init) => runtime.fetch(url, init),
       address,
-      token: options.token ?? runtime.env("CONSUL_HTTP_TOKEN") ?? "",
+      token: options.token ?? readTokenEnvironment(runtime),
+      headers: basicAuthOf(runtime.env("CONSUL_HTTP_AUTH")),
       datacenter: options.datacenter,
       timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS,
       attempts: options.attempts ?? DEFAULT_ATTEMPTS,
@@ -149,14 +154,14 @@ export class Client {
     return Registration.start(this.#transport.runtime, this.agent, service, options);
   }
 
-  /** Returns an instance that is not critical, selected at random by weight, or undefined if there is none. */
+  /** Returns an instance that is not critical, selected at random by weight, or undefined if there is none. A service can fail open. */
   resolve(service: string, options: InstanceOptions = {}): Promise<Instance | undefined> {
-    return resolveService(this.health, () => this.#transport.runtime.random(), service, options);
+    return resolveService(this, () => this.#transport.runtime.random(), service, options);
   }
 
   /** Like `resolve`, for many requests: follows a watch, and keeps the last instances while the agent is down. */
   resolver(service: string, options: ResolverOptions = {}): Resolver {
-    return new Resolver(this.#transport, this.health, service, options);
+    return new Resolver(this.#transport, this, service, options);
   }
 
   /**
@@ -183,7 +188,7 @@ export class Client {
 
   /**
    * Returns the keys below a prefix as an object that follows their changes. Folders become objects, and values are read as JSON if they
-   * are that, otherwise as text. An invalid update leaves the last valid object in place.
+   * are that, otherwise as text. No number is rounded. An invalid update leaves the last valid object in place.
    * @throws {InvalidConfigError} if the keys are invalid at the start
    */
   liveConfig<T>(
@@ -194,7 +199,7 @@ export class Client {
     return LiveConfig.start(this.#transport, { prefix, schema }, options);
   }
 
-  /** Waits until the lock of the key is free, and acquires it. */
+  /** Waits until the lock of the key is free, and acquires it. @throws {LockConflictError} if the key has other data */
   lock(key: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this.#lockDependencies, key, options);
   }
@@ -214,12 +219,29 @@ export class Client {
   }
 }
 
-/** CONSUL_HTTP_ADDR can omit `http://`. */
-function defaultAddress(runtime: Runtime): string {
-  const address = normalizeAddress(runtime.env("CONSUL_HTTP_ADDR") || DEFAULT_ADDRESS);
-  return isTrue(runtime.env("CONSUL_HTTP_SSL")) ? address.replace(/^http:/, "https:") : address;
+/** Returns the start of all URLs, and a replacement for `fetch` if the agent needs one. */
+function connectionOf(
+  options: ClientOptions,
+  runtime: Runtime,
+): Readonly<{ address: string; fetch?: Runtime["fetch"] }> {
+  const given =
+    options.address ??
+    (runtime.env("CONSUL_HTTP_ADDR") || DEFAULT_ADDRESS).replace(/^http:\/\//, "");
+  if (given.startsWith("unix://")) {
+    return { address: "http://localhost", fetch: createSocketFetch(given.slice("unix://".length)) };
+  }
+  const wantsTls = options.tls !== undefined || isTrue(runtime.env("CONSUL_HTTP_SSL"));
+  const scheme = given.includes("://") ? "" : wantsTls ? "https://" : "http://";
+  const address = `${scheme}${given}`.replace(/\/+$/, "");
+  const tls = address.startsWith("https:") && (options.tls ?? readTlsEnvironment(runtime));
+  return tls ? { address, fetch: createTlsFetch(tls) } : { address };
 }
 
-function normalizeAddress(address: string): string {
-  return (address.includes("://") ? address : `http://${address}`).replace(/\/+$/, "");
+/** @param credentials `user` or `user:password`, for a reverse proxy in front of the agent */
+function basicAuthOf(credentials = ""): Readonly<Record<string, string>> {
+  if (credentials === "") return {};
+  const bytes = new TextEncoder().encode(
+    credentials.includes(":") ? credentials : `${credentials}:`,
+  );
+  return { Authorization: `Basic ${btoa(String.fromCharCode(...bytes))}` };
 }

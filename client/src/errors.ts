@@ -41,6 +41,19 @@ export class NoInstanceError extends Error {
   }
 }
 
+/** The key of a lock has other data, or belongs to a semaphore. The message starts with that of Consul's Go client. */
+export class LockConflictError extends Error {
+  override readonly name = "LockConflictError";
+  readonly key: string;
+
+  constructor(key: string) {
+    super(
+      `Existing key does not match lock use: ${key} has other data. Use another key, or delete it`,
+    );
+    this.key = key;
+  }
+}
+
 /** The keys of a live configuration do not match its schema. */
 export class InvalidConfigError extends Error {
   override readonly name = "InvalidConfigError";

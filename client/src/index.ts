@@ -1,7 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 export { Client, type ClientOptions } from "./client.ts";
 export type * from "./endpoints.ts";
-export { ApiError, InvalidConfigError, NoAnswerError, NoInstanceError } from "./errors.ts";
+export {
+  ApiError,
+  InvalidConfigError,
+  LockConflictError,
+  NoAnswerError,
+  NoInstanceError,
+} from "./errors.ts";
 export type { LiveConfig, LiveConfigOptions, StandardSchema } from "./live-config.ts";
 export { LockLostError, type Fence, type Lock, type LockOptions } from "./lock.ts";
 export type { HealthReport, Registration, RegistrationOptions } from "./registration.ts";
@@ -14,6 +20,6 @@ export { KvEntry, type KvVersion, type Value } from "./resources/kv.ts";
 export type { Operation, OperationResult, TxnOutcome } from "./resources/txn.ts";
 export type { Runtime, Timer } from "./runtime.ts";
 export type { ServiceFetch } from "./service-fetch.ts";
-export type { TlsOptions } from "./tls.ts";
+export type { TlsOptions } from "./node-fetch.ts";
 export type { Answer } from "./transport.ts";
 export type { Watch, WatchOptions } from "./watch.ts";

@@ -3,6 +3,7 @@ import { InvalidConfigError } from "./errors.ts";
 import { Follower, Listeners } from "./follower.ts";
 import { entriesOf, type KvEntry } from "./resources/kv.ts";
 import type { CallOptions } from "./request.ts";
+import { parseStoredValue } from "./stored-value.ts";
 import type { Transport } from "./transport.ts";
 import { watch, type WatchOptions } from "./watch.ts";
 
@@ -55,8 +56,7 @@ export class LiveConfig<T> implements AsyncDisposable {
           ]));
         }
         const conflicts: string[] = [];
-        const rows = entries.map((entry) => [entry.Key.slice(folder.length), entry] as const);
-        const result = await schema["~standard"].validate(objectOf(rows, conflicts));
+        const result = await validate(schema, folder, entries, conflicts);
         const issues = (result.issues ?? []).map(
           ({ path = [], message }) => `${folder}${textOf(path)}: ${message}`,
         );
@@ -115,35 +115,56 @@ export class LiveConfig<T> implements AsyncDisposable {
 const textOf = (path: Path): string =>
   path.map((step) => String(typeof step === "object" ? step.key : step)).join("/");
 
-type Row = readonly [path: string, entry: KvEntry];
+/**
+ * Only the schema knows whether `1.10` is a version or a number. So it gets the text first, and the number if it refuses the text.
+ * @param conflicts receives the keys that cannot be part of the object
+ */
+async function validate<T>(
+  schema: StandardSchema<T>,
+  folder: string,
+  entries: readonly KvEntry[],
+  conflicts: string[],
+): Promise<Validation<T>> {
+  const keys = entries.map(({ Key, Value }) => {
+    const stored = parseStoredValue(Value);
+    if (stored === undefined && !Key.endsWith("/")) conflicts.push(`${Key}: is not UTF-8 text`);
+    return { Key, path: Key.slice(folder.length), value: undefined, ...stored };
+  });
+  const first = await schema["~standard"].validate(objectOf(keys, conflicts));
+  const refused = (first.issues ?? []).map(({ path = [] }) => `${folder}${textOf(path)}`);
+  // The issue of a union names the folder.
+  const isRefused = (key: string): boolean =>
+    refused.some((name) => key === name || key.startsWith(name === folder ? name : `${name}/`));
+  const second = keys.map((key) =>
+    key.alternative !== undefined && isRefused(key.Key) ? { ...key, value: key.alternative } : key,
+  );
+  if (second.every((key, at) => key === keys[at])) return first;
+  return schema["~standard"].validate(objectOf(second, []));
+}
+
+/** `path` is the part of the key after the current folder */
+type Row = Readonly<{ Key: string; path: string; value: unknown }>;
 
 /** Returns an object with a field for each key and for each folder. @param conflicts receives the keys that are both */
 function objectOf(rows: readonly Row[], conflicts: string[]): object {
-  const values = new Map<string, KvEntry>();
+  const values = new Map<string, Row>();
   const folders = new Map<string, Row[]>();
-  for (const [path, entry] of rows) {
+  for (const row of rows) {
+    const { path } = row;
     const slash = path.indexOf("/");
     const name = slash < 0 ? path : path.slice(0, slash);
+    const inner = { ...row, path: path.slice(slash + 1) };
     // A key that ends with a slash only marks a folder.
     if (path === "") continue;
-    if (slash < 0) values.set(name, entry);
-    else if (!folders.has(name)) folders.set(name, [[path.slice(slash + 1), entry]]);
-    else folders.get(name)?.push([path.slice(slash + 1), entry]);
+    if (slash < 0) values.set(name, row);
+    else if (!folders.has(name)) folders.set(name, [inner]);
+    else folders.get(name)?.push(inner);
   }
   for (const [name, { Key }] of values) {
     if (folders.has(name)) conflicts.push(`${Key}: is a key and a folder`);
   }
   return Object.fromEntries([
-    ...[...values].map(([name, entry]) => [name, valueOf(entry)] as const),
+    ...[...values].map(([name, { value }]) => [name, value] as const),
     ...[...folders].map(([name, inner]) => [name, objectOf(inner, conflicts)] as const),
   ]);
-}
-
-/** JSON if it is that, otherwise text. */
-function valueOf(entry: KvEntry): unknown {
-  try {
-    return entry.json();
-  } catch {
-    return entry.text();
-  }
 }

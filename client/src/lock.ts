@@ -1,7 +1,10 @@
-/** Locks on keys, and elections, which acquire a lock repeatedly (Consul: "Sessions", "Application leader elections"). */
+/**
+ * Locks on keys, and elections, which acquire a lock repeatedly (Consul: "Sessions", "Application leader elections"). They follow the
+ * conventions of Consul's Go client, so that programs in both languages, `consul lock` and `rollcall lock` can share a lock.
+ */
 import { durationMs } from "./duration.ts";
 import type { SessionInput } from "./endpoints.ts";
-import { ApiError } from "./errors.ts";
+import { ApiError, LockConflictError } from "./errors.ts";
 import type { CallOptions } from "./request.ts";
 import type { Kv, KvEntry, Value } from "./resources/kv.ts";
 import type { Sessions } from "./resources/session.ts";
@@ -30,6 +33,9 @@ export interface Fence {
   readonly session: string;
 }
 
+/** The flags of a key that is a lock. */
+const AS_LOCK = { flags: 0x2ddccbc058a50c18n };
+const DEFAULT_SESSION_NAME = "Consul API Lock";
 const DEFAULT_TTL = "15s";
 /** Duration of one request for the lock. The servers keep the session's place until the next one. */
 const QUEUE_WAIT_MS = 60_000;
@@ -82,7 +88,8 @@ export class Lock implements AsyncDisposable {
    * @returns whether the value was written
    */
   put(key: string, value: Value, options: CallOptions = {}): Promise<boolean> {
-    return this.#kv.putFenced(key, value, { fence: this.fence.number, lock: this.key }, options);
+    const fence = { fence: this.fence.number, lock: this.key };
+    return this.#kv.putFenced(key, value, fence, { ...options, ...(key === this.key && AS_LOCK) });
   }
 
   /** Aborts the signal, then releases the lock without a lock delay. Can be called repeatedly. */
@@ -97,7 +104,7 @@ export class Lock implements AsyncDisposable {
     this.#session.end("released");
     // Destroying a session that still holds the lock would cause a lock delay.
     if (wasLocked) {
-      await this.#kv.release(this.key, this.#value, this.fence.session).catch(() => false);
+      await this.#kv.release(this.key, this.#value, this.fence.session, AS_LOCK).catch(() => false);
     }
     await this.#session.close();
   }
@@ -145,7 +152,7 @@ export async function acquireLock(
       session = await RenewedSession.create(
         runtime,
         dependencies.session,
-        { Name: `lock of ${key}`, ...options.session, TTL },
+        { Name: DEFAULT_SESSION_NAME, ...options.session, TTL },
         signal === undefined ? {} : { signal },
       );
       unknownSinceMs = undefined;
@@ -178,15 +185,19 @@ async function acquireWithSession(
   session: RenewedSession,
   dependencies: LockDependencies,
   key: string,
-  { value = "", signal: callerSignal }: LockOptions,
+  options: LockOptions,
 ): Promise<Lock> {
+  const { value = "", signal: callerSignal } = options;
   const { kv, runtime } = dependencies;
   const signal =
     callerSignal === undefined ? session.signal : AbortSignal.any([callerSignal, session.signal]);
   for (;;) {
     try {
+      const found = await kv.get(key, { signal });
+      if (found !== undefined && !isLock(found, options)) throw new LockConflictError(key);
       const startedMs = runtime.nowMs();
-      if (await kv.acquire(key, value, session.id, { signal, wait: `${QUEUE_WAIT_MS}ms` })) {
+      const request = { ...AS_LOCK, signal, wait: `${QUEUE_WAIT_MS}ms` };
+      if (await kv.acquire(key, value, session.id, request)) {
         const entry = await kv.get(key, { signal });
         if (entry?.Session === session.id) return new Lock(dependencies, session, entry, value);
       }
@@ -200,6 +211,15 @@ async function acquireWithSession(
     }
     await pauseBeforeRetry(runtime, signal);
   }
+}
+
+/**
+ * Returns whether the key may be used as a lock, which replaces its value. Version 1.0.0 of this client set no flags. Its keys are empty,
+ * or have the `value` of the last holder: only writes of a holder leave a `LockIndex`.
+ */
+function isLock({ exactFlags, Value, LockIndex }: KvEntry, { value }: LockOptions): boolean {
+  if (exactFlags !== 0n) return exactFlags === AS_LOCK.flags;
+  return Value.length === 0 || (LockIndex > 0 && value !== undefined);
 }
 
 /** Waits until the lock is free. @returns false if it was free already, which means that its lock delay applies */

@@ -1,5 +1,6 @@
 /** Selects an instance of a service at random by weight, as DNS clients do with SRV records (RFC 2782). */
-import type { CheckServiceNode } from "./endpoints.ts";
+import type { CheckServiceNode, HealthCheck } from "./endpoints.ts";
+import type { Config } from "./resources/config.ts";
 import type { Health, InstanceOptions } from "./resources/health.ts";
 
 export interface Instance {
@@ -9,25 +10,70 @@ export interface Instance {
   readonly entry: CheckServiceNode;
 }
 
+export interface ResolveDependencies {
+  readonly health: Health;
+  readonly config: Config;
+}
+
 /** Allows stale reads by default, as DNS does. */
 export async function resolveService(
-  health: Health,
+  { health, config }: ResolveDependencies,
   random: () => number,
   name: string,
   options: InstanceOptions,
 ): Promise<Instance | undefined> {
   const entries = await health.service(name, { consistency: "stale", ...options });
-  return selectByWeight(usableInstances(entries), random());
+  const failing = failingInstances(entries);
+  const isFailOpen = await failsOpen(config, failing, options);
+  return selectByWeight(isFailOpen ? failing : usableInstances(entries), random());
 }
 
-/** Returns those that are not critical. */
-export const usableInstances = (entries: readonly CheckServiceNode[]): readonly Instance[] =>
+const isCritical = ({ Status }: HealthCheck): boolean => Status === "critical";
+const isNodeFailure = (check: HealthCheck): boolean =>
+  check.CheckID === "serfHealth" && isCritical(check);
+const isMaintenance = ({ CheckID }: HealthCheck): boolean =>
+  CheckID === "_node_maintenance" || CheckID.startsWith("_service_maintenance:");
+
+const instancesWithout = (
+  entries: readonly CheckServiceNode[],
+  excludes: (check: HealthCheck) => boolean,
+): readonly Instance[] =>
   entries
-    .filter((entry) => statusOf(entry) !== "critical")
+    .filter(({ Checks }) => !Checks?.some(excludes))
     .map((entry) => {
       const { Service, Node } = entry;
       return { host: Service?.Address || Node?.Address || "", port: Service?.Port ?? 0, entry };
     });
+
+/** Returns those that are not critical. */
+export const usableInstances = (entries: readonly CheckServiceNode[]): readonly Instance[] =>
+  instancesWithout(entries, isCritical);
+
+/**
+ * Returns the instances to use if the service fails open, by the rule of DNS: those on live nodes, or else those whose only failing
+ * check is `serfHealth`. Returns none while an instance is usable, and none in maintenance mode.
+ */
+export function failingInstances(entries: readonly CheckServiceNode[]): readonly Instance[] {
+  if (entries.some(({ Checks }) => !Checks?.some(isCritical))) return [];
+  const candidates = entries.filter(({ Checks }) => !Checks?.some(isMaintenance));
+  const onLiveNodes = instancesWithout(candidates, isNodeFailure);
+  if (onLiveNodes.length > 0) return onLiveNodes;
+  return instancesWithout(candidates, (check) => isCritical(check) && !isNodeFailure(check));
+}
+
+/** Returns whether the service of these instances has opted in. Reads nothing without instances, or for those of a peer. */
+export async function failsOpen(
+  config: Config,
+  failing: readonly Instance[],
+  options: InstanceOptions,
+): Promise<boolean> {
+  const name = failing[0]?.entry.Service.Service;
+  if (name === undefined || options.peer) return false;
+  const shared = Object.entries(options).filter(([key]) => SHARED_OPTIONS.has(key));
+  const request = { consistency: "stale", ...Object.fromEntries(shared) } as const;
+  return (await config.get("service-defaults", name, request))?.Meta?.["fail-open"] === "true";
+}
+const SHARED_OPTIONS = new Set(["dc", "token", "consistency", "signal", "timeoutMs"]);
 
 /** @param random in [0, 1) */
 export function selectByWeight(
@@ -42,15 +88,8 @@ export function selectByWeight(
   return instances.find((_, at) => (remaining -= weights[at] ?? 0) < 0);
 }
 
-export function weightOf({ entry }: Instance): number {
-  const weights = entry.Service?.Weights;
+export function weightOf({ entry: { Service, Checks } }: Instance): number {
+  const weights = Service?.Weights;
   if (weights === undefined) return 1;
-  return statusOf(entry) === "passing" ? weights.Passing : weights.Warning;
-}
-
-/** Returns the worst status of the checks. */
-function statusOf({ Checks }: CheckServiceNode): "passing" | "warning" | "critical" {
-  const statuses = new Set((Checks ?? []).map(({ Status }) => Status));
-  if (statuses.has("critical")) return "critical";
-  return statuses.has("warning") ? "warning" : "passing";
+  return Checks?.some(({ Status }) => Status === "warning") ? weights.Warning : weights.Passing;
 }

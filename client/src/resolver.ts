@@ -1,8 +1,15 @@
 /** Keeps the instances of a service in memory, so that a program can select one for each request, also while the agent is down. */
 import type { CheckServiceNode } from "./endpoints.ts";
 import { Follower, Listeners } from "./follower.ts";
-import { selectByWeight, usableInstances, type Instance } from "./resolve.ts";
-import type { Health, InstanceOptions } from "./resources/health.ts";
+import {
+  failingInstances,
+  failsOpen,
+  selectByWeight,
+  usableInstances,
+  type Instance,
+  type ResolveDependencies,
+} from "./resolve.ts";
+import type { InstanceOptions } from "./resources/health.ts";
 import type { Timer } from "./runtime.ts";
 import type { Transport } from "./transport.ts";
 import type { WatchOptions } from "./watch.ts";
@@ -13,6 +20,8 @@ export type ResolverOptions = InstanceOptions & WatchOptions;
 const AVOID_MS = 15_000;
 /** An agent that has just started may not know any instance yet. For so long after a lost connection, the last ones remain. */
 const EMPTY_DELAY_MS = 10_000;
+/** Interval between reads of `fail-open` while no instance is healthy, and the limit for each. */
+const FAIL_OPEN_POLL_MS = 5000;
 
 const addressOf = ({ host, port }: Instance): string => `${port} ${host}`;
 
@@ -25,8 +34,17 @@ export class Resolver implements AsyncDisposable {
   #instances: readonly Instance[] = [];
   #lostAtMs = -Infinity;
   #emptying: Timer | undefined;
+  /** Ends the reads of `fail-open` for the last entries. */
+  #polling = new AbortController();
+  /** The last result of these reads. It remains while the agent is down. */
+  #isFailOpen = false;
 
-  constructor(transport: Transport, health: Health, service: string, options: ResolverOptions) {
+  constructor(
+    transport: Transport,
+    { health, config }: ResolveDependencies,
+    service: string,
+    options: ResolverOptions,
+  ) {
     this.#transport = transport;
     const { runtime } = transport;
     this.#follower = new Follower({
@@ -34,7 +52,7 @@ export class Resolver implements AsyncDisposable {
       timeoutMs: options.timeoutMs ?? transport.timeoutMs,
       signal: options.signal,
       open: (own) => health.watch(service, { consistency: "stale", ...options, ...own }),
-      onState: (entries) => this.#update(usableInstances(entries)),
+      onState: (entries) => this.#select(entries, config, options),
       onFailure: (error) => {
         this.#lostAtMs = runtime.nowMs();
         options.onFailure?.(error);
@@ -43,7 +61,7 @@ export class Resolver implements AsyncDisposable {
   }
 
   /**
-   * Returns the instances that are not critical. Waits only for the first response of the agent.
+   * Returns the instances that are not critical, or failing ones if the service fails open. Waits only for the first response of the agent.
    * @throws {ApiError | NoAnswerError} if there has been none
    */
   async instances(signal?: AbortSignal): Promise<readonly Instance[]> {
@@ -81,11 +99,37 @@ export class Resolver implements AsyncDisposable {
   /** Ends the watch, which keeps a program running. */
   close(): void {
     this.#emptying?.cancel();
+    this.#polling.abort();
     this.#follower.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
+  }
+
+  async #select(
+    entries: readonly CheckServiceNode[],
+    config: ResolveDependencies["config"],
+    options: ResolverOptions,
+  ): Promise<void> {
+    this.#polling.abort();
+    const failing = failingInstances(entries);
+    if (failing.length === 0) return this.#update(usableInstances(entries));
+    this.#polling = new AbortController();
+    const signal = AbortSignal.any([
+      this.#polling.signal,
+      ...(options.signal ? [options.signal] : []),
+    ]);
+    const poll = async (isFirst: boolean): Promise<void> => {
+      const before = this.#isFailOpen;
+      const request = { ...options, signal, timeoutMs: FAIL_OPEN_POLL_MS };
+      const isFailOpen = await failsOpen(config, failing, request).catch(() => before);
+      if (signal.aborted) return;
+      this.#isFailOpen = isFailOpen;
+      if (isFirst || isFailOpen !== before) this.#update(isFailOpen ? failing : []);
+      this.#transport.runtime.after(FAIL_OPEN_POLL_MS, () => void poll(false)).unref();
+    };
+    await poll(true);
   }
 
   #update(instances: readonly Instance[]): void {

@@ -29,6 +29,8 @@ export interface TransportOptions {
   /** For example `http://127.0.0.1:8500`. */
   readonly address: string;
   readonly token: string;
+  /** Of all requests to the agent. */
+  readonly headers: Readonly<Record<string, string>>;
   readonly datacenter: string | undefined;
   readonly timeoutMs: number;
   readonly attempts: number;
@@ -62,6 +64,7 @@ const TRANSIENT_ERRORS = new RegExp(
 /** Node's error codes for requests that were not sent. Browsers do not have them. */
 const NOT_SENT_CODES = new Set([
   "ECONNREFUSED",
+  "ENOENT",
   "ENOTFOUND",
   "EAI_AGAIN",
   "EHOSTUNREACH",
@@ -157,7 +160,11 @@ export class Transport {
     const body = bodyOf(request);
     return runtime.fetch(url, {
       method: endpoint.slice(0, endpoint.indexOf(" ")),
-      headers: usedToken === "" ? headers : { ...headers, "X-Consul-Token": usedToken },
+      headers: {
+        ...this.#options.headers,
+        ...headers,
+        ...(usedToken && { "X-Consul-Token": usedToken }),
+      },
       // The agent redirects keys such as `a//b`: following it would read or write another key.
       redirect: "manual",
       signal,
@@ -215,7 +222,11 @@ async function decodeResponse<T>(response: Response, endpoint: Endpoint): Promis
   }
   const isJson = headers.get("Content-Type")?.startsWith("application/json") === true;
   return {
-    value: (isJson && text !== "" ? JSON.parse(text) : text === "" ? undefined : text) as T,
+    value: (isJson && text !== ""
+      ? parseJson(text, endpoint)
+      : text === ""
+        ? undefined
+        : text) as T,
     status,
     index,
     isIndexHidden: index === "" && response.type === "cors",
@@ -223,6 +234,12 @@ async function decodeResponse<T>(response: Response, endpoint: Endpoint): Promis
     isPartial: headers.get("X-Consul-Results-Filtered-By-ACLs") === "true",
     text,
   };
+}
+
+/** Adds the text `ExactFlags` to each key whose flags a number cannot hold. Quotes inside of strings are escaped, and do not match. */
+function parseJson(text: string, endpoint: Endpoint): unknown {
+  if (!/\/v1\/(kv|txn)/.test(endpoint)) return JSON.parse(text);
+  return JSON.parse(text.replace(/"Flags": ?(\d{16,})/g, '$&,"ExactFlags":"$1"'));
 }
 
 function toCallError(error: unknown, endpoint: Endpoint, address: string): Error {

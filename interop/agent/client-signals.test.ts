@@ -70,12 +70,15 @@ test("a signal releases the lock before the program ends", async () => {
     if (method === "PUT") requests.push(pathname + search);
     if (pathname === "/v1/session/create") return new Response('{"ID":"s1"}', json);
     if (method === "PUT") return new Response("true", json);
-    return new Response('[{"Key":"a","Session":"s1","LockIndex":1,"Value":""}]', json);
+    return new Response('[{"Key":"a","Session":"s1","LockIndex":1,"Flags":0,"Value":""}]', json);
   });
   const lock = await new Client("http://agent").lock("a");
   requests.length = 0;
   process.emit("SIGTERM", "SIGTERM");
   expect(lock.signal.aborted).toBe(true);
   await expect.poll(() => kill.mock.calls).toEqual([[process.pid, "SIGTERM"]]);
-  expect(requests).toEqual(["/v1/kv/a?release=s1", "/v1/session/destroy/s1"]);
+  expect(requests).toEqual([
+    "/v1/kv/a?release=s1&flags=3304740253564472344",
+    "/v1/session/destroy/s1",
+  ]);
 });

@@ -7,7 +7,7 @@ const BATCH_MAX = 64;
 const BATCH_MAX_BYTES = 350_000;
 
 /** The parts of an entry that a copy has too. */
-type KeyRecord = Pick<KvEntry, "Key" | "Value" | "Flags" | "ModifyIndex">;
+type KeyRecord = Pick<KvEntry, "Key" | "Value" | "exactFlags" | "ModifyIndex">;
 
 /** @returns whether the key still had the index of `seen`; undefined stands for no key */
 export function saveKey(
@@ -16,14 +16,14 @@ export function saveKey(
   value: Uint8Array | string,
   seen: KvEntry | undefined,
 ): Promise<boolean> {
-  return api.kv.cas(key, value, seen, seen === undefined ? {} : { flags: seen.Flags });
+  return api.kv.cas(key, value, seen, seen === undefined ? {} : { flags: seen.exactFlags });
 }
 
 /** Writes the value from before a save. @throws {Error} if the key has changed since */
 export async function restoreValue(api: Client, before: KvEntry, written: string): Promise<void> {
   const current = await api.kv.get(before.Key);
   if (current?.text() !== written) throw new Error(`${before.Key} has changed since`);
-  if (!(await api.kv.cas(before.Key, before.Value, current, { flags: before.Flags }))) {
+  if (!(await api.kv.cas(before.Key, before.Value, current, { flags: before.exactFlags }))) {
     throw new Error(`${before.Key} has changed since`);
   }
 }
@@ -55,10 +55,10 @@ export async function copyFolder(api: Client, from: string, to: string): Promise
   const target = (key: string): string => to + key.slice(from.length);
   const copies = await createKeys(
     api,
-    originals.map(({ Key, Value, Flags, ModifyIndex }) => ({
+    originals.map(({ Key, Value, exactFlags, ModifyIndex }) => ({
       Key: target(Key),
       Value,
-      Flags,
+      exactFlags,
       ModifyIndex,
     })),
   );
@@ -113,7 +113,7 @@ async function writeBatch(
     const [only] = rest;
     if (rest.length === 1 && only !== undefined) return writeOne(api, only, write);
     const outcome = await api.txn(
-      rest.map(({ Key, Value, Flags, ModifyIndex }) =>
+      rest.map(({ Key, Value, exactFlags: Flags, ModifyIndex }) =>
         write === "create"
           ? { KV: { Verb: "cas", Key, Value, Flags, Index: 0 } }
           : { KV: { Verb: "delete-cas", Key, Index: ModifyIndex } },
@@ -137,8 +137,8 @@ async function writeOne(
   write: Write,
 ): Promise<readonly KeyRecord[]> {
   if (write === "delete") return (await deleteKey(api, entry)) ? [entry] : [];
-  const { Key, Value, Flags } = entry;
-  if (!(await api.kv.cas(Key, Value, undefined, { flags: Flags }))) return [];
+  const { Key, Value, exactFlags: flags } = entry;
+  if (!(await api.kv.cas(Key, Value, undefined, { flags }))) return [];
   const created = await api.kv.get(Key);
   return created === undefined ? [] : [created];
 }

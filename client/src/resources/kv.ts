@@ -13,11 +13,20 @@ interface Page {
   /** Maximum length. */
   readonly limit?: number;
 }
-type WriteOptions = Pick<Options<"PUT /v1/kv/:key">, "dc" | "flags"> & CallOptions;
+/** An unsigned 64-bit number. From 2^53 on, it must be a `bigint`. */
+export type Flags = number | bigint;
+type WriteOptions = CallOptions & { readonly dc?: string; readonly flags?: Flags };
+
+/** @throws {RangeError} for a number that may have been rounded */
+export function formatFlags(flags: Flags): string {
+  if (typeof flags === "bigint" || Number.isSafeInteger(flags)) return String(flags);
+  throw new RangeError(`the flags ${flags} are not exact: pass a bigint, such as entry.exactFlags`);
+}
 
 export class KvEntry {
   readonly Key: string;
   readonly Value: Uint8Array;
+  /** Rounded from 2^53 on, as for locks: see `exactFlags`. */
   readonly Flags: number;
   /** Number of times that the lock was acquired since the last write without it. Not a fencing token: see `Lock.fence`. */
   readonly LockIndex: number;
@@ -26,8 +35,11 @@ export class KvEntry {
   readonly CreateIndex: number;
   /** Compared by `cas`. */
   readonly ModifyIndex: number;
+  readonly #exactFlags: bigint;
 
-  constructor(entry: DirEntry) {
+  /** @param entry its `ExactFlags` are added by transport.ts */
+  constructor(entry: DirEntry & { readonly ExactFlags?: string }) {
+    this.#exactFlags = BigInt(entry.ExactFlags ?? entry.Flags);
     this.Key = entry.Key;
     this.Value = Uint8Array.from(atob(entry.Value ?? ""), (unit) => unit.charCodeAt(0));
     this.Flags = entry.Flags;
@@ -35,6 +47,10 @@ export class KvEntry {
     this.Session = entry.Session;
     this.CreateIndex = entry.CreateIndex;
     this.ModifyIndex = entry.ModifyIndex;
+  }
+
+  get exactFlags(): bigint {
+    return this.#exactFlags;
   }
 
   text(): string {
@@ -188,8 +204,13 @@ export class Kv {
     return this.#transport.call("GET /v1/kv/:key", request);
   }
 
-  async #write(key: string, value: Value, options: Options<"PUT /v1/kv/:key">): Promise<boolean> {
-    const request = { ...options, path: key, body: value };
+  async #write(
+    key: string,
+    value: Value,
+    { flags, ...options }: Omit<Options<"PUT /v1/kv/:key">, "flags"> & WriteOptions,
+  ): Promise<boolean> {
+    const exact: object = flags === undefined ? {} : { flags: formatFlags(flags) };
+    const request = { ...options, ...exact, path: key, body: value };
     return (await this.#transport.call("PUT /v1/kv/:key", request)).value;
   }
 }
@@ -207,8 +228,8 @@ export const entriesOf = (value: Found): readonly KvEntry[] =>
 const entryOf = (value: Found): KvEntry | undefined => entriesOf(value)[0];
 
 function versionOf(Key: string, version: KeyVersion): KvVersion {
-  const { Index: index, Time, IsDeleted, Flags, Value } = version;
-  const entry = { Key, Flags, Value, LockIndex: 0, CreateIndex: index, ModifyIndex: index };
+  const { Index: index, Time, IsDeleted, ...content } = version;
+  const entry = { ...content, Key, LockIndex: 0, CreateIndex: index, ModifyIndex: index };
   return {
     entry: IsDeleted === true ? undefined : new KvEntry(entry),
     index,

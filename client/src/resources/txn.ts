@@ -2,11 +2,14 @@
 import type { ApiTxnOp, KVTxnOp, TxnError, TxnResult } from "../endpoints.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
-import { KvEntry, type Value } from "./kv.ts";
+import { formatFlags, KvEntry, type Flags, type Value } from "./kv.ts";
 
 export type Operation =
   | Omit<ApiTxnOp, "KV">
-  | { readonly KV: Omit<KVTxnOp, "Value"> & { readonly Verb: string; readonly Value?: Value } };
+  | {
+      readonly KV: Omit<KVTxnOp, "Value" | "Flags"> &
+        Readonly<{ Verb: string; Value?: Value; Flags?: Flags }>;
+    };
 export type OperationResult = Omit<TxnResult, "KV"> & { readonly KV?: KvEntry };
 
 /** If an operation fails, none is applied, and `errors` contains the failed ones. */
@@ -21,16 +24,18 @@ export async function runTxn(
 ): Promise<TxnOutcome> {
   const { status, value } = await transport.call("PUT /v1/txn", {
     ...options,
-    body: operations.map(encodeOperation),
+    // As text, because `JSON.stringify` cannot write a bigint.
+    body: `[${operations.map(encodeOperation).join()}]` as never,
   });
   if (status === 409) return { kind: "refused", errors: value.Errors ?? [] };
   return { kind: "done", results: (value.Results ?? []).map(decodeResult) };
 }
 
-function encodeOperation(operation: Operation): ApiTxnOp {
-  if (!("KV" in operation)) return operation;
-  const { Value, ...rest } = operation.KV;
-  return { KV: Value === undefined ? rest : { ...rest, Value: encodeBase64(Value) } };
+function encodeOperation(operation: Operation): string {
+  if (!("KV" in operation)) return JSON.stringify(operation);
+  const { Value, Flags = 0, ...rest } = operation.KV;
+  const KV = Value === undefined ? rest : { ...rest, Value: encodeBase64(Value) };
+  return `{"KV":{"Flags":${formatFlags(Flags)},${JSON.stringify(KV).slice(1)}}`;
 }
 
 function decodeResult({ KV, ...rest }: TxnResult): OperationResult {

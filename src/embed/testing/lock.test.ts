@@ -55,7 +55,7 @@ test("lock() waits while no session can be created, and creates another one afte
       () => errorResponse('rpc error making call: invalid session "first"'),
       () => json(true),
     ],
-    get: [() => heldBy("second")],
+    get: [() => heldBy(""), () => heldBy(""), () => heldBy("second")],
     index: [() => "pending"],
   });
   const lock = await time.until(client.lock("job"));
@@ -86,6 +86,7 @@ test("a holder continues to watch the lock after an error, and is notified when 
   const { client, time } = scriptedClient({
     create: [() => json({ ID: "mine" })],
     get: [
+      () => heldBy(""),
       () => heldBy("mine"),
       () => errorResponse("Permission denied", 403),
       () => heldBy("mine"),
@@ -103,8 +104,8 @@ test("a holder continues to watch the lock after an error, and is notified when 
 test("lock() accepts a lock that the first, outdated response does not contain yet", async () => {
   const { client, time } = scriptedClient({
     create: [() => json({ ID: "mine" })],
-    // The first response comes from a new leader.
-    get: [() => heldBy(""), () => heldBy("mine")],
+    // The first response after the acquisition comes from a new leader.
+    get: [() => heldBy(""), () => heldBy(""), () => heldBy("mine")],
     index: [() => "pending"],
   });
   const lock = await time.until(client.lock("job"));
@@ -122,7 +123,7 @@ test("lock() retries an unknown node for a minute, which starts at the first suc
     ],
     renew: [...renewals, () => errorResponse("Session id 'first' not found", 404), () => json([])],
     acquire: [() => json(false), () => json(true)],
-    get: [() => heldBy("other"), () => heldBy("second")],
+    get: [() => heldBy("other"), () => heldBy("other"), () => heldBy("second")],
     index: [() => "pending"],
   });
   const waiting = client.lock("job");

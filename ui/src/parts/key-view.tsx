@@ -211,14 +211,14 @@ interface FactsProps {
 }
 
 function Facts({ entry, format, changedAt }: FactsProps) {
-  const { Value: bytes, ModifyIndex, Flags, Session } = entry;
+  const { Value: bytes, ModifyIndex, exactFlags, Session } = entry;
   const size = bytes.length === 1 ? "1 byte" : `${bytes.length.toLocaleString("en")} bytes`;
   return (
     <p class="detail">
       {format === "invalid JSON" ? <strong class="warning">Invalid JSON</strong> : format}, {size},
       index {ModifyIndex.toLocaleString("en")}
       {changedAt !== undefined && `, changed ${agoText(changedAt)}`}
-      {Flags !== 0 && `, flags ${Flags}`}.
+      {exactFlags !== 0n && `, flags ${exactFlags}`}.
       {Session !== undefined && <LockHolder session={Session} />}
     </p>
   );

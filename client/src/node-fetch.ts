@@ -1,4 +1,4 @@
-/** HTTPS with own certificates, which `fetch` does not support. Only in Node: browsers use the certificates of the system. */
+/** Own certificates, Unix sockets and the files of Consul's variables, which `fetch` does not support. Only in Node. */
 import { nodeModule, type Runtime } from "./runtime.ts";
 
 /** Certificates and keys are PEM texts. */
@@ -38,6 +38,13 @@ export function readTlsEnvironment(runtime: Runtime): TlsOptions | undefined {
   return Object.keys(options).length === 0 ? undefined : options;
 }
 
+/** Returns the token in CONSUL_HTTP_TOKEN_FILE, or else CONSUL_HTTP_TOKEN. @throws if the file cannot be read */
+export function readTokenEnvironment(runtime: Runtime): string {
+  const path = runtime.env("CONSUL_HTTP_TOKEN_FILE");
+  const fs = nodeModule("node:fs") as FileSystem | undefined;
+  return (path && fs?.readFileSync(path, "utf8").trim()) || runtime.env("CONSUL_HTTP_TOKEN") || "";
+}
+
 /** Go's texts for false and true. */
 const isFalse = (text = ""): boolean => /^(?:0|f|F|false|FALSE|False)$/.test(text);
 export const isTrue = (text = ""): boolean => /^(?:1|t|T|true|TRUE|True)$/.test(text);
@@ -47,14 +54,8 @@ export const isTrue = (text = ""): boolean => /^(?:1|t|T|true|TRUE|True)$/.test(
  * @throws {TypeError} in browsers
  */
 export function createTlsFetch(options: TlsOptions): Runtime["fetch"] {
-  const https = nodeModule("node:https") as Https | undefined;
-  const streams = nodeModule("node:stream") as Streams | undefined;
-  if (https === undefined || streams === undefined) {
-    throw new TypeError("the option tls is supported in Node only");
-  }
   const { ca, cert, key, serverName, verify = true } = options;
-  const agent = new https.Agent({
-    keepAlive: true,
+  return createFetch("node:https", {
     rejectUnauthorized: verify,
     // As for agents and commands, `ca` can be an intermediate authority without its root.
     allowPartialTrustChain: true,
@@ -63,9 +64,22 @@ export function createTlsFetch(options: TlsOptions): Runtime["fetch"] {
     ...(key === undefined ? {} : { key }),
     ...(serverName === undefined ? {} : { servername: serverName }),
   });
+}
+
+/** Like `createTlsFetch`, for HTTP on a Unix socket. */
+export const createSocketFetch = (socketPath: string): Runtime["fetch"] =>
+  createFetch("node:http", { socketPath });
+
+function createFetch(module: "node:http" | "node:https", options: object): Runtime["fetch"] {
+  const http = nodeModule(module) as Http | undefined;
+  const streams = nodeModule("node:stream") as Streams | undefined;
+  if (http === undefined || streams === undefined) {
+    throw new TypeError("the option tls and Unix sockets are supported in Node only");
+  }
+  const agent = new http.Agent({ keepAlive: true, ...options });
   return (url, { method, headers, body, signal }) =>
     new Promise((resolve, reject) => {
-      const request = https.request(url, { agent, method, headers, signal }, (response) => {
+      const request = http.request(url, { agent, method, headers, signal }, (response) => {
         const { statusCode = 0 } = response;
         const hasBody = statusCode !== 204 && statusCode !== 304;
         if (!hasBody) response.resume();
@@ -98,7 +112,7 @@ interface ClientRequest {
   on(event: "error", listener: (error: Error) => void): void;
   end(body?: unknown): void;
 }
-interface Https {
+interface Http {
   readonly Agent: new (options: object) => object;
   request(
     url: string,

@@ -51,6 +51,7 @@ case ${0##*/} in
       start | enable) start ;;
       stop | disable) stop TERM ;;
       kill) stop KILL ;;
+      is-active) if is_running; then echo active; else echo inactive; fi ;;
       restart) stop TERM && start ;;
       reload) read_config && kill -HUP "$(<"$MACHINE/pid")" ;;
       *) exit 1 ;;

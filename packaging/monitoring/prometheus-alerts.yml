@@ -148,3 +148,10 @@ groups:
         annotations:
           summary: "RPCs from {{ $labels.instance }} to the servers fail"
           runbook: docs/runbooks/failed-requests.md#calls-to-the-servers-fail
+      - alert: RollcallCachedAnswers
+        expr: sum by (instance) (rate(consul_agent_cache_outdated[2m])) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} answers from its cache, because no server confirms the results"
+          runbook: docs/runbooks/old-answers.md

@@ -257,6 +257,11 @@ for (const [name, create, guide, tags] of [
       );
     });
 
+    test("client agents answer DNS without servers", () => {
+      const cached = { dns: { useCache: true }, cache: { persistMs: 24 * 3_600_000 } };
+      expect(installation.clients).toMatchObject([cached]);
+    });
+
     test("each agent has a recovery token and an audit log", () => {
       hasSettings({ audit: { enabled: true } })(installation);
       // `secure add-client` writes that of a client.

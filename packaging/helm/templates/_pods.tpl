@@ -93,6 +93,9 @@ ui_config: { enabled: true }
 {{- /* With the default memory, 12 backups of a full cluster use up to 3 GiB of the volume. */}}
 backup: { path: /consul/data/backups, retain: 12 }
 {{- end }}
+{{- else }}
+dns_config: { use_cache: true }
+cache: { persist: 24h }
 {{- end }}
 {{- end }}
 

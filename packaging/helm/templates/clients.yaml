@@ -24,4 +24,6 @@ spec:
   ports:
     - { name: https, port: 8501 }
     - { name: grpc, port: 8503 }
+    - { name: dns-tcp, port: 53, targetPort: dns-tcp }
+    - { name: dns-udp, port: 53, targetPort: dns-udp, protocol: UDP }
 {{- end }}

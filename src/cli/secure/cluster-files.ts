@@ -200,7 +200,13 @@ backup { ${backups.startsWith("s3://") ? "s3" : "path"} = ${quote(backups)} }
 
 const clientConfig = (options: ClusterOptions, secrets: Secrets): string =>
   `# Each client also needs its own node.hcl, which rollcall secure add-client writes.
-${commonConfig(options, secrets)}${rollcallConfig(options)}`;
+${commonConfig(options, secrets)}
+# DNS continues while no server responds (docs/agent-cache.md).
+dns_config { use_cache = true }
+${rollcallConfig(options)}
+# The cache survives a restart.
+cache { persist = "24h" }
+`;
 
 /** Returns the settings that Consul lacks. The audit log uses at most 200 MB. */
 const rollcallConfig = ({ dataDir }: ClusterOptions): string => `

@@ -242,6 +242,20 @@ describe("cache.persist", () => {
     },
   );
 
+  test("keeps the failing instances of a service that fails open", async () => {
+    await using dc = await startDatacenter(PERSIST);
+    const Check = { Name: "wrong", Status: "critical", ServiceID: "db" };
+    await dc.root.send("PUT", "/v1/catalog/register", { Node: "x", Address: "10.9.0.1", Check });
+    const entry = { Kind: "service-defaults", Name: "db", Meta: { "fail-open": "true" } };
+    await dc.root.send("PUT", "/v1/config", entry);
+    expect(await dc.dig("db.service.consul")).toBe("10.9.0.1");
+    dc.cut();
+    const { dig } = await dc.restartClient();
+    const since = dc.clock.now();
+    expect(await dig("db.service.consul")).toBe("10.9.0.1");
+    expect(dc.clock.now() - since).toBeLessThan(2000);
+  });
+
   test("returns the answer of a server after a restart, also an empty one", async () => {
     await using dc = await startDatacenter(PERSIST);
     await dc.dig("db.service.consul");

@@ -69,7 +69,8 @@ export class SecureMachine implements AsyncDisposable {
         `performance { raft_multiplier = 3 }\n${SMALL_QUOTA}`,
       );
     }
-    await this.until("the cluster has its management token", () => this.api("acl/token/self"));
+    const self = ". secure/operator/environment.sh; rollcall acl token read -self";
+    await this.until("the cluster has its management token", () => this.succeed("sh", "-c", self));
     const script = `. secure/operator/environment.sh; . secure/operator/create-tokens.sh
       rollcall secure add-client client; cp secure/nodes/client/node.hcl secure/client`;
     await this.succeed("sh", "-ec", script);

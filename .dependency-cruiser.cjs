@@ -23,8 +23,9 @@ const MODULES = {
   acl: ["hcl", "model", "go", "errors"],
   "address-template": ["model/filter", "go", ...BASE],
   config: ["address-template", "hcl", "model", "go", ...BASE],
+  top: ["acl", "config", "model", ...BASE],
   "rpc/wire": ["gossip/serf/wire", "msgpack", "errors"],
-  rpc: ["grpc", "rpc/wire", "gossip/serf/wire", "acl", "config", "model", "go", "msgpack", ...BASE],
+  rpc: ["top", "grpc", "rpc/wire", "gossip/serf/wire", "acl", "config", "model", "go", "msgpack", ...BASE],
   tls: ["rpc", "config", "model", "go", ...BASE],
   "connect/csr": ["model", "go", "errors"],
   "connect/ca": ["connect/csr", "model", "go", ...BASE],
@@ -150,6 +151,7 @@ const MODULES = {
   ],
   "server/external": ["checks", "rpc", "model", "go", ...BASE],
   "server/grpc": [
+    "top",
     "grpc",
     "server/access",
     "server/state",
@@ -174,6 +176,7 @@ const MODULES = {
     ...BASE,
   ],
   server: [
+    "top",
     "tls",
     "connect/api-gateway",
     "server/peering",
@@ -204,6 +207,7 @@ const MODULES = {
     ...BASE,
   ],
   http: [
+    "top",
     "connect/troubleshoot",
     "http-client",
     "connect/config-entries",
@@ -217,10 +221,11 @@ const MODULES = {
     "model/filter",
     ...BASE,
   ],
-  dns: ["rpc", "config", "model", "go", ...BASE],
+  dns: ["top", "rpc", "config", "model", "go", ...BASE],
   "agent/telemetry": ["config", ...BASE],
   "agent/watches": ["http-client", "config", "model", "go", ...BASE],
   agent: [
+    "top",
     "connect/api-gateway",
     "connect/config-entries",
     "connect/csr",

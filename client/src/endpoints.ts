@@ -801,6 +801,32 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: Usage;
   };
+  /** Record which callers cause the most load on the servers, also without a leader. */
+  "GET /v1/operator/top": {
+    readonly query: DcQuery & {
+      /** source (default), token (needs acl:read), method or subject */
+      readonly by?: string;
+      /** Record only the calls from this IP address */
+      readonly source?: string;
+      /** Time to record; default: 5s, maximum: 60s */
+      readonly duration?: string;
+    };
+    readonly body: undefined;
+    readonly answer: Top;
+  };
+  /** Record which callers cause the most HTTP and DNS load on this agent. */
+  "GET /v1/agent/top": {
+    readonly query: {
+      /** source (default), token (needs acl:read), method or subject */
+      readonly by?: string;
+      /** Record only the calls from this IP address */
+      readonly source?: string;
+      /** Time to record; default: 5s, maximum: 60s */
+      readonly duration?: string;
+    };
+    readonly body: undefined;
+    readonly answer: Top;
+  };
   /** List the gossip encryption keys. */
   "GET /v1/operator/keyring": {
     readonly query: {
@@ -4644,6 +4670,45 @@ export interface TerminatingGatewayConfigEntry {
 export interface TimeoutFilter {
   readonly RequestTimeout: number;
   readonly IdleTimeout: number;
+}
+
+export interface Top {
+  /** All numbers are sums for this time */
+  readonly DurationMs: number;
+  /** The 50 heaviest. A call weighs as much as 4,096 bytes */
+  readonly Rows: readonly TopRow[] | null;
+  readonly Total: TopCounts;
+  readonly BetweenServers: TopCounts;
+  /** A row can lack this weight. The totals are exact */
+  readonly MaxMissedCalls: number;
+  /** Names of the agents that have recorded */
+  readonly Agents: readonly string[] | null;
+  /** Servers that have not recorded: the reason, by name */
+  readonly Missing: Readonly<Record<string, string>> | null;
+}
+
+export interface TopCounts {
+  /** Replies, including errors and the events of streams */
+  readonly Calls: number;
+  /** Of these, blocking queries and events */
+  readonly Blocking: number;
+  /** Size of the replies */
+  readonly Bytes: number;
+  /** Failed calls. A record that does not exist is no error */
+  readonly Errors: number;
+}
+
+export interface TopRow {
+  readonly Name: string;
+  readonly Description: string;
+  /** Replies, including errors and the events of streams */
+  readonly Calls: number;
+  /** Of these, blocking queries and events */
+  readonly Blocking: number;
+  /** Size of the replies */
+  readonly Bytes: number;
+  /** Failed calls. A record that does not exist is no error */
+  readonly Errors: number;
 }
 
 export interface TransparentProxyConfig {

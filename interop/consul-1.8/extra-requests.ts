@@ -33,6 +33,8 @@ export const EXTRA_REQUESTS: ReadonlyArray<
   ["GET", "/v1/operator/backup"],
   ["GET", "/v1/operator/storage"],
   ["GET", "/v1/operator/features"],
+  ["GET", "/v1/operator/top?duration=1ms"],
+  ["GET", "/v1/agent/top?duration=1ms"],
   ["PUT", "/v1/operator/verify"],
   ["GET", "/v1/internal/federation-states/mesh-gateways"],
   [

@@ -6,7 +6,14 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { AgentProcess, createDirectory, nextAddress, ROLLCALL, run } from "../harness/index.ts";
+import {
+  AgentProcess,
+  createDirectory,
+  eventually,
+  nextAddress,
+  ROLLCALL,
+  run,
+} from "../harness/index.ts";
 import { startMeshAgent, waitForMesh, waitForPeeringCertificate } from "../mesh/mesh-agent.ts";
 import {
   accessibilityFaults,
@@ -257,6 +264,20 @@ describe("web UI for administrators", () => {
       expect([...faults, ...west.faults]).toEqual([]);
     },
   );
+
+  test("records the heaviest callers of the servers", async () => {
+    await using opened = await visit("dc1/overview/server-status");
+    const { page, faults } = opened;
+    await page.getByLabel("Group callers by").selectOption("subject");
+    await click(page, "Record for 5 seconds");
+    const table = page.getByRole("table", { name: "Heaviest callers" });
+    const readKey = () => send("kv/shop/cart/1").then(() => table.count());
+    await eventually("the table", readKey, (count) => count === 1);
+    await table.getByRole("row", { name: /^key shop\/cart\/ [\d.]+ 0 0 0$/ }).waitFor();
+    await shows(page, /^Recorded on \S+\.$/);
+    await inspect(opened, "top-callers");
+    expect(faults).toEqual([]);
+  });
 
   test("names the lines of a policy's errors, and creates a token from lists, with an expiry", async () => {
     await send("acl/role", { Name: "on-call", Description: "Paged at night" });

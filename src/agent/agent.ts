@@ -47,6 +47,7 @@ import { RpcRate } from "./rpc-rate.ts";
 import { watchConfig } from "./config-watcher.ts";
 import { sendCoordinates } from "./send-coordinates.ts";
 import { CertificateMonitor, loadTls, TlsConfigurator, tlsWarnings } from "../tls/index.ts";
+import { CallRecorder } from "../top/index.ts";
 import { dumpMetrics, keyMetrics, metricsNaming, sendMetrics } from "./telemetry/index.ts";
 import { withNewToken, withPersistedTokens } from "./tokens.ts";
 import { validateStart } from "./validate-start.ts";
@@ -144,8 +145,10 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   later.pools = pools;
   const rpcRate = new RpcRate(platform.clock, metrics, currentConfig);
   const shared = { platform, logger, memory, config, nodeId, pools, serverModule, rpcRate };
+  const recorder = new CallRecorder(platform.clock);
   const role = await startRole({
     ...shared,
+    recorder,
     tls: tls.rpc,
     gateways,
     currentConfig,
@@ -244,11 +247,14 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const agent = createLocalAgent(core, registrations, userEvents, actions);
   const reportFailOpen = createFailOpenReporter(platform.clock, metrics, logger);
   const dnsDelegate = withFailOpen(core.dnsDelegate, reportFailOpen);
-  const dns = scope.use(await startDnsServer({ ...serverOptions, delegate: dnsDelegate }));
+  const dns = scope.use(
+    await startDnsServer({ ...serverOptions, recorder, delegate: dnsDelegate }),
+  );
   if (config.dnsAddrs.length > 0) watchDnsAccess(core);
   const http = scope.use(
     await startHttpServer({
       ...serverOptions,
+      recorder,
       cache: core.cache,
       snapshots: rpcRate.limitSnapshots(role.snapshots),
       acceptTls: (stream, peer) => tls.acceptHttps(stream, peer),

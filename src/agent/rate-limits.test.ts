@@ -89,7 +89,8 @@ test("a follower limits the writes that it would forward, and logs the address o
   await cluster.world.clock.run(20_000);
   const [follower = leader] = cluster.agents.filter((agent) => agent !== leader);
   expect(await burst(follower, WRITE, 15)).toMatchObject({ [ELSEWHERE]: 5 });
-  expect(Object.keys(await burst(client, WRITE, 5)).join()).toMatch(/^(429|503) .*rate limit/);
+  // Its first writes succeed, because it is a light caller.
+  expect(Object.keys(await burst(client, WRITE, 5)).join()).toMatch(/^ok,(429|503) .*rate limit/);
   expect(cluster.agents.flatMap(({ lines }) => lines).join("\n")).toContain(
     "server.rpc-rate-limit: RPC exceeded allowed rate limit: rpc=KVS.Apply source_addr=10.0.1.1 limit_type=global/write limit_enforced=true",
   );

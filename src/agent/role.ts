@@ -9,6 +9,7 @@ import { NEW_LEADER_EVENT, serfNameOfEvent } from "../rpc/wire/index.ts";
 import type * as external from "../server/external/index.ts";
 import type * as server from "../server/index.ts";
 import type { Server, ServerRules, ServerPool } from "../server/index.ts";
+import type { CallRecorder } from "../top/index.ts";
 import { startClient, type Client } from "./client.ts";
 import { poolNodeName } from "./pools/gossip-pool.ts";
 import { serverGossipAddresses, toPoolMember } from "./pools/members.ts";
@@ -30,6 +31,7 @@ export interface RoleOptions {
   readonly tls: RpcTls;
   readonly gateways?: server.GatewayRoutes | undefined;
   readonly rpcRate: RpcRate;
+  readonly recorder: CallRecorder;
   /** Required for a server. */
   readonly serverModule: ServerModule | undefined;
   readonly importedIndex?: number | undefined;
@@ -57,6 +59,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
       pool,
       tls,
       gateways: options.gateways,
+      recorder: options.recorder,
       importedIndex: options.importedIndex ?? 0,
       onFailure,
       rules,

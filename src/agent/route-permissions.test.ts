@@ -47,7 +47,7 @@ const METRICS = {
 };
 
 /** An HTTP server with access control. Its agent has one object of every kind. */
-async function setUp(): Promise<{
+async function setUp(platform = simPlatform({ seed: 1 })): Promise<{
   readonly server: TestServer;
   readonly agent: FakeAgent;
   readonly denied: string;
@@ -88,7 +88,7 @@ async function setUp(): Promise<{
     },
   );
   const server = await startTestServer({
-    platform: simPlatform({ seed: 1 }),
+    platform,
     handlers,
     agent,
     config: { acl: ACL_CONFIG },
@@ -252,9 +252,11 @@ test.each(OPERATIONS.filter((one) => !isPublic(one)))(
 
 /** `denied`: an error, or a response as if there were nothing. */
 async function outcomeOf(name: string, secret?: string): Promise<string> {
-  const { server, agent, denied } = await setUp();
+  const platform = simPlatform({ seed: 1 });
+  const { server, agent, denied } = await setUp(platform);
   await using _open = server;
-  const { status, body } = await server.send(requestOf(name, secret ?? denied));
+  const sent = server.send(requestOf(name, secret ?? denied));
+  const { status, body } = await (name.endsWith("/top") ? platform.clock.until(sent) : sent);
   if (agent.log.length > 0) return "changed";
   if (status === 403 && body.startsWith("Permission denied: token with AccessorID"))
     return "denied";

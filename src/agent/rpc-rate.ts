@@ -2,7 +2,7 @@
 import type { RuntimeConfig } from "../config/index.ts";
 import { TokenBucket } from "../limits/index.ts";
 import type { Clock, Meter } from "../platform/index.ts";
-import { agentRateLimited, type Delegate, type Snapshots } from "../rpc/index.ts";
+import { agentRateLimited, METHODS, type Delegate, type Snapshots } from "../rpc/index.ts";
 
 /** Consul uses it if `limits.rpc_max_burst` is not positive. */
 const DEFAULT_BURST = 1000;
@@ -27,7 +27,9 @@ export class RpcRate {
   limitDelegate(next: Delegate): Delegate {
     return {
       call: (method, args, options) =>
-        this.#admits() ? next.call(method, args, options) : Promise.reject(agentRateLimited()),
+        METHODS[method].ignoresRpcRate || this.#admits()
+          ? next.call(method, args, options)
+          : Promise.reject(agentRateLimited()),
     };
   }
 

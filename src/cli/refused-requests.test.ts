@@ -50,6 +50,7 @@ test.each([
   "secure init -existing",
   "services deregister -id=a",
   "snapshot save a",
+  "top",
   "troubleshoot a b",
   "watch -type=nodes",
 ])("%s prints the reason", async (command) => {

@@ -131,6 +131,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "tls ca create": "additional-name-constraint cluster-id common-name days domain name-constraint",
   "tls cert create":
     "additional-dnsname additional-ipaddress ca cli client days dc domain key node server",
+  top: `${client} agent by datacenter duration source`,
   troubleshoot: `${client} ${server} peer`,
   "troubleshoot ports": "host ports",
   "troubleshoot proxy": `${client} ${server} envoy-admin-endpoint upstream-envoy-id upstream-ip`,

@@ -478,6 +478,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Creates a certificate for a server, a client or commands",
     load: async () => (await import("./tls/cert-create.ts")).tlsCertCreate,
   },
+  top: {
+    synopsis: "Lists the callers that cause the most load",
+    load: async () => (await import("./top.ts")).top,
+  },
   troubleshoot: {
     synopsis: "Tells why a service cannot reach another",
     load: async () => (await import("./troubleshoot/services.ts")).troubleshootServices,

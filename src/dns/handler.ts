@@ -9,9 +9,10 @@ import { messageOf } from "../errors/index.ts";
 import { LimitLog } from "../limits/index.ts";
 import type { Clock, Logger, Meter, Random } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
+import { subjectOf, type AnsweredCall, type CallRecorder } from "../top/index.ts";
 import { compileReply, type CompiledReply } from "./compile.ts";
 import { createFailureReporter } from "./failure-log.ts";
-import { decodeQuery, subnetAddressOf, type Query } from "./message-decode.ts";
+import { decodeQuery, RCODES, subnetAddressOf, type Query } from "./message-decode.ts";
 import {
   echoOf,
   encodeRefusal,
@@ -42,6 +43,7 @@ export interface HandlerOptions extends Pick<ResolverOptions, "memory" | "waitFo
   readonly logger: Logger;
   readonly meter: Meter;
   readonly recursors: Recursors;
+  readonly recorder?: CallRecorder | undefined;
 }
 
 /**
@@ -115,12 +117,18 @@ export function createHandler(options: HandlerOptions): Handle {
     return validSettings;
   };
 
+  const counted = (plan: QueryPlan, incoming: IncomingQuery, bytes: Uint8Array): Uint8Array => {
+    if (options.recorder?.isRecording) options.recorder.count(describe(plan, incoming, bytes));
+    return bytes;
+  };
+
   const relay = async (plan: QueryPlan, incoming: IncomingQuery): Promise<Uint8Array> => {
     const { id, message, transport, settings } = incoming;
     const query = { ...plan.query, id };
     const response = await recursors.relay(message, query, transport, settings.recursion);
-    if (response !== undefined) return frameMessage(response, transport);
-    return encodeReply(encoder, plan, COMPILED_RECURSION_FAILED, incoming, randomInt);
+    if (response !== undefined) return counted(plan, incoming, frameMessage(response, transport));
+    const failure = encodeReply(encoder, plan, COMPILED_RECURSION_FAILED, incoming, randomInt);
+    return counted(plan, incoming, failure);
   };
 
   const resolve = async (plan: QueryPlan, incoming: IncomingQuery): Promise<Uint8Array> => {
@@ -143,7 +151,7 @@ export function createHandler(options: HandlerOptions): Handle {
     const name = plan.parsed.lookup.kind === "reverse" ? "dns.ptr_query" : "dns.domain_query";
     meter.sample(name, clock.now() - startedAt, incoming.settings.metricLabels);
     if (resolution === "recurse") return relay(plan, incoming);
-    return encodeReply(encoder, plan, resolution, incoming, randomInt);
+    return counted(plan, incoming, encodeReply(encoder, plan, resolution, incoming, randomInt));
   };
 
   return (message, transport, client = "", token = "") => {
@@ -157,14 +165,28 @@ export function createHandler(options: HandlerOptions): Handle {
       cache.set(message, plan);
     }
     const id = ((message[0] ?? 0) << 8) | (message[1] ?? 0);
-    if (plan.parsed.lookup.kind !== "out-of-zone") {
-      return resolve(plan, { id, message, transport, client, token, settings });
-    }
-    if (settings.recursion.recursors.length > 0) {
-      return relay(plan, { id, message, transport, client, token, settings });
-    }
+    const incoming = { id, message, transport, client, token, settings };
+    if (plan.parsed.lookup.kind !== "out-of-zone") return resolve(plan, incoming);
+    if (settings.recursion.recursors.length > 0) return relay(plan, incoming);
     const { echoedFlags, question } = plan.query;
-    return encodeRefusal({ id, echoedFlags, rcode: "REFUSED", question }, transport);
+    const refusal = encodeRefusal({ id, echoedFlags, rcode: "REFUSED", question }, transport);
+    return counted(plan, incoming, refusal);
+  };
+}
+
+function describe({ parsed }: QueryPlan, incoming: IncomingQuery, bytes: Uint8Array): AnsweredCall {
+  const { lookup } = parsed;
+  const rcode = (bytes[incoming.transport === "tcp" ? 5 : 3] ?? 0) & 0xf;
+  const node = lookup.kind === "node" ? subjectOf("node", lookup.node) : "";
+  return {
+    via: "api",
+    source: incoming.client,
+    token: incoming.token || incoming.settings.config.tokens.dns,
+    method: `DNS ${lookup.kind}`,
+    subject: "service" in lookup ? subjectOf("service", lookup.service) : node,
+    isBlocking: false,
+    hasFailed: rcode !== RCODES.NOERROR && rcode !== RCODES.NXDOMAIN,
+    sizeBytes: bytes.length,
   };
 }
 

@@ -16,6 +16,7 @@ import {
   type Platform,
 } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
+import type { CallRecorder } from "../top/index.ts";
 import { serveDatagrams } from "./datagrams.ts";
 import { createHandler, type Handle } from "./handler.ts";
 import { Recursors } from "./recursors.ts";
@@ -38,6 +39,7 @@ export interface DnsServerOptions {
   readonly delegate: Delegate;
   readonly meter: Meter;
   readonly memory: MemoryBudget;
+  readonly recorder?: CallRecorder;
 }
 export interface DnsServer extends AsyncDisposable {
   /** Empty if DNS is disabled. */
@@ -65,6 +67,7 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   const handle = catchErrors(
     createHandler({
       memory: options.memory,
+      recorder: options.recorder,
       config,
       delegate,
       clock,

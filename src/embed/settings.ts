@@ -451,7 +451,7 @@ export interface Settings {
     /** Memory for requests, replies, caches, proxies and local registrations, in bytes. 0: a quarter of the memory limit of the process. Default: 0. */
     readonly memory_max_bytes?: number;
     readonly request_limits?: {
-      /** `enforcing` refuses requests above the limits, `permissive` only counts them, `disabled` ignores the limits. The log level `debug` shows each. Default: "disabled". */
+      /** `enforcing` refuses the heaviest callers above the limits, `permissive` only counts them, `disabled` ignores the limits. The log level `debug` shows each. Default: "disabled". */
       readonly mode?: string;
       /** Reads that this server accepts in a second, including those that it forwards. A burst can have as many as ten seconds. -1: no limit. Default: -1. */
       readonly read_rate?: number;

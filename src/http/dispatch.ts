@@ -29,6 +29,7 @@ import { withAudit } from "./audit.ts";
 import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
 import { BrowserRequests } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
+import { responseCounter } from "./count-response.ts";
 import { legacyError } from "./legacy-api.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
 import { requirePermission, withPermissionChecks } from "./permission.ts";
@@ -112,7 +113,8 @@ export class Dispatcher {
   /** Never rejects: errors become responses and log lines. */
   async #run(route: Route, exchange: Exchange, target: Target): Promise<void> {
     const settings = settingsOf(this.#context.config());
-    const { clock } = this.#context.platform;
+    const { recorder, platform } = this.#context;
+    const { clock } = platform;
     const startedAt = clock.now();
     const parsed = parseQuery(target.rawQuery);
     const query = parsed ?? EMPTY_QUERY;
@@ -145,6 +147,7 @@ export class Dispatcher {
         if (request.denial !== "") this.#logDenied(logged, request.denial);
       } catch (error) {
         if (error instanceof RollcallError && error.code === "request/aborted") {
+          responseCounter(recorder, route, exchange, request)(error.status, 0);
           exchange.destroy();
           return;
         }
@@ -153,6 +156,8 @@ export class Dispatcher {
         request.releaseMemory();
       }
     }
+    // A stream can outlast the start of a recording.
+    const isCounted = recorder.isRecording || response.stream !== undefined;
     const options: ResponseOptions = {
       extraHeaders: settings.extraHeaders,
       pretty,
@@ -160,6 +165,7 @@ export class Dispatcher {
       generation: settings.config.http.apiCompatibility,
       encodings: this.#encodings,
       encodeLarge: request && ((encoding, value) => request.encodeLarge(encoding, value)),
+      count: isCounted ? responseCounter(recorder, route, exchange, request) : undefined,
     };
     try {
       const written = writeResponse(exchange, response, options);
@@ -305,7 +311,7 @@ export class Dispatcher {
   }
 }
 
-const VITAL_PATHS = /\/(?:deregister|destroy|metrics|leave|pprof)\b/;
+const VITAL_PATHS = /\/(?:deregister|destroy|metrics|leave|pprof|top)\b/;
 
 /** Reports whether an agent with a full heap accepts a request: it frees memory, helps operators, or its refusal would look like a failure. */
 const isVital = ({ prefix }: Route, { method, url }: Exchange): boolean =>

@@ -33,6 +33,7 @@ import type {
   ReportFailOpen,
   Snapshots,
 } from "../rpc/index.ts";
+import type { CallRecorder } from "../top/index.ts";
 
 /** A service registered with this agent. */
 export interface LocalService {
@@ -194,6 +195,7 @@ export interface HttpContext {
   readonly config: () => RuntimeConfig;
   readonly delegate: Delegate;
   readonly cache: AgentCache;
+  readonly recorder: CallRecorder;
   readonly snapshots: Snapshots;
   /** Performs the TLS handshake of a connection to the HTTPS port. Resolves with undefined if it failed. */
   readonly acceptTls: (

@@ -25,6 +25,7 @@ import {
   type QueryMeta,
   type Snapshots,
 } from "../rpc/index.ts";
+import { CallRecorder } from "../top/index.ts";
 import type { HttpContext, LocalAgent, LocalService, LogSource } from "./local-agent.ts";
 import { startHttpServer } from "./server.ts";
 
@@ -227,6 +228,7 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
     config: () => config,
     delegate,
     cache,
+    recorder: new CallRecorder(platform.clock),
     snapshots: options.snapshots ?? noSnapshots,
     acceptTls: options.acceptTls ?? (async (stream) => ({ stream, protocol: "h2" })),
     agent,

@@ -9,6 +9,7 @@ import {
   type EncodingCache,
   type HttpResponse,
   type LargeEncoding,
+  type StreamSink,
   type Variant,
 } from "./response.ts";
 
@@ -22,6 +23,7 @@ export interface ResponseOptions {
   readonly encodings?: EncodingCache;
   /** Without it, a large body is encoded at once. */
   readonly encodeLarge?: ((encoding: LargeEncoding, value: object) => Promise<Encoded>) | undefined;
+  readonly count?: ((status: number, sizeBytes: number, isPiece?: boolean) => void) | undefined;
 }
 
 /** Resolves once the response was passed to the socket; returns no promise if that happened at once. */
@@ -32,9 +34,11 @@ export function writeResponse(
 ): void | Promise<void> {
   const { status, body, stream, chunks } = response;
   if (stream !== undefined) {
-    return exchange.stream(status, allHeaders(response, options), stream);
+    const headers = allHeaders(response, options);
+    return exchange.stream(status, headers, (sink) => stream(countingSink(sink, options)));
   }
   if (chunks !== undefined) {
+    options.count?.(status, 0);
     return sendChunks(exchange, status, allHeaders(response, options), chunks);
   }
   if (body === undefined) {
@@ -54,6 +58,14 @@ export function writeResponse(
     return encoded.then((bytes) => write(exchange, response, options, bytes, gzip));
   }
   write(exchange, response, options, encoded, gzip);
+}
+
+function countingSink(sink: StreamSink, { count }: ResponseOptions): StreamSink {
+  const write: StreamSink["write"] = (piece) => {
+    count?.(200, piece.bytes.length, true);
+    sink.write(piece);
+  };
+  return Object.assign(Object.create(sink) as StreamSink, { write });
 }
 
 const encodeAtOnce = (encoding: LargeEncoding): Promise<Encoded> => encoding(async () => {});
@@ -97,6 +109,7 @@ function write(
     headers.push("Content-Length", String(encoded.sizeBytes));
   }
   exchange.send(response.status, headers, encoded);
+  options.count?.(response.status, encoded?.sizeBytes ?? 0);
 }
 
 /** As Go's gzip handler: the coding must be named, with a quality above 0. */

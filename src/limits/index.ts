@@ -21,5 +21,6 @@ export type { Limit, LimitName } from "./limits.ts";
 export { heapFull, monitorHeap } from "./heap-monitor.ts";
 export { BUDGET_SHARE, MemoryBudget } from "./memory-budget.ts";
 export type { Account } from "./memory-budget.ts";
+export { FairBucket, type Caller } from "./fair-bucket.ts";
 export { TokenBucket } from "./token-bucket.ts";
 export { CONNECTION_BYTES, StreamMemory } from "./stream-memory.ts";

@@ -80,6 +80,13 @@ export const LIMITS = {
     reason:
       "Logins that wait for one identity provider, and summaries of the catalog that wait for their turn. Both need no permission.",
   },
+  top_recordings: {
+    value: 2,
+    unit: "recordings",
+    code: "request/rate-limited",
+    reason:
+      "Requests of `rollcall top` that run on one agent at a time. Each slows down all calls.",
+  },
   reply_size: {
     value: 256 * MIB,
     unit: "bytes",

@@ -21,8 +21,9 @@ export class TokenBucket {
   /**
    * Takes a token, and returns whether there was one.
    * @param rate the current settings; the bucket is full after they have changed
+   * @param debtMax the number of tokens that an empty bucket can lend
    */
-  take(rate: Rate): boolean {
+  take(rate: Rate, debtMax = 0): boolean {
     const { perSecond, burst } = rate;
     const now = this.#clock.now();
     const isSameRate = this.#rate?.perSecond === perSecond && this.#rate.burst === burst;
@@ -30,7 +31,7 @@ export class TokenBucket {
     this.#tokens = isSameRate ? Math.min(refilled, burst) : burst;
     this.#rate = rate;
     this.#filledAt = now;
-    if (this.#tokens < 1) return false;
+    if (this.#tokens + debtMax < 1) return false;
     this.#tokens -= 1;
     return true;
   }

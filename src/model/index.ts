@@ -76,5 +76,6 @@ export {
   mapFromEntries,
 } from "../msgpack/index.ts";
 export { reportingUnknownFields, unknownFieldsOf, withUnknownFieldsOf } from "./unknown-fields.ts";
+export * from "./top.ts";
 export * from "./verification.ts";
 export { legacyProviderIdOf, providerIdOf } from "./ca-provider-id.ts";

@@ -17,6 +17,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /** Timeout of the reply; none if absent. */
   readonly timeoutMs?: number;
+  /** The IP address of the agent for which a server forwards the call. */
+  readonly origin?: string | undefined;
 }
 
 const DIAL_TIMEOUT_MS = 10_000;
@@ -34,6 +36,7 @@ interface ClientConnectionOptions {
   readonly logger: Logger;
   readonly datacenter: string;
   readonly serverDatacenter: string;
+  readonly ownAddress: string | undefined;
   readonly incomplete: IncompleteReplies;
   readonly dial: (signal: AbortSignal, type: number) => Promise<Duplex>;
   /** Called when the server asks to reconnect. */
@@ -122,11 +125,12 @@ export class ClientConnection implements Disposable {
   ): Promise<RemoteMethods[M]["reply"]> {
     this.#idleTimer?.[Symbol.dispose]();
     this.#calls += 1;
+    const origin = isConsul ? undefined : (options.origin ?? this.#options.ownAddress);
     try {
       if (options.timeoutMs === undefined)
-        return await this.#call(method, args, options.signal, isConsul);
+        return await this.#call(method, args, options.signal, isConsul, origin);
       using deadline = new Deadline(this.#options.clock, options, options.timeoutMs);
-      return await this.#call(method, args, deadline.signal, isConsul);
+      return await this.#call(method, args, deadline.signal, isConsul, origin);
     } finally {
       this.#calls -= 1;
       if (this.#calls === 0) {
@@ -193,11 +197,12 @@ export class ClientConnection implements Disposable {
     args: RemoteMethods[M]["args"],
     signal: AbortSignal | undefined,
     isConsul: boolean,
+    origin: CallOptions["origin"],
   ): Promise<RemoteMethods[M]["reply"]> {
     const definition = METHODS[method] as Encoding<typeof args, RemoteMethods[M]["reply"]> &
       Pick<Method<typeof args, RemoteMethods[M]["reply"]>, "fallback">;
     const { fallback } = definition;
-    const limits = { signal, isMovable: isMovable(method) };
+    const limits = { signal, origin, isMovable: isMovable(method) };
     if (fallback === undefined) return this.#send(method, definition, args, limits);
     const { clock, serverDatacenter } = this.#options;
     const callInstead = () =>
@@ -226,13 +231,14 @@ export class ClientConnection implements Disposable {
     name: string,
     encoding: Encoding<A, R>,
     args: A,
-    limits: { readonly signal: AbortSignal | undefined; readonly isMovable: boolean },
+    limits: Pick<CallOptions, "origin"> &
+      Readonly<{ signal: AbortSignal | undefined; isMovable: boolean }>,
   ): Promise<R> {
-    const { signal } = limits;
+    const { signal, origin: Origin } = limits;
     const session = this.#session ?? (await this.#connected(signal));
     this.#seq += 1n;
     const ServiceMethod = wireNameOf(name, encoding, args);
-    writeRpcRequestHeader(writer.reset(), { Seq: this.#seq, ServiceMethod });
+    writeRpcRequestHeader(writer.reset(), { Origin, Seq: this.#seq, ServiceMethod });
     encoding.args.codec.write(writer, encoding.args.toWire(args, this.#options.datacenter));
     const stream = this.#idle.take() ?? this.#newStream(session);
     const waitMs = this.#options.waitMaxMs(args);

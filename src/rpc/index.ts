@@ -30,6 +30,7 @@ export type {
 export { PEERING, type GrpcCounterpart } from "./methods/peering.ts";
 export type { Sessions } from "./methods/session.ts";
 export {
+  callerOf,
   changesPermissions,
   consulNameOf,
   isRepeatable,

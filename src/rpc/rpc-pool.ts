@@ -21,6 +21,8 @@ export interface RpcPoolOptions {
   readonly onRefused?: RpcTls["refused"];
   /** The caller's own: replaces an empty datacenter in the arguments. */
   readonly datacenter: string;
+  /** The IP address of a server: the origin of its own calls. Absent on a client agent. */
+  readonly ownAddress?: string;
   /** Returns the timeout of calls that have none and do not wait for a change. 0 or absent: none. */
   readonly timeoutMs?: () => number;
   /** The settings from which the deadlines of blocking queries follow. Absent: they have none. */
@@ -172,6 +174,7 @@ export class RpcPool implements AsyncDisposable {
       logger,
       datacenter,
       serverDatacenter,
+      ownAddress: this.#options.ownAddress,
       incomplete: this.#incomplete,
       dial: (signal, type) =>
         dial(server.address, serverDatacenter, signal, { name: server.name, type }),

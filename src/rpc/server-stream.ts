@@ -13,6 +13,7 @@ import {
 } from "../limits/index.ts";
 import { malformed, MsgpackWriter } from "../msgpack/index.ts";
 import { clientMessageOf, type Job, type Logger, type Scheduler } from "../platform/index.ts";
+import { subjectOfArgs, type CallRecorder } from "../top/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import { NO_REPLY } from "./methods/method.ts";
 import {
@@ -23,7 +24,7 @@ import {
   type MethodScope,
   type WriteReply,
 } from "./methods/server-codecs.ts";
-import type { RpcHandlers } from "./methods/table.ts";
+import { callerOf, type RpcHandlers } from "./methods/table.ts";
 import { SMALL_REPLY_BYTES, type ReplyQueue } from "./reply-queue.ts";
 import {
   rpcMessageArena,
@@ -99,6 +100,8 @@ export class ServerStream implements StreamEvents {
   #reportedReplyBytes = 0;
   /** Aborts the current call; undefined if there is none. */
   #aborting: AbortController | undefined;
+  /** The arguments of the current call, until its reply is written. */
+  #args: unknown;
   #abortJob: Job | undefined;
   /** Continues the stream, while `ReplyQueue` delays it. */
   #delayed: (() => void) | undefined;
@@ -241,11 +244,15 @@ export class ServerStream implements StreamEvents {
   #start({ header, body }: RpcMessage<RpcRequestHeader>): void {
     const { handlers, scope, memory, budget, from } = this.#options;
     const { elementsLeft } = body;
+    const source = this.#originOf(header) ?? from;
     let decoded: DecodedCall;
     try {
       const codec = serverCodecOf(header.ServiceMethod, scope);
-      const refusal = handlers.refusalOf?.(header.ServiceMethod, codec.rate, from);
-      decoded = refusal === undefined ? decodeCall(codec, body) : () => Promise.reject(refusal);
+      decoded = decodeCall(codec, body);
+      this.#args = decoded.args;
+      const caller = callerOf(decoded.args, source);
+      const refusal = handlers.refusalOf?.(header.ServiceMethod, codec.rate, caller);
+      if (refusal !== undefined) decoded = () => Promise.reject(refusal);
     } catch (error) {
       this.#options.limitLog.report(error, this.#options.from);
       this.#refuse(header, messageOf(error));
@@ -265,11 +272,17 @@ export class ServerStream implements StreamEvents {
     this.#callBytes = callBytes;
     this.#reportedBytes += callBytes;
     this.#aborting = controllers.pop() ?? new AbortController();
-    const handled = decoded(handlers, this.#aborting.signal);
+    const handled = decoded(handlers, this.#aborting.signal, source);
     (own === undefined ? handled : disposeAfter(handled, own)).then(
       (write) => this.#reply(header, "", write),
       (error: unknown) => this.#fail(header, error),
     );
+  }
+
+  /** Returns undefined unless the call comes from a server. */
+  #originOf({ Origin }: RpcRequestHeader): string | undefined {
+    const { handlers, from } = this.#options;
+    return Origin !== undefined && handlers.isServerAddress?.(from) ? Origin : undefined;
   }
 
   #fail(header: RpcRequestHeader, error: unknown): void {
@@ -355,8 +368,24 @@ export class ServerStream implements StreamEvents {
     if (bytes.length > SMALL_REPLY_BYTES && write !== nothing && !this.#hold(bytes, byteLength)) {
       throw this.#options.memory.replies.exceeded();
     }
+    const { recorder } = this.#options.handlers;
+    if (recorder?.isRecording) this.#count(recorder, header, error !== "", bytes.length);
+    this.#args = undefined;
     if (this.#stream.write(bytes)) this.#releaseHeld();
     else this.#replyBytes = byteLength;
+  }
+
+  #count(recorder: CallRecorder, header: RpcRequestHeader, hasFailed: boolean, sizeBytes: number) {
+    const args = this.#args ?? {};
+    recorder.count({
+      via: this.#originOf(header) === undefined ? "agent" : "server",
+      ...callerOf(args, this.#options.from),
+      method: header.ServiceMethod,
+      subject: subjectOfArgs(header.ServiceMethod, args),
+      isBlocking: typeof args === "object" && "MinQueryIndex" in args && args.MinQueryIndex !== 0,
+      hasFailed,
+      sizeBytes,
+    });
   }
 
   #end(): void {
@@ -367,6 +396,7 @@ export class ServerStream implements StreamEvents {
   #stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
+    this.#args = undefined;
     this.#reader = rpcRequestReader();
     if (this.#delayed !== undefined) this.#options.replies.remove(this.#delayed);
     if (this.#startJob !== undefined) this.#options.scheduler.delete(this.#startJob);

@@ -6,6 +6,7 @@ import type { PermissionSource } from "../acl/index.ts";
 import type { GrpcService } from "../grpc/index.ts";
 import { SYSTEM_METADATA, type ServerState } from "../model/index.ts";
 import { DisposableScope, type Gauge } from "../platform/index.ts";
+import { callerOf } from "../rpc/index.ts";
 import type {
   DatacenterMap,
   Delegate,
@@ -140,6 +141,7 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
     rpc,
     wan,
     leader,
+    acl,
     tokens,
     snapshots,
     backups,
@@ -163,6 +165,7 @@ async function start(setup: ServerSetup): Promise<Server> {
     meter: setup.meter,
     limits: () => setup.currentConfig().requestLimits,
     isLeader: () => consensus.isLeader,
+    isUnknownToken: (secret) => parts.acl?.tokens.isUnknown(secret) === true,
   });
   const timed = timeCalls(
     {
@@ -215,13 +218,14 @@ async function start(setup: ServerSetup): Promise<Server> {
       return wan.datacenters.names.length;
     },
     leaderEstablished: leader.established,
-    fireEvent: (event) => requestLimits.run("Internal.EventFire", () => wan.fireEvent(event)),
+    fireEvent: (event) =>
+      requestLimits.run("Internal.EventFire", () => wan.fireEvent(event), callerOf(event)),
     datacenterMaps: () =>
       requestLimits.run("Coordinate.ListDatacenters", async () =>
         datacenterMaps(pool.wan.coordinates()),
       ),
     keyring: (request) =>
-      requestLimits.run("Internal.KeyringOperation", () => wan.keyring(request)),
+      requestLimits.run("Internal.KeyringOperation", () => wan.keyring(request), callerOf(request)),
     bootstrapConfigEntries: async () => {
       if (leaderLoop.isReady) await leader.bootstrapConfigEntries();
     },

@@ -1,4 +1,5 @@
 /** The agent, its local services and checks, and the members that it knows (`/v1/agent`). */
+import { durationMs } from "../duration.ts";
 import type {
   AgentService,
   AgentServiceChecksInfo,
@@ -7,6 +8,7 @@ import type {
   Member,
   MetricsSummary,
   ServiceDefinition,
+  Top,
 } from "../endpoints.ts";
 import type { CallOptions, Options } from "../request.ts";
 import { isBodyTimeout, type Transport } from "../transport.ts";
@@ -53,6 +55,13 @@ export class Agent {
   /** Makes the agent leave the cluster and shut down. */
   async leave(options: CallOptions = {}): Promise<void> {
     await this.#transport.call("PUT /v1/agent/leave", options);
+  }
+
+  /** Records which callers cause the most HTTP and DNS load on this agent, for `duration` (default: 5s). Rollcall only. */
+  async top(options: Options<"GET /v1/agent/top"> = {}): Promise<Top> {
+    const { duration = "5s", timeoutMs = this.#transport.timeoutMs } = options;
+    const request = { ...options, timeoutMs: timeoutMs + durationMs(duration) };
+    return (await this.#transport.call("GET /v1/agent/top", request)).value;
   }
 
   /** Reloads the agent's configuration. */

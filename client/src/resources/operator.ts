@@ -1,4 +1,5 @@
 /** Operation of the servers: Raft, autopilot, gossip encryption (`/v1/operator`). */
+import { durationMs } from "../duration.ts";
 import type {
   AutopilotConfiguration,
   AutopilotConfigurationInput,
@@ -8,6 +9,7 @@ import type {
   KvReplicationState,
   OperatorHealthReply,
   RaftServer,
+  Top,
 } from "../endpoints.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
@@ -78,6 +80,13 @@ export class Operator {
   /** Compares the state of all servers. Rollcall only. */
   async verify(options: Options<"PUT /v1/operator/verify"> = {}): Promise<Verification> {
     return (await this.#transport.call("PUT /v1/operator/verify", options)).value;
+  }
+
+  /** Records which callers cause the most load on the servers, for `duration` (default: 5s). Rollcall only. */
+  async top(options: Options<"GET /v1/operator/top"> = {}): Promise<Top> {
+    const { duration = "5s", timeoutMs = this.#transport.timeoutMs } = options;
+    const request = { ...options, timeoutMs: timeoutMs + durationMs(duration) };
+    return (await this.#transport.call("GET /v1/operator/top", request)).value;
   }
 
   /** Returns the gossip encryption keys of each pool. */

@@ -72,7 +72,7 @@ export const SERVER_KEYS: readonly KeyRow[] = [
     "Maximum number of connections to port 8300 per IP address.",
     { debugName: "RPCMaxConnsPerClient" }),
   copied("limits.request_limits.mode", "text", "disabled", "requestLimits.mode",
-    "`enforcing` refuses requests above the limits, `permissive` only counts them, `disabled` ignores the limits. The log level `debug` shows each.",
+    "`enforcing` refuses the heaviest callers above the limits, `permissive` only counts them, `disabled` ignores the limits. The log level `debug` shows each.",
     { reloads: true }),
   copied("limits.request_limits.read_rate", "float", -1, "requestLimits.readRate",
     "Reads that this server accepts in a second, including those that it forwards. A burst can have as many as ten seconds. -1: no limit.",

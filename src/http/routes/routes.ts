@@ -33,6 +33,7 @@ import { queryRoutes } from "./query.ts";
 import { sessionRoutes } from "./session.ts";
 import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
+import { topRoutes } from "./top.ts";
 import { troubleshootRoute } from "./troubleshoot.ts";
 import { txnRoutes } from "./txn.ts";
 import { uiRoutes } from "./ui.ts";
@@ -58,6 +59,7 @@ const API_ROUTES: readonly Route[] = [
   ...coordinateRoutes,
   ...operatorRoutes,
   ...usageRoutes,
+  ...topRoutes,
   ...keyringRoutes,
   ...uiRoutes,
   ...federationStateRoutes,

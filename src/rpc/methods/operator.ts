@@ -22,6 +22,8 @@ import {
   struct as messageStruct,
   text as messageText,
   ServiceUsage,
+  Top,
+  TopRequest,
   usageOf,
   Verification,
   type RaftMembers,
@@ -321,6 +323,15 @@ export const OPERATOR = {
       Promise.reject(
         refused("The request reached a Consul server. Send it to a server that runs Rollcall"),
       ),
+  }),
+  /** Records the calls of all servers; with `Forwarded`, returns all rows of one server. Consul does not have this method. */
+  "Operator.Top": method<TopRequest, Top>({
+    ...ABOUT_CLUSTER,
+    routing: "any-server",
+    ignoresRpcRate: true,
+    args: requestArgs(TopRequest),
+    reply: unconvertedReply(msgpackCodec(Top)),
+    fallback: () => Promise.reject(refused("The server runs Consul or Rollcall 1.0. Use another")),
   }),
   "Operator.RaftGetConfiguration": method<QueryOptions, RaftMembers>({
     ...READ,

@@ -25,11 +25,11 @@ function serverCodec(name: string, definition: Definition): ServerCodec {
     toWire: reply.toWire?.bind(reply),
     omitsZerosFor: definition.omitsZerosFor?.bind(definition),
     kind: definition.isQuery && !definition.hasLargeArgs ? "query" : "write",
-    respond: (server, wire, signal) => {
+    respond: (server, wire, signal, origin) => {
       const given = args.fromWire(wire);
       if (definition.handle !== undefined) return definition.handle(server.hooks, given, signal);
       const method = (definition.target ?? definition.targetFor?.(wire) ?? name) as MethodName;
-      return server.call(method, given as never, { signal });
+      return server.call(method, given as never, { signal, origin });
     },
   };
 }
@@ -68,7 +68,11 @@ export interface WriteReply {
   /** The result of the handler. */
   reply?: unknown;
 }
-export type DecodedCall = (server: RpcHandlers, signal: AbortSignal) => Promise<WriteReply>;
+export interface DecodedCall {
+  (server: RpcHandlers, signal: AbortSignal, origin?: string): Promise<WriteReply>;
+  /** The arguments in Consul's struct. */
+  args?: unknown;
+}
 
 /** Unknown fields that restrict access. `TLS` is that of a service of an ingress gateway. */
 const RESTRICTIONS: ReadonlyMap<string, string> = new Map([
@@ -92,9 +96,9 @@ export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall
   const args = codec.args.read(from);
   const { offset: sizeBytes } = from;
   const { kind = "write" } = codec;
-  return async (server, signal) => {
+  const call: DecodedCall = async (server, signal, origin) => {
     checkRequest(args, sizeBytes, kind);
-    const reply = await codec.respond(server, args, signal);
+    const reply = await codec.respond(server, args, signal, origin);
     // Converts only when it writes, so that waiting replies share a cached result.
     const write: WriteReply = (into) => {
       into.omitsZeros = codec.omitsZerosFor?.(args) === true;
@@ -103,6 +107,8 @@ export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall
     write.reply = reply;
     return write;
   };
+  call.args = args;
+  return call;
 }
 
 export const findServerCodec = (name: string): ServerCodec | undefined => SERVER_CODECS.get(name);

@@ -1,6 +1,8 @@
 /** The method table: all methods, the types derived from them, and `Delegate`, which calls them. */
+import type { Caller } from "../../limits/index.ts";
 import type { Codec } from "../../model/index.ts";
 import type { Priority } from "../../platform/index.ts";
+import type { CallRecorder } from "../../top/index.ts";
 import { ACL } from "./acl.ts";
 import { AGENT_TASK } from "./agent-task.ts";
 import { CATALOG } from "./catalog.ts";
@@ -99,29 +101,39 @@ export interface Delegate {
   /**
    * Queries with `MinQueryIndex` block until the index is greater or `MaxQueryTimeMs` has passed.
    *
+   * @param options.origin the IP address of the agent that has sent the call to this server
    * @throws {RollcallError} the method's error; `raft/no-leader`; `dc/unknown`; the signal's reason
    */
   call<M extends MethodName>(
     method: M,
     args: Methods[M]["args"],
-    options?: { readonly signal?: AbortSignal },
+    options?: { readonly signal?: AbortSignal; readonly origin?: string | undefined },
   ): Promise<Methods[M]["reply"]>;
 }
 
 /** An RPC method, or the name and the rate of another call, such as the path of a gRPC method. */
 export type LimitedCall = RemoteMethodName | { readonly name: string; readonly rate: Rate };
 
+/** @param args those of an unsupported method can be any value */
+export function callerOf(args: unknown, source = ""): Caller {
+  const token = (args as { readonly Token?: unknown } | null | undefined)?.Token;
+  return { token: typeof token === "string" ? token : "", source };
+}
+
 export interface CallLimits {
-  /** Makes a call, or rejects with its refusal. @param from the IP address of the caller */
-  run<R>(limited: LimitedCall, call: () => Promise<R>, from: string): Promise<R>;
+  /** Makes a call, or rejects with its refusal. */
+  run<R>(limited: LimitedCall, call: () => Promise<R>, caller: Caller): Promise<R>;
 }
 
 /** Handles the calls that a server receives. */
 export interface RpcHandlers {
   readonly call: Delegate["call"];
   readonly hooks: ServerHooks;
-  /** Returns the error for a call beyond the rate limit. @param from the IP address of the caller */
-  readonly refusalOf?: (name: string, rate: Rate, from: string) => Error | undefined;
+  /** Returns the error for a call beyond the rate limit. */
+  readonly refusalOf?: (name: string, rate: Rate, caller: Caller) => Error | undefined;
+  /** Returns whether an IP address is that of a server of this datacenter. Only these can name the origin of a call. */
+  readonly isServerAddress?: (host: string) => boolean;
+  readonly recorder?: CallRecorder;
 }
 
 /** Decodes a request, and encodes the response. `A` and `R` are Consul's structs. */
@@ -130,7 +142,7 @@ export interface ServerCodec<A = unknown, R = unknown> extends CallTraits {
   readonly reply: Codec<R>;
   /** Selects the limit of a request. Default: that of a write. */
   readonly kind?: "query" | "write";
-  respond(server: RpcHandlers, args: A, signal: AbortSignal): unknown;
+  respond(server: RpcHandlers, args: A, signal: AbortSignal, origin?: string): unknown;
   /** Converts the result of `respond`, unless `reply` encodes it as it is. */
   readonly toWire?: ((result: unknown, args: unknown) => R) | undefined;
   /** See `Method`. */

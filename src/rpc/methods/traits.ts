@@ -38,6 +38,8 @@ export type MethodTraits<A> = CallTraits &
     readonly isPinned?: true;
     /** A server with a full heap accepts the call: it frees memory, or its refusal would look like a failure. */
     readonly isVital?: true;
+    /** `limits.rpc_rate` does not apply: operators need the call to find out why that limit is reached. */
+    readonly ignoresRpcRate?: true;
     /** The metric for the duration of the handler. */
     readonly timer?: string;
     /** `PeerName` selects an imported catalog. The access rule and the handler then get the permissions for imported records. */

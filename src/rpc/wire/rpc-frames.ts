@@ -1,7 +1,7 @@
 /**
  * The messages of Consul's RPC: Go's net/rpc in msgpack. Each message is two values.
  *
- *     request    map {Seq, ServiceMethod} │ the arguments
+ *     request    map {Origin, Seq, ServiceMethod} │ the arguments
  *     response   map {Error, Seq, ServiceMethod} │ the reply; an empty map if Error is not ""
  *
  * Messages have no length. Their end is found by skipping values as data arrives; each byte is examined once.
@@ -18,6 +18,8 @@ import {
   codecOf,
   TruncatedError,
   MsgpackReader,
+  omitEmpty,
+  sparse,
   struct,
   text,
   viewOf,
@@ -27,12 +29,21 @@ import {
   type ValueOf,
 } from "../../msgpack/index.ts";
 
-const REQUEST_HEADER = struct({ Seq: wideUint64, ServiceMethod: text });
+const REQUEST_HEADER = struct({
+  Seq: wideUint64,
+  ServiceMethod: text,
+  Origin: sparse(omitEmpty(text)),
+});
 const RESPONSE_HEADER = struct({ Error: text, Seq: wideUint64, ServiceMethod: text });
-export type RpcRequestHeader = ValueOf<typeof REQUEST_HEADER>;
+export interface RpcRequestHeader {
+  /** The IP address of the agent that has made the call. Only Rollcall servers send it; Consul skips unknown fields. */
+  readonly Origin?: string | undefined;
+  readonly Seq: bigint;
+  readonly ServiceMethod: string;
+}
 export type RpcResponseHeader = ValueOf<typeof RESPONSE_HEADER>;
 
-const requestHeader: Codec<RpcRequestHeader> = codecOf(REQUEST_HEADER);
+const requestHeader = codecOf(REQUEST_HEADER) as unknown as Codec<RpcRequestHeader>;
 const responseHeader: Codec<RpcResponseHeader> = codecOf(RESPONSE_HEADER);
 
 export function writeRpcRequestHeader(into: MsgpackWriter, header: RpcRequestHeader): void {

@@ -231,6 +231,7 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Operator.Backups": {},
   "Operator.Storage": {},
   "Operator.Verify": {},
+  "Operator.Top": { By: "token", Source: "", WaitMs: 1, Forwarded: false },
   "Operator.RaftGetConfiguration": {},
   "Operator.RaftTransferLeader": { ID: "" },
   "Operator.RaftRemovePeer": { ID: "s2", Address: "" },
@@ -491,6 +492,7 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     Operator.Backups: operator = "read"
     Operator.Storage: operator = "read"
     Operator.Verify: acl = "write"
+    Operator.Top: acl = "read"; operator = "read"
     Operator.RaftGetConfiguration: operator = "read"
     Operator.RaftTransferLeader: operator = "write"
     Operator.RaftRemovePeer: operator = "write"

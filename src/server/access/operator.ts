@@ -14,6 +14,11 @@ export const operatorAccess: AccessRules<"Operator"> = {
   "Operator.Storage": READ,
   /** Its result can name any record, as a snapshot does. */
   "Operator.Verify": requires("acl", "write"),
+  /** The recording hides the subjects and nodes that the caller may not read. */
+  "Operator.Top": (caller, { By }): undefined => {
+    READ(caller);
+    if (By === "token") requireAccess(caller, "acl", "", "read");
+  },
   "Operator.RaftGetConfiguration": READ,
   "Operator.RaftTransferLeader": WRITE,
   "Operator.RaftRemovePeer": WRITE,

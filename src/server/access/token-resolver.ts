@@ -146,6 +146,12 @@ export class TokenResolver implements PermissionSource {
     return store.view().acl.tokenBySecret(secret) === undefined ? catchUp?.(secret) : undefined;
   }
 
+  /** Returns whether no token has this secret; false if only the primary datacenter can tell. */
+  isUnknown(secret: string): boolean {
+    const { acl } = this.#options.store.view();
+    return secret !== "" && this.hasTokens && acl.tokenBySecret(secret) === undefined;
+  }
+
   /** Returns the token for a request to another datacenter, which does not know the local tokens of this one. */
   tokenForOtherDatacenter(secret: string): string {
     const isLocal = this.#options.store.view().acl.tokenBySecret(secret)?.Local === true;

@@ -4,7 +4,7 @@ import { checkRequest, heapFull, LimitLog, type MemoryBudget } from "../../limit
 import type { Logger, Meter, Scheduler } from "../../platform/index.ts";
 import { requireOwnState, type DataplaneContext } from "./dataplane-context.ts";
 import { dataplaneRoutes } from "./routes.ts";
-import type { CallLimits, Rate } from "../../rpc/index.ts";
+import { TOKEN_METADATA, type CallLimits, type Rate } from "../../rpc/index.ts";
 
 interface DataplaneOptions extends DataplaneContext {
   readonly scheduler: Scheduler;
@@ -37,7 +37,7 @@ const withLimits = (route: Route, rate: Rate, options: DataplaneOptions): Route 
     return requestLimits.run(
       { name: route.path, rate },
       () => route.handle(request, call, signal),
-      call.from,
+      { source: call.from, token: call.header(TOKEN_METADATA) },
     );
   },
 });

@@ -7,6 +7,8 @@ import type {
   AclReplicationStatus,
   BackupStatus,
   StorageUsage,
+  Top,
+  TopRequest,
   Verification,
   Command,
   KeyVersion,
@@ -93,7 +95,11 @@ export interface EndpointContext {
   readonly replicationStates: () => readonly KvReplicationState[];
   readonly backupStatus: () => BackupStatus;
   readonly storageUsage: () => StorageUsage;
-  /** Compares the state of all servers. */
+  readonly recordServers: (
+    query: TopRequest,
+    signal?: AbortSignal,
+    caller?: ResolvedToken,
+  ) => Promise<Top>;
   readonly verifyReplicas: (token: string) => Promise<Verification>;
   readonly sessionTimers: SessionTimers;
   /** Collects coordinates, which are written in batches. */

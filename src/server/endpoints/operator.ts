@@ -26,6 +26,7 @@ export const operatorHandlers: Handlers<"Operator"> = {
   "Operator.Backups": (context) => context.backupStatus(),
   "Operator.Storage": (context) => context.storageUsage(),
   "Operator.Verify": (context, { Token = "" }) => context.verifyReplicas(Token),
+  "Operator.Top": (context, ...call) => context.recordServers(...call),
   /** A follower may return an older configuration than the leader. */
   "Operator.RaftGetConfiguration": ({ leadership }) => ({
     Servers: leadership.servers(),

@@ -5,6 +5,8 @@ import { testMemory } from "../../limits/testkit.ts";
 import {
   DEFAULT_SERVICE,
   NO_BACKUPS,
+  Top,
+  zeroValue,
   ZERO_CHECK,
   ZERO_KV_ENTRY,
   ZERO_SESSION,
@@ -125,6 +127,7 @@ export function endpointsUnderTest(
     backupStatus: () => NO_BACKUPS,
     storageUsage: () => ({ SizeBytes: store.sizeBytes, QuotaBytes: 0 }),
     verifyReplicas: async () => ({ Index: 0, Tables: [], Servers: [] }),
+    recordServers: async () => zeroValue(Top),
     sessionTimers: { renew: () => {} },
     coordinates: {
       update: (coordinate) => void apply({ type: "CoordinateBatchUpdate", body: [coordinate] }),

@@ -17,6 +17,8 @@ export const RESET = new GrpcError(
   "the subscription was reset; discard its state and subscribe again",
 );
 
+export type Sender = Pick<Call, "send">;
+
 export interface HealthFeedOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -46,7 +48,7 @@ export class HealthFeed {
    * @param state the result of the subscriber's own query
    * @throws the reason of the feed's end, or that of the signal
    */
-  serve(call: Call, state: ServiceState, signal: AbortSignal): Promise<never> {
+  serve(call: Sender, state: ServiceState, signal: AbortSignal): Promise<never> {
     const { scheduler, client } = this.#options;
     const ended = this.#ending.signal;
     // Its permissions can be newer, if another datacenter decides about them.
@@ -112,7 +114,7 @@ export class HealthFeed {
 }
 
 /** Returns the state that the subscriber has afterwards. @throws {GrpcError} if no event can describe the change */
-function sendChanges(call: Call, sent: ServiceState | undefined, to: ServiceState): ServiceState {
+function sendChanges(call: Sender, sent: ServiceState | undefined, to: ServiceState): ServiceState {
   if (sent === undefined) {
     call.send(snapshotOf(to));
     return to;

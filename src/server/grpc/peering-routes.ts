@@ -48,8 +48,10 @@ export function counterpartRoute(name: Name, options: CounterpartOptions): Route
   };
   return {
     path,
-    handle: (bytes, call, signal) =>
-      requestLimits.run(name, () => handle(bytes, call, signal), call.from),
+    handle: (bytes, call, signal) => {
+      const caller = { source: call.from, token: call.header(TOKEN_METADATA) };
+      return requestLimits.run(name, () => handle(bytes, call, signal), caller);
+    },
   };
 }
 

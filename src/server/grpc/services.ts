@@ -4,6 +4,7 @@ import { GrpcServer, routeCalls, streamRoute, unaryRoute, type Route } from "../
 import { LimitLog, type MemoryBudget } from "../../limits/index.ts";
 import type { DisposableScope, Logger, Meter } from "../../platform/index.ts";
 import { TOKEN_METADATA, TRANSFER_LEADER } from "../../rpc/index.ts";
+import { subjectOf, type CallRecorder } from "../../top/index.ts";
 import { peeringRoutes, type CounterpartOptions } from "./peering-routes.ts";
 import { SUBSCRIBE } from "./subscribe-proto.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
@@ -19,13 +20,14 @@ export interface GrpcServicesOptions extends SubscriptionsOptions {
   readonly meter: Meter;
   readonly memory: MemoryBudget;
   readonly requestLimits: CounterpartOptions["requestLimits"];
+  readonly recorder: CallRecorder;
   readonly config: Pick<RuntimeConfig, "enableStreaming">;
 }
 
 export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
   const { clock, scheduler, memory, logger, config, delegate } = options;
   const routes = [
-    ...(config.enableStreaming ? [limitedAsRead(subscribeRoute(options), options)] : []),
+    ...(config.enableStreaming ? [subscribeRoute(options)] : []),
     // Exempt from the rate limits, like its RPC method.
     unaryRoute(TRANSFER_LEADER, async ({ ID }, call, signal) => {
       const args = { Datacenter: "", ID, Token: call.header(TOKEN_METADATA) };
@@ -49,16 +51,6 @@ export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
   });
 }
 
-const limitedAsRead = (route: Route, { requestLimits }: GrpcServicesOptions): Route => ({
-  ...route,
-  handle: (request, call, signal) =>
-    requestLimits.run(
-      { name: route.path, rate: "read" },
-      () => route.handle(request, call, signal),
-      call.from,
-    ),
-});
-
 function refusalOf(path: string): string {
   if (path === SUBSCRIBE.path) {
     return "rpc.enable_streaming is false on the server; set use_streaming_backend = false on this agent";
@@ -69,5 +61,23 @@ function refusalOf(path: string): string {
 function subscribeRoute(options: GrpcServicesOptions): Route {
   const subscriptions = new Subscriptions(options);
   options.scope.use(options.store.observe(subscriptions));
-  return streamRoute(SUBSCRIBE, (...call) => subscriptions.subscribe(...call));
+  const { requestLimits, recorder } = options;
+  return streamRoute(SUBSCRIBE, async (request, call, signal) => {
+    const caller = { source: call.from, token: request.Token };
+    let isBlocking = false;
+    const count = (sizeBytes: number, hasFailed: boolean): void => {
+      if (!recorder.isRecording) return;
+      const subject = subjectOf("service", (request.NamedSubject ?? request).Key);
+      const result = { isBlocking, hasFailed, sizeBytes };
+      recorder.count({ ...caller, ...result, via: "agent", method: "Subscribe", subject });
+    };
+    const send: typeof call.send = (frames) => {
+      call.send(frames);
+      count(frames.length, false);
+      isBlocking = true;
+    };
+    const subscribe = () => subscriptions.subscribe(request, { send }, signal);
+    const running = requestLimits.run({ name: SUBSCRIBE.path, rate: "read" }, subscribe, caller);
+    await running.finally(() => count(0, !signal.aborted));
+  });
 }

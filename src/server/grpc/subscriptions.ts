@@ -2,13 +2,13 @@
  * Subscribe: Consul's agents use it instead of blocking queries for the instances of a service. It is a view of `Health.ServiceNodes`,
  * whose rules decide about access, stale reads and other datacenters. Those are called by RPC, so they can run any version.
  */
-import { GrpcError, type Call } from "../../grpc/index.ts";
+import { GrpcError } from "../../grpc/index.ts";
 import { ANONYMOUS_SECRET, foldCase, requireLocalScope } from "../../model/index.ts";
 import { clientOfToken, type Clock, type Scheduler } from "../../platform/index.ts";
 import { DEFAULT_QUERY, toPeer, type Delegate, type HealthServiceQuery } from "../../rpc/index.ts";
 import type { RecordChange, Store, StoreObserver, Tables } from "../state/index.ts";
 import { newSnapshotToFollow, type ServiceState } from "./health-events.ts";
-import { HealthFeed, RESET } from "./health-feed.ts";
+import { HealthFeed, RESET, type Sender } from "./health-feed.ts";
 import type { Subscription } from "./subscribe-proto.ts";
 
 /** By topic. Agents subscribe to the other topics only within a server. */
@@ -34,7 +34,7 @@ export class Subscriptions implements StoreObserver {
   }
 
   /** Sends events until the signal aborts, or an error ends the subscription. */
-  async subscribe(request: Subscription, call: Call, signal: AbortSignal): Promise<never> {
+  async subscribe(request: Subscription, call: Sender, signal: AbortSignal): Promise<never> {
     const { clock, scheduler, delegate } = this.#options;
     const method = METHODS.get(request.Topic as 1 | 2);
     if (method === undefined) {

@@ -1,12 +1,14 @@
 /**
  * Limits how many calls a server accepts in a second (`limits.request_limits`), reads and writes separately. As in Consul, a call counts
- * on each server that it enters, also if that server only forwards it. The leader's own duties do not count.
+ * on each server that it enters, also if that server only forwards it. The leader's own duties do not count. The heaviest callers
+ * are refused first. A forwarded call keeps its source, so that the leader can tell the callers behind a follower apart.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { RollcallError } from "../../errors/index.ts";
-import { TokenBucket } from "../../limits/index.ts";
+import { FairBucket, type Caller } from "../../limits/index.ts";
 import type { Clock, Logger, Meter } from "../../platform/index.ts";
 import {
+  callerOf,
   consulNameOf,
   METHODS,
   serverRateLimited,
@@ -17,6 +19,8 @@ import {
 
 /** A burst can have the calls of this many seconds. */
 const BURST_S = 10;
+/** All invented tokens count as this one. */
+const UNKNOWN_TOKEN = "unknown";
 
 interface RequestLimitsOptions {
   readonly clock: Clock;
@@ -25,33 +29,33 @@ interface RequestLimitsOptions {
   /** Returns the settings since the last reload. */
   readonly limits: () => RuntimeConfig["requestLimits"];
   readonly isLeader: () => boolean;
+  readonly isUnknownToken: (secret: string) => boolean;
 }
 
 export class RequestLimits {
   readonly #options: RequestLimitsOptions;
-  readonly #buckets: Readonly<Record<"read" | "write", TokenBucket>>;
+  readonly #buckets: Readonly<Record<"read" | "write", FairBucket>>;
 
   constructor(options: RequestLimitsOptions) {
     this.#options = options;
-    this.#buckets = { read: new TokenBucket(options.clock), write: new TokenBucket(options.clock) };
+    this.#buckets = { read: new FairBucket(options.clock), write: new FairBucket(options.clock) };
   }
 
-  /**
-   * Counts a call, and returns the error that refuses it, if any.
-   * @param from the IP address of the caller; "" for this agent
-   */
-  refusalOf(name: string, kind: Rate, from: string): RollcallError | undefined {
-    const { logger, meter, limits, isLeader } = this.#options;
+  /** Counts a call, and returns the error that refuses it, if any. */
+  refusalOf(name: string, kind: Rate, { token, source }: Caller): RollcallError | undefined {
+    const { logger, meter, limits, isLeader, isUnknownToken } = this.#options;
     const { mode, readRate, writeRate } = limits();
     if (mode === "disabled" || kind === "exempt") return undefined;
     const perSecond = kind === "read" ? readRate : writeRate;
+    if (perSecond < 0) return undefined;
     const burst = Math.trunc(perSecond) * BURST_S;
-    if (perSecond < 0 || this.#buckets[kind].take({ perSecond, burst })) return undefined;
+    const caller = { token: isUnknownToken(token) ? UNKNOWN_TOKEN : token, source };
+    if (this.#buckets[kind].take({ perSecond, burst }, caller)) return undefined;
     const isEnforced = mode === "enforcing";
     const type = `global/${kind}`;
     logger.debug("RPC exceeded allowed rate limit", {
       rpc: name,
-      source_addr: from,
+      source_addr: source,
       limit_type: type,
       limit_enforced: isEnforced,
     });
@@ -65,18 +69,20 @@ export class RequestLimits {
   }
 
   /** Makes a call, or rejects with its refusal. */
-  run<R>(limited: LimitedCall, call: () => Promise<R>, from = ""): Promise<R> {
+  run<R>(limited: LimitedCall, call: () => Promise<R>, caller = callerOf({})): Promise<R> {
     const { name, rate } =
       typeof limited === "string" ? { name: limited, rate: METHODS[limited].rate } : limited;
-    const refusal = this.refusalOf(name, rate, from);
+    const refusal = this.refusalOf(name, rate, caller);
     return refusal === undefined ? call() : Promise.reject(refusal);
   }
 
-  /** Limits the calls of this server's own agent. Port 8300 asks `refusalOf` before it decodes a call. */
+  /** Limits the calls of this server's own agent. Port 8300 asks `refusalOf`. */
   wrap(next: Delegate): Delegate {
     const limit: Delegate["call"] = (method, args, options) =>
-      this.run({ name: consulNameOf(method, args), rate: METHODS[method].rate }, () =>
-        next.call(method, args, options),
+      this.run(
+        { name: consulNameOf(method, args), rate: METHODS[method].rate },
+        () => next.call(method, args, options),
+        callerOf(args),
       );
     return {
       call: (method, args, options) =>

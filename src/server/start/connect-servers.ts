@@ -49,6 +49,7 @@ export function createRpcPool(setup: ServerSetup, store: Store): RpcPool {
       scheduler: platform.scheduler,
       logger: logger.named("rpc"),
       datacenter: config.datacenter,
+      ownAddress: config.advertiseAddr,
       dial: serverDial(setup),
       onRefused: tls.refused,
       blocking: config,

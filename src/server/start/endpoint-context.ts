@@ -1,5 +1,6 @@
 /** Creates what the handlers of RPC methods use. */
 import { NO_BACKUPS, type Verification } from "../../model/index.ts";
+import { onThreads } from "../../platform/index.ts";
 import { outcomeOf, type RpcPool } from "../../rpc/index.ts";
 import type { BackupSchedule } from "../backup/index.ts";
 import {
@@ -83,6 +84,11 @@ export function createEndpointContext(
     backupStatus: () => backups?.status ?? NO_BACKUPS,
     storageUsage: () => state.quota.usage,
     verifyReplicas: (token) => verifyReplicas(setup, options, token),
+    recordServers: async (query, signal, caller) => {
+      const { recordServers } = await onThreads(clock, import("../record-servers.ts"));
+      const parts = { store, authorizer: caller?.authorizer, permissions: acl?.tokens };
+      return recordServers({ ...setup, ...parts, rpc: options.rpc }, query, signal);
+    },
     sessionTimers: { renew: (id) => leader.loop.renewSession(id) },
     coordinates: scope.use(
       new CoordinateBatches(clock, logger, async (body) => {

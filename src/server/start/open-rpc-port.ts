@@ -49,6 +49,7 @@ export function openRpcPort(
     metrics,
     lookup,
     gateways,
+    recorder,
     scope,
   }: ServerSetup,
   {
@@ -64,8 +65,11 @@ export function openRpcPort(
     isOpen,
   }: PortOptions,
 ): Promise<RpcPort> {
+  const isServerAddress = (host: string): boolean => lookup.hasAddress(undefined, host);
   const handlers: RpcHandlers = {
-    refusalOf: (name, rate, from) => requestLimits.refusalOf(name, rate, from),
+    refusalOf: (name, rate, caller) => requestLimits.refusalOf(name, rate, caller),
+    isServerAddress,
+    recorder,
     call: metrics.countRequests((method, args, options) =>
       memory.isHeapFull && !isVital(method, args)
         ? Promise.reject(heapFull())
@@ -103,12 +107,12 @@ export function openRpcPort(
     loadGrpc: async () => {
       const { createGrpcServer } = await import("../grpc/index.ts");
       const { clock, scheduler } = platform;
-      const parts = { clock, scheduler, meter, memory, config, scope, store, delegate };
+      const parts = { clock, scheduler, meter, memory, config, scope, store, delegate, recorder };
       return createGrpcServer({ ...parts, requestLimits, logger: logger.named("grpc") });
     },
     acceptGossip: gateways?.acceptGossip.bind(gateways),
     acceptRaft: (stream, connection) => raft.transport.accept(stream, connection),
-    isServerAddress: (host) => lookup.hasAddress(undefined, host),
+    isServerAddress,
     isOpen,
   });
 }

@@ -12,6 +12,7 @@ import {
 } from "../../platform/index.ts";
 import type { Peer } from "../../raft/index.ts";
 import { plaintextRpc, type RpcTls } from "../../rpc/index.ts";
+import { CallRecorder } from "../../top/index.ts";
 import { PendingOwners } from "../access/index.ts";
 import { ChangeLog } from "../change-log.ts";
 import { LockFences } from "../endpoints/index.ts";
@@ -36,6 +37,8 @@ export interface ServerOptions {
   readonly currentConfig?: () => RuntimeConfig;
   readonly nodeId: string;
   readonly pool: ServerPool;
+  /** That of the agent, which also counts HTTP and DNS. Default: a new one. */
+  readonly recorder?: CallRecorder;
   /** Default: no TLS. */
   readonly tls?: RpcTls;
   /** Set if other datacenters are reached through mesh gateways. */
@@ -69,6 +72,7 @@ export function createSetup(options: ServerOptions, scope: DisposableScope): Ser
     ...options,
     logger,
     currentConfig: options.currentConfig ?? (() => config),
+    recorder: options.recorder ?? new CallRecorder(clock),
     tls: options.tls ?? plaintextRpc(platform.network),
     gateways: options.gateways,
     importedIndex: options.importedIndex ?? 0,

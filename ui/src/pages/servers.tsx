@@ -11,6 +11,7 @@ import { say, sayChanged } from "../parts/messages.tsx";
 import { Backups, Migration, Storage } from "../parts/server-sections.tsx";
 import { Command, Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
+import { TopCallers } from "../parts/top-callers.tsx";
 import { programOf } from "../programs.ts";
 import { serverHealth } from "../server-state.ts";
 import { isReadReplica, noLeaderTitle, serverMembers, serversTitle } from "../servers.ts";
@@ -130,6 +131,7 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
         <Storage />
       </div>
       <Replications />
+      <TopCallers key={dc} />
     </>
   );
 }
@@ -248,6 +250,7 @@ function NoLeader() {
           </ol>
         </section>
       )}
+      <TopCallers key={dc} />
     </>
   );
 }

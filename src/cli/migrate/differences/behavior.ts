@@ -3,7 +3,7 @@ import { parseIp } from "../../../go/index.ts";
 import { FAIL_OPEN } from "../../../model/index.ts";
 import type { ServiceRecord } from "../../../server/state/index.ts";
 import { entries, NO_CONFIG, ofConfig, type Facts } from "../facts.ts";
-import { BY_LATER_WRITES, BY_OUTAGES, BY_REQUESTS, EVERYWHERE, type Rows } from "./row.ts";
+import { BY_LATER_WRITES, BY_LOAD, BY_OUTAGES, BY_REQUESTS, EVERYWHERE, type Rows } from "./row.ts";
 
 /** Names the services whose instances match. */
 const services =
@@ -382,6 +382,14 @@ export const AGENTS: Rows = {
       "An agent opens up to 4 connections to a server. Raise limits.rpc_max_conns_per_client for these addresses.",
       crowdedAddresses,
     ],
+  },
+  "request-limits": {
+    subject: "Calls beyond `limits.request_limits`",
+    consul: "are refused, whoever sends them",
+    rollcall:
+      "are refused for [the heaviest callers](limits.md#rate-limits). The others can exceed the burst by as much again",
+    reason: "One caller must not make all others fail",
+    noDetector: BY_LOAD,
   },
   metrics: {
     subject: "Metrics",

@@ -146,6 +146,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   txn_trees: { noDetector: BY_REQUESTS },
   waiting_requests: { noDetector: BY_LOAD },
+  top_recordings: { noDetector: BY_REQUESTS },
   reply_size: {
     difference: [
       "All records of these types together exceed the limit reply_size. Clients must read them in parts.",

@@ -1,0 +1,78 @@
+/** `rollcall top`: prints the callers that cause the most load. */
+import { jsonDecoder, Top, type TopCounts } from "../model/index.ts";
+import { createApiClient } from "./api-client.ts";
+import { clientFlags, serverFlags } from "./client-flags.ts";
+import { checkArgumentCount, Failure, prefixErrors, type Command } from "./command.ts";
+import { flag } from "./flags.ts";
+import { formatTable } from "./table.ts";
+
+const decodeTop = jsonDecoder(Top, { unknown: "ignore" });
+
+export const top: Command = {
+  name: "top",
+  usage: `
+Usage: rollcall top [options]
+
+  Records the calls that all servers answer for 5 seconds, and prints the 50
+  heaviest callers. Needs operator:read, and no leader.
+
+      $ rollcall top
+      $ rollcall top -by=token -source=10.0.0.11
+
+  Servers see a client agent as one source. To see the programs that call it,
+  use -agent with that agent. That needs agent:read.`,
+  flags: [
+    ...clientFlags,
+    ...serverFlags.filter(({ name }) => name !== "stale"),
+    flag("bool", "agent", "Record the HTTP and DNS requests of one agent instead of the servers."),
+    flag("text", "by", "Group by source (default), token (needs acl:read), method or subject."),
+    flag("duration", "duration", "Time to record, at most 60s. Default: 5s."),
+    flag("text", "source", "Record only the calls from this IP address."),
+  ],
+  async run(context) {
+    const { flags, stdout } = context;
+    checkArgumentCount(context.args, 0);
+    const isOfAgent = flags.bool("agent");
+    if (isOfAgent && flags.has("datacenter")) throw new Failure("-agent cannot have -datacenter");
+    const by = flags.text("by") || "source";
+    const query: [string, string][] = [["by", by]];
+    if (flags.has("source")) query.push(["source", flags.text("source")]);
+    if (flags.has("duration")) query.push(["duration", `${flags.durationMs("duration")}ms`]);
+    using api = await createApiClient(context);
+    const request = api.fetch("GET", isOfAgent ? "/v1/agent/top" : "/v1/operator/top", { query });
+    stdout(formatTop(await prefixErrors("Error recording the calls", request.then(decodeTop)), by));
+    return 0;
+  },
+};
+
+function formatTop(top: Top, by: string): string {
+  const { DurationMs, Rows, Total, BetweenServers, MaxMissedCalls, Agents, Missing } = top;
+  const rate = (count: number): string => {
+    const perSecond = (1000 * count) / DurationMs;
+    return count === 0 ? "0" : perSecond.toFixed(perSecond < 100 ? 1 : 0);
+  };
+  const cells = (name: string, counts: TopCounts, description = ""): string[] => {
+    const rates = [counts.Calls, counts.Blocking, counts.Bytes, counts.Errors].map(rate);
+    return [printable(name), ...rates, printable(description)];
+  };
+  const title = by.replace(/^./, (letter) => letter.toUpperCase());
+  const table = formatTable([
+    [title, "Calls/s", "Blocking/s", "Bytes/s", "Errors/s", "Description"],
+    ...(Rows ?? []).map((row) => cells(row.Name, row, row.Description)),
+    cells("Total", Total),
+    ...(BetweenServers.Calls > 0 ? [cells("Between servers", BetweenServers)] : []),
+  ]);
+  const lines = [
+    table.replaceAll(/ +$/gm, ""),
+    "",
+    `Recorded for ${(DurationMs / 1000).toFixed(1)}s on ${(Agents ?? []).join(", ")}`,
+    ...Object.entries(Missing ?? {}).map(([name, why]) => printable(`Missing: ${name}: ${why}`)),
+  ];
+  if (MaxMissedCalls > 0) {
+    lines.push(`A row can lack up to ${rate(MaxMissedCalls)} calls/s. The total is exact.`);
+  }
+  return `${lines.join("\n")}\n`;
+}
+
+/** Callers choose the names, and must not control the terminal. */
+const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Cf}]/gu, "?");

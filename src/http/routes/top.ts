@@ -1,0 +1,72 @@
+/** `/v1/operator/top` and `/v1/agent/top`: the callers that cause the most load (`rollcall top`). */
+import { requireAccess } from "../../acl/index.ts";
+import { durationError, ipText, MILLISECOND, parseDuration, parseIp } from "../../go/index.ts";
+import { checkTopQuery, leadingRows, Top, type TopQuery } from "../../model/index.ts";
+import { callerOf, ownNode } from "../permission.ts";
+import { DC_PARAMETERS, TOKEN_PARAMETERS, tokenOf } from "../query-options.ts";
+import { badRequest, type HttpRequest } from "../request.ts";
+import { jsonBody, respond, type HttpResponse } from "../response.ts";
+import { defineRoute, type Parameters } from "../route.ts";
+
+const topBody = jsonBody(Top);
+
+/** @throws {RollcallError} `request/bad` */
+function topQueryOf({ query }: HttpRequest): TopQuery {
+  const duration = query.get("duration") || "5s";
+  const durationNs = parseDuration(duration);
+  if (durationNs === undefined) throw badRequest(durationError(duration));
+  const ip = parseIp(query.get("source"));
+  if (!ip && query.get("source") !== "") throw badRequest("Invalid source: use an IP address");
+  const WaitMs = Math.round(durationNs / MILLISECOND);
+  const topQuery = { By: query.get("by") || "source", Source: ip ? ipText(ip) : "", WaitMs };
+  checkTopQuery(topQuery);
+  return topQuery;
+}
+
+async function recordServers(request: HttpRequest): Promise<HttpResponse> {
+  const { context, query, signal } = request;
+  const target = { Datacenter: query.get("dc"), Token: tokenOf(request), Forwarded: false };
+  const args = { ...topQueryOf(request), ...target };
+  return respond(topBody(await context.delegate.call("Operator.Top", args, { signal })));
+}
+
+async function recordAgent(request: HttpRequest): Promise<HttpResponse> {
+  const { config, context, signal } = request;
+  const { recorder, permissions } = context;
+  const query = topQueryOf(request);
+  const caller = await callerOf(request);
+  if (query.By === "token") requireAccess(caller, "acl", "", "read");
+  const options = { query, config, permissions, authorizer: caller.authorizer };
+  const top = await recorder.record({ ...options, scope: "agent" }, signal);
+  return respond(topBody({ ...top, Rows: leadingRows(top.Rows ?? []) }));
+}
+
+const PARAMETERS: Parameters = {
+  by: { description: "source (default), token (needs acl:read), method or subject", type: "text" },
+  source: { description: "Record only the calls from this IP address", type: "text" },
+  duration: { description: "Time to record; default: 5s, maximum: 60s", type: "duration" },
+};
+const responses = { 200: { description: "The calls during that time", schema: Top } };
+
+export const topRoutes = [
+  defineRoute("/v1/operator/top", "Operator", {
+    scope: "cluster",
+    GET: {
+      summary: "Record which callers cause the most load on the servers, also without a leader",
+      permission: "by-server",
+      query: { ...DC_PARAMETERS, ...PARAMETERS },
+      responses,
+      handle: recordServers,
+    },
+  }),
+  defineRoute("/v1/agent/top", "Agent", {
+    scope: "cluster",
+    GET: {
+      summary: "Record which callers cause the most HTTP and DNS load on this agent",
+      permission: ownNode("agent", "read"),
+      query: { ...TOKEN_PARAMETERS, ...PARAMETERS },
+      responses,
+      handle: recordAgent,
+    },
+  }),
+];

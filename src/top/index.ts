@@ -1,0 +1,4 @@
+/** Records which callers cause the most load on an agent (`rollcall top`). */
+export { CallRecorder } from "./call-recorder.ts";
+export { subjectOf, subjectOfArgs, type AnsweredCall } from "./answered-call.ts";
+export type { Viewer } from "./recording.ts";

@@ -1,5 +1,9 @@
 /** `limits.request_limits` during a flood, through complete client agents, followers and the leader. */
 import { expect, test } from "vitest";
+import { testMemory } from "../limits/testkit.ts";
+import { ZERO_KV_ENTRY } from "../model/index.ts";
+import { noLogger } from "../platform/index.ts";
+import { plaintextRpc, RpcPool } from "../rpc/index.ts";
 import { startAgentCluster, type ClusterAgent } from "./testkit.ts";
 
 const secretOf = (number: number): string =>
@@ -70,10 +74,31 @@ async function runFlood([, floodOf, other]: Case, writeCount: number): Promise<v
 
 const TITLE = "while a caller sends 100 times the allowed writes, those of another succeed if %s";
 
-test.for([SAME_AGENT, SAME_TOKEN])(TITLE, { tags: "slow" }, (one) => runFlood(one, 4));
+test.for([SAME_AGENT])(TITLE, { tags: "slow" }, (one) => runFlood(one, 4));
 
-test.for([INVENTED, ...MORE_CASES])(TITLE, { tags: "long" }, (one) => runFlood(one, 8));
+test.for([SAME_TOKEN, INVENTED, ...MORE_CASES])(TITLE, { tags: "long" }, (one) => runFlood(one, 8));
 
 test.for([SAME_AGENT])(`${TITLE}: 100 of 100`, { tags: "long", timeout: 600_000 }, (one) =>
   runFlood(one, 100),
 );
+
+test("the leader tells the sources behind a follower apart", async () => {
+  const hcl = `disable_coordinates = true performance { rpc_hold_timeout = "1ms" }
+    limits { request_limits { mode = "enforcing" write_rate = 1 } }`;
+  await using cluster = await startAgentCluster(2, hcl);
+  const { clock, network, scheduler } = cluster.world;
+  const leader = await cluster.leader();
+  const { name, host } = cluster.agents.find((agent) => agent !== leader) ?? leader;
+  await clock.run(20_000);
+  const countWritten = async (source: string, length: number): Promise<number> => {
+    const { connect: dial } = plaintextRpc(network.at(source));
+    const parts = { clock, scheduler, dial, memory: testMemory(), logger: noLogger };
+    await using pool = new RpcPool({ ...parts, datacenter: "dc1" });
+    const args = { Datacenter: "", Op: "set", DirEnt: { ...ZERO_KV_ENTRY, Key: "a" } } as const;
+    const write = () => pool.call({ name, address: `${host}:8300` }, "KVS.Apply", args);
+    const results = await clock.until(Promise.allSettled(Array.from({ length }, write)));
+    return results.filter(({ status }) => status === "fulfilled").length;
+  };
+  expect(await countWritten("10.0.1.1", 20)).toBe(10);
+  expect(await countWritten("10.0.1.2", 3)).toBe(3);
+});

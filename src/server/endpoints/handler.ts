@@ -100,6 +100,7 @@ export interface EndpointContext {
     signal?: AbortSignal,
     caller?: ResolvedToken,
   ) => Promise<Top>;
+  /** Compares the state of all servers. */
   readonly verifyReplicas: (token: string) => Promise<Verification>;
   readonly sessionTimers: SessionTimers;
   /** Collects coordinates, which are written in batches. */

@@ -225,8 +225,9 @@ const testRequest: fc.Arbitrary<TestRequest> = fc.record({
 
 /** Starts an HTTP server that calls the current value of `delegate`. */
 function serverOver(delegate: () => Delegate): Promise<TestServer> {
+  // `?explain=dns` reads the config entry of a service without a healthy instance.
   const handlers = Object.fromEntries(
-    METHODS.map((method) => [
+    [...METHODS, "ConfigEntry.Get" as const].map((method) => [
       method,
       (args: object, signal?: AbortSignal) =>
         delegate().call(method, args as never, signal === undefined ? {} : { signal }),

@@ -3,6 +3,9 @@ import { afterAll, beforeEach, type RunnerTask } from "vitest";
 import { deleteDirectories } from "./directories.ts";
 import { Program } from "./programs.ts";
 
+// Consul and other programs of its makers would ask a public service for updates.
+process.env["CHECKPOINT_DISABLE"] = "1";
+
 const LINES_PER_PROGRAM = 25;
 const PROGRAMS_PER_FAILURE = 12;
 

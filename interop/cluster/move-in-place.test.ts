@@ -148,7 +148,7 @@ async function moveThreeServers(source: Source): Promise<void> {
     const others = cluster.servers.filter((one) => one !== server);
     await server.kill(source.signal);
     const { address } = await cluster.waitForLeader();
-    await send(address, "PUT", `/v1/agent/force-leave/${server.name}`);
+    if (!source.leaves) await send(address, "PUT", `/v1/agent/force-leave/${server.name}`);
     await cluster.waitForVoters(others);
     moveFolder(server, "raft", "raft.rollcall");
     server.start({ implementation: source.consul });

@@ -43,6 +43,7 @@ export interface RpcRequestHeader {
 }
 export type RpcResponseHeader = ValueOf<typeof RESPONSE_HEADER>;
 
+// `ValueOf` does not support the sparse field `Origin`.
 const requestHeader = codecOf(REQUEST_HEADER) as unknown as Codec<RpcRequestHeader>;
 const responseHeader: Codec<RpcResponseHeader> = codecOf(RESPONSE_HEADER);
 

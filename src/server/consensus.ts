@@ -13,7 +13,7 @@ import {
   type ReadIndexRequest,
 } from "../raft/index.ts";
 import type { RaftStats } from "../rpc/index.ts";
-import type { ApplyResult, Store } from "./state/index.ts";
+import type { ApplyResult, CommandStamp, Store } from "./state/index.ts";
 
 export interface RaftMember {
   readonly id: string;
@@ -52,7 +52,7 @@ export interface Consensus extends AsyncDisposable {
    * @throws {RollcallError} with Raft's message, if this server is not the leader or loses leadership. In the second
    *   case the command may still be applied.
    */
-  apply(command: Command): Promise<ApplyResult>;
+  apply(command: Command, stamp?: CommandStamp): Promise<ApplyResult>;
   /** Resolves once all commands proposed earlier are applied here. */
   barrier(): Promise<void>;
   /**
@@ -123,10 +123,10 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
     membersIndex: 1,
     snapshot: { index: 0, term: 0 },
     lastResponseMs: () => Infinity,
-    async apply(command) {
+    async apply(command, stamp) {
       if (!isOpen) throw new RollcallError("raft/no-leader");
       lastIndex += 1;
-      return apply(lastIndex, command);
+      return apply(lastIndex, command, stamp);
     },
     barrier: () => Promise.resolve(),
     confirm: () => Promise.resolve(),

@@ -45,6 +45,14 @@ test("any Consul server keeps the gate of key TTLs closed", () => {
   expect(gatesOf([server("a", "1.8.7", { pv: 1 })]).gates.isOpen("key TTL")).toBe(true);
 });
 
+test("commands have stamps only beside versions that were tested with them", () => {
+  const isOpen = (version: string, Features = {}) =>
+    gatesOf([server("a", version, Features)]).gates.isOpen("stamps");
+  const versions = ["1.8.6", "1.8.7", "1.15.0", "1.16.4", "1.16.40", "1.22.0", "2.0.0"];
+  expect(versions.filter((version) => isOpen(version))).toEqual(["1.8.7", "1.16.4"]);
+  expect(isOpen("2.0.0", { pv: 1 })).toBe(true);
+});
+
 test("a Raft peer that gossip does not know keeps the gates closed", () => {
   expect(gatesOf([], ["own", "gone"]).gates.blockerOf("virtual IPs")).toBe("gone");
 });

@@ -101,6 +101,11 @@ const GATES = {
   },
   /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall, usedBy: keysWithTtl },
+  /** Tests show that these versions ignore the bytes after the body of a command. See `state/command-stamp.ts`. */
+  stamps: {
+    isMetBy: (tags) => isRollcall(tags) || tags.Version === "1.16.4" || tags.Version === "1.8.7",
+    usedBy: noRecord,
+  },
 } as const satisfies Readonly<Record<string, Gate>>;
 
 export type GateName = keyof typeof GATES;

@@ -6,10 +6,10 @@ import type { Entry, StateMachine } from "../raft/index.ts";
 import { SERVER_RULES, type ServerRules } from "./server-rules.ts";
 import {
   ChunkCollector,
-  decodeCommand,
   decodeSnapshot,
-  encodeCommand,
+  decodeStamped,
   encodeSnapshot,
+  encodeStamped,
   faultOfChunk,
   faultOfCommand,
   isChunk,
@@ -17,6 +17,7 @@ import {
   Store,
   type ApplyResult,
   type CommandChunk,
+  type CommandStamp,
   type SnapshotContent,
 } from "./state/index.ts";
 
@@ -43,7 +44,7 @@ export interface Fsm {
   /** Replaces the store's state. */
   readonly install: (content: SnapshotContent) => void;
   /** Encodes a command as log entries: several if it is too large for one. @throws {RollcallError} `request/too-large` */
-  readonly entriesOf: (command: Command) => readonly CommandChunk[];
+  readonly entriesOf: (command: Command, stamp?: CommandStamp) => readonly CommandChunk[];
 }
 
 /** Result of an entry without an effect: a chunk of a large command, or an unknown command that may be ignored. */
@@ -63,7 +64,7 @@ export function createFsm({
   logger = noLogger,
   skipsType,
   rules = SERVER_RULES,
-  apply = (index, command) => store.apply(index, command),
+  apply = (index, command, stamp) => store.apply(index, command, stamp),
 }: FsmOptions): Fsm {
   const chunks = new ChunkCollector();
   const operations = random.fork("chunks");
@@ -110,8 +111,8 @@ export function createFsm({
       apply: (entry) => {
         try {
           const data = commandData(entry);
-          const command = data === undefined ? undefined : decodeCommand(data, skipsType);
-          return command === undefined ? NOTHING_DONE : apply(entry.index, command);
+          const decoded = data === undefined ? undefined : decodeStamped(data, skipsType);
+          return decoded ? apply(entry.index, decoded.command, decoded.stamp) : NOTHING_DONE;
         } catch (error) {
           if (error instanceof RollcallError) return skip(entry, error);
           throw error;
@@ -132,9 +133,9 @@ export function createFsm({
         return () => install(received);
       },
     },
-    entriesOf: (command) => {
-      const encoded = encodeCommand(command);
-      const entries = splitCommand(encoded, () => drawOperationId(operations));
+    entriesOf: (command, stamp) => {
+      const { encoded, commandBytes } = encodeStamped(command, stamp);
+      const entries = splitCommand(encoded, () => drawOperationId(operations), commandBytes);
       const fault = hasOnlyKeys(command) ? undefined : faultOfCommand(encoded);
       if (fault === undefined) return entries;
       throw new RollcallError("request/too-large", `The request does not fit the log: ${fault}`);

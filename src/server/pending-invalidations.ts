@@ -41,8 +41,8 @@ export class PendingInvalidations {
 
   /** Returns `apply`, extended to record the commands in flight. */
   track(apply: Consensus["apply"]): Consensus["apply"] {
-    return (command) => {
-      const result = apply(command);
+    return (command, stamp) => {
+      const result = apply(command, stamp);
       const { targets, locks } = effectsOf(command);
       for (const target of targets) this.#addInvalidation(target, result);
       for (const { key, session } of locks) this.#addLocker(key, session, result);

@@ -20,7 +20,7 @@ import {
   type StateMachine,
   type Transport,
 } from "../raft/index.ts";
-import type { ApplyResult, CommandChunk } from "./state/index.ts";
+import type { ApplyResult, CommandChunk, CommandStamp } from "./state/index.ts";
 import type { Consensus, RaftMember } from "./consensus.ts";
 import type { RaftStorage } from "./raft-storage.ts";
 
@@ -49,7 +49,7 @@ export interface RaftConsensusOptions {
   readonly transport: Transport;
   readonly stateMachine: StateMachine<ApplyResult>;
   /** Encodes a command as log entries: several if it is too large for one. */
-  readonly entriesOf: (command: Command) => readonly CommandChunk[];
+  readonly entriesOf: (command: Command, stamp?: CommandStamp) => readonly CommandChunk[];
   readonly settings: {
     readonly multiplier: number;
     readonly snapshotThreshold: number;
@@ -230,8 +230,8 @@ export class RaftConsensus implements Consensus {
     return isDone;
   }
 
-  async apply(command: Command): Promise<ApplyResult> {
-    const entries = this.#options.entriesOf(command);
+  async apply(command: Command, stamp?: CommandStamp): Promise<ApplyResult> {
+    const entries = this.#options.entriesOf(command, stamp);
     const [first] = entries;
     return this.#call(async (raft) => {
       if (first !== undefined && entries.length === 1) return raft.apply(first.data);

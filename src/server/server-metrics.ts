@@ -92,9 +92,9 @@ export class ServerMetrics {
 
   /** Measures commands that this server proposes. */
   timeApply(apply: Consensus["apply"]): Consensus["apply"] {
-    return (command) => {
+    return (command, stamp) => {
       this.#timing.meter.count("raft.apply");
-      return timed(this.#timing, "raft.commitTime", () => apply(command));
+      return timed(this.#timing, "raft.commitTime", () => apply(command, stamp));
     };
   }
 
@@ -208,9 +208,9 @@ export class ServerMetrics {
 const NO_LABELS: Labels = [];
 
 export function timeCommands(apply: Store["apply"], { clock, meter }: Timing): Store["apply"] {
-  return (index, command) => {
+  return (index, command, stamp) => {
     const startedAt = clock.now();
-    const result = apply(index, command);
+    const result = apply(index, command, stamp);
     const tookMs = clock.now() - startedAt;
     const { metric: name, op: operation = operationOf(command) } = COMMANDS[command.type];
     // Unknown operations are refused. Their names must not create metrics.

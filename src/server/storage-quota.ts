@@ -95,9 +95,10 @@ export class StorageQuota {
   }
 
   /** Returns `apply`, extended to reject with the `LimitError` `storage`. */
-  enforce(apply: Consensus["apply"]): EndpointContext["apply"] {
+  enforce(propose: EndpointContext["apply"]): EndpointContext["apply"] {
     const { store, hasAcls } = this.#options;
     return (command, origin) => {
+      const apply = (accepted: Command): Promise<ApplyResult> => propose(accepted, origin);
       if (origin?.isDelete === true) return apply(command);
       const bytes = sizeOfCommand(command);
       if (bytes <= this.#dataRoomBytes) return this.#track(apply(command), bytes, bytes);

@@ -32,7 +32,7 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
-import { DEFAULT_QUERY, type MethodName, type Methods } from "../../rpc/index.ts";
+import { DEFAULT_QUERY, routingOf, type MethodName, type Methods } from "../../rpc/index.ts";
 import { requestFor, serviceUri, TRUST_DOMAIN } from "../ca/testkit.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
 import {
@@ -396,6 +396,52 @@ test.each(PROTECTED)("%s does and shows nothing without permission", async (meth
   const isOfCaller = OF_CALLER.includes(method);
   expect((await outcomeOf(acl, method, MANAGEMENT_SECRET)) === "denied").toBe(isOfCaller);
 });
+
+/** The certificate authority, the peerings and the batches of coordinates write for many callers. The history has none of them. */
+const WITHOUT_AUTHOR = /^(?:ConnectCA|Peering|Coordinate)\./;
+
+test(
+  "the stamp of each write names its caller and the caller's agent",
+  { tags: "slow" },
+  async () => {
+    const writers: MethodName[] = [];
+    for (const method of PROTECTED.filter((name) => routingOf(name) === "leader")) {
+      const { store, delegate } = await setUp();
+      const accessorId = store.view().acl.tokenBySecret(MANAGEMENT_SECRET)?.AccessorID;
+      const stamps: unknown[] = [];
+      store.observe({ applied: (_, __, ___, stamp) => stamps.push(stamp) < 0, restored: () => {} });
+      const args = { ...DEFAULT_QUERY, ...CALLS[method], Token: MANAGEMENT_SECRET };
+      await delegate.call(method, args, { origin: "10.0.0.7" }).catch(() => {});
+      if (stamps.length === 0 || WITHOUT_AUTHOR.test(method)) continue;
+      writers.push(method);
+      expect(stamps, method).toMatchObject(stamps.map(() => ({ accessorId, source: "10.0.0.7" })));
+    }
+    expect(writers).toMatchInlineSnapshot(`
+      [
+        "Catalog.Register",
+        "Catalog.Deregister",
+        "KVS.Apply",
+        "KVS.Acquire",
+        "KVS.ApplyExpiring",
+        "Session.Apply",
+        "PreparedQuery.Apply",
+        "Operator.AutopilotSetConfiguration",
+        "Txn.Apply",
+        "ACL.TokenSet",
+        "ACL.TokenClone",
+        "ACL.TokenDelete",
+        "ACL.PolicySet",
+        "ACL.PolicyDelete",
+        "ACL.RoleSet",
+        "ACL.RoleDelete",
+        "ConfigEntry.Apply",
+        "ConfigEntry.Delete",
+        "Intention.Apply",
+        "FederationState.Apply",
+      ]
+    `);
+  },
+);
 
 /** Their handlers leave out what the caller may not read, so that the index does not tell about it. */
 const FILTERED_BY_HANDLER: readonly MethodName[] = ["KVS.List", "KVS.ListKeys"];

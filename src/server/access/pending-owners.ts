@@ -38,10 +38,10 @@ export class PendingOwners implements PendingRecords {
   }
 
   /** Returns `apply`, extended to record the commands in flight. */
-  track<T>(apply: (command: Command) => Promise<T>): (command: Command) => Promise<T> {
-    return (command) => {
+  track<T, S>(apply: (command: Command, stamp?: S) => Promise<T>): typeof apply {
+    return (command, stamp) => {
       const claims = this.#claimsOf(command);
-      const result = apply(command);
+      const result = apply(command, stamp);
       if (claims.length === 0) return result;
       this.#count(claims, 1);
       const settled = (): void => this.#count(claims, -1);

@@ -87,7 +87,7 @@ export const aclLoginHandlers: Pick<
         "request/forbidden",
         "Permission denied: token wasn't created via login",
       );
-    valueOf(await context.apply(aclCommand.deleteTokens(AccessorID)));
+    valueOf(await context.apply(aclCommand.deleteTokens(AccessorID), { accessorId: AccessorID }));
     return true;
   },
   "ACL.ReplicationStatus": (context) => aclOf(context).replicationStatus(),

@@ -35,7 +35,7 @@ import type { FilteredValues, PendingOwners, TokenResolver } from "../access/ind
 import type { CertificateAuthority } from "../ca/index.ts";
 import type { Logins } from "../login/index.ts";
 import type { Gates } from "../feature-gates.ts";
-import type { ApplyResult, Store } from "../state/index.ts";
+import type { ApplyResult, CommandStamp, Store } from "../state/index.ts";
 import type { AgentTasks } from "./agent-tasks.ts";
 import type { LockFences } from "./lock-fences.ts";
 import type { LockQueues } from "./lock-queues.ts";
@@ -59,8 +59,11 @@ export type Handlers<Prefix extends string> = {
   ]: Handler<M>;
 };
 
-/** What the storage quota cannot read from a command. */
-export interface CommandOrigin {
+/** The part of a stamp that names the caller. */
+type Author = Partial<Pick<CommandStamp, "accessorId" | "source">>;
+
+/** What the storage quota and the stamp cannot read from a command. */
+export interface CommandOrigin extends Author {
   /** The command deletes by rewriting other records, and is always accepted. */
   readonly isDelete?: boolean;
   /** The secret of the caller that writes keys or sessions. */
@@ -72,6 +75,8 @@ export interface EndpointContext {
   readonly memory: MemoryBudget;
   readonly store: Store;
   readonly datacenter: string;
+  /** The IP address of this server. */
+  readonly address?: string;
   readonly limits: QueryLimits;
   /** Appends a command to the Raft log; resolves when it was applied to this server's store. */
   readonly apply: (command: Command, origin?: CommandOrigin) => Promise<ApplyResult>;
@@ -216,6 +221,12 @@ export interface SessionTimers {
   /** Restarts the TTL of a session. */
   renew(sessionId: string): void;
 }
+
+/** Returns a context whose commands name an author. Handlers get one for their caller, unless they resolve the token themselves. */
+export const withAuthor = <C extends EndpointContext>(context: C, author: Author): C => ({
+  ...context,
+  apply: (command, origin) => context.apply(command, { ...author, ...origin }),
+});
 
 /** @throws {RollcallError} `feature/disabled` */
 export function aclOf({ acl }: EndpointContext): AclContext {

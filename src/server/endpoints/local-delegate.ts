@@ -1,7 +1,7 @@
 /** Calls the handlers of this server's RPC methods. */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import type { Delegate, MethodName, Methods } from "../../rpc/index.ts";
+import { routingOf, type Delegate, type MethodName, type Methods } from "../../rpc/index.ts";
 import { aclHandlers } from "./acl.ts";
 import { autoConfigHandlers } from "./auto-config.ts";
 import { accessContextOf, callAuthorized } from "./authorized-call.ts";
@@ -9,7 +9,7 @@ import { catalogHandlers } from "./catalog.ts";
 import { configEntryHandlers } from "./config-entry.ts";
 import { connectCaHandlers } from "./connect-ca.ts";
 import { federationStateHandlers } from "./federation-state.ts";
-import type { EndpointContext, Handler, HandlerContext } from "./handler.ts";
+import { withAuthor, type EndpointContext, type Handler, type HandlerContext } from "./handler.ts";
 import { healthHandlers } from "./health.ts";
 import { intentionHandlers } from "./intention.ts";
 import { agentTaskHandlers, internalHandlers } from "./internal.ts";
@@ -54,7 +54,7 @@ export function localDelegate(
     call: <M extends MethodName>(
       method: M,
       args: Methods[M]["args"],
-      options?: { readonly signal?: AbortSignal },
+      options?: Parameters<Delegate["call"]>[2],
     ): Promise<Methods[M]["reply"]> => {
       try {
         const { Datacenter = "" } = args;
@@ -65,7 +65,13 @@ export function localDelegate(
           given: typeof args,
           signal: AbortSignal | undefined,
           caller?: ResolvedToken,
-        ) => HANDLERS[method](context, given, signal, caller);
+        ) => {
+          if (routingOf(method) !== "leader")
+            return HANDLERS[method](context, given, signal, caller);
+          const source = options?.origin ?? context.address ?? "";
+          const author = { accessorId: caller?.accessor ?? "", source };
+          return HANDLERS[method](withAuthor(context, author), given, signal, caller);
+        };
         const reply =
           access === undefined
             ? handle(args, options?.signal)

@@ -102,10 +102,11 @@ export function endpointsUnderTest(
     store,
     datacenter: "dc1",
     limits: { defaultQueryTimeMs: 300_000, maxQueryTimeMs: 600_000, sessionTtlMinMs: 10_000 },
-    apply: async (command) => {
+    apply: async (command, { accessorId = "", source = "" } = {}) => {
       if (others.commitMs > 0)
         await pause(platform.clock, others.commitMs, new AbortController().signal);
-      return apply(command);
+      const stamp = { wallMs: platform.clock.wallMs(), accessorId, source };
+      return store.apply(store.lastIndex + 1, command, gates.isOpen() ? stamp : undefined);
     },
     leadership: {
       leader: () => "127.0.0.1:8300",

@@ -26,7 +26,7 @@ import {
   requireFewRepeatedTags,
 } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
-import { metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
+import { metaOf, valueOf, withAuthor, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";
 
 /** More than agents accept from their clients. Each takes the leader several microseconds. */
@@ -64,9 +64,10 @@ export const txnHandlers: Handlers<"Txn"> = {
     const deleted = applied.flatMap(({ Service: op }) =>
       op !== null && isDeletion(op.Verb) ? [[op.Node, op.Service.ID] as const] : [],
     );
+    const writer = caller ? withAuthor(context, { accessorId: caller.accessor }) : context;
     for (let attempt = 1; ; attempt += 1) {
       const body = { Datacenter: context.datacenter, Ops: withoutGetOrEmpty(applied, exists) };
-      const value = valueOf(await applyDeletion(context, { type: "Txn", body }, deleted, Token));
+      const value = valueOf(await applyDeletion(writer, { type: "Txn", body }, deleted, Token));
       if (typeof value !== "object" || value === null || !("Errors" in value)) {
         throw new Error("the result of a transaction is not a response");
       }

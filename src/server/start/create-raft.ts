@@ -111,8 +111,8 @@ function createStoreFsm(
   { store, lockDelays }: LocalState,
   onApplied: OnApplied,
 ): Fsm {
-  const apply: Fsm["applyCommand"] = (index, command) => {
-    const result = store.apply(index, command);
+  const apply: Fsm["applyCommand"] = (index, command, stamp) => {
+    const result = store.apply(index, command, stamp);
     if (result.kind === "refused") return result;
     const { effects } = result;
     for (const { key, delayNs } of effects.lockDelays) lockDelays.start(key, delayNs / MILLISECOND);
@@ -195,7 +195,7 @@ export async function bootstrapCluster(
 
 export interface Writes {
   /** For the leader's own writes, which the storage quota never refuses. */
-  readonly apply: Consensus["apply"];
+  readonly apply: EndpointContext["apply"];
   /** For the data of clients. */
   readonly applyWithinQuota: EndpointContext["apply"];
   /** @throws {RollcallError} the store's error */
@@ -204,12 +204,21 @@ export interface Writes {
 
 /** Returns the ways of a command from a handler or a leader routine into the log. */
 export function createWrites(
-  { config, metrics }: ServerSetup,
+  { platform: { clock }, config, metrics }: ServerSetup,
   { invalidations, pendingOwners, quota }: LocalState,
-  consensus: Consensus,
+  { consensus, gates }: RaftParts,
 ): Writes {
-  const timed = invalidations.track(metrics.timeApply((command) => consensus.apply(command)));
-  const apply = config.acl.enabled ? pendingOwners.track(timed) : timed;
+  const timed = invalidations.track(
+    metrics.timeApply((command, stamp) => consensus.apply(command, stamp)),
+  );
+  const tracked = config.acl.enabled ? pendingOwners.track(timed) : timed;
+  /** The commands of one millisecond share a look at the servers. */
+  let gate = { wallMs: NaN, isOpen: false };
+  const apply: Writes["apply"] = (command, { accessorId = "", source = "" } = {}) => {
+    const wallMs = clock.wallMs();
+    if (wallMs !== gate.wallMs) gate = { wallMs, isOpen: gates.isOpen("stamps") };
+    return tracked(command, gate.isOpen ? { wallMs, accessorId, source } : undefined);
+  };
   return {
     apply,
     applyWithinQuota: quota.enforce(apply),

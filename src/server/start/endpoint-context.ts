@@ -59,6 +59,7 @@ export function createEndpointContext(
     memory: setup.memory,
     store,
     datacenter: config.datacenter,
+    address: config.advertiseAddr,
     limits: config,
     apply: writes.applyWithinQuota,
     leadership: {

@@ -43,24 +43,26 @@ export interface CommandChunk {
 
 /**
  * @param drawOperation returns 64 random bits; called only for a command that is split, since it costs a system call
+ * @param commandBytes the length without the stamp, which changes neither the limit nor the number of chunks
  * @throws {RollcallError} `request/too-large`
  */
 export function splitCommand(
   encoded: Uint8Array,
   drawOperation: () => bigint,
+  commandBytes = encoded.length,
 ): readonly CommandChunk[] {
-  if (encoded.length <= CHUNK_BYTES) return [{ data: encoded, extensions: undefined }];
+  if (commandBytes <= CHUNK_BYTES) return [{ data: encoded, extensions: undefined }];
   if (encoded[0] !== KVS_CODE) {
-    if (encoded.length > COMMAND_BYTES_MAX) throw commandTooLarge(encoded.length);
+    if (commandBytes > COMMAND_BYTES_MAX) throw commandTooLarge(commandBytes);
     return [{ data: encoded, extensions: undefined }];
   }
   const operation = drawOperation();
   const parts: Uint8Array[] = [];
-  for (let start = 0, end = 0; start < encoded.length; start = end) {
+  for (let start = 0, end = 0; start < commandBytes; start = end) {
     end = start + CHUNK_BYTES;
     // A verifying server of Consul would take such a chunk for a damaged checkpoint, and never store it.
     while (isCheckpointCode(encoded[end])) end += 1;
-    parts.push(encoded.subarray(start, end));
+    parts.push(encoded.subarray(start, end < commandBytes ? end : undefined));
   }
   return parts.map((data, sequence) => ({
     data,

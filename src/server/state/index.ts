@@ -12,6 +12,7 @@ export { nodeOf } from "./catalog-write.ts";
 export { respellCheckCommands } from "./check-spelling.ts";
 export { ChunkCollector, faultOfChunk, isChunk, splitCommand } from "./command-chunks.ts";
 export type { ChunkingState, CommandChunk } from "./command-chunks.ts";
+export type { CommandStamp } from "./command-stamp.ts";
 export { describeChanges, NAME_MAX_CHARS } from "./describe-changes.ts";
 export { escapeKeyPart, foldCase } from "./keys.ts";
 export {
@@ -29,7 +30,9 @@ export {
 export {
   COMMANDS,
   decodeCommand,
+  decodeStamped,
   encodeCommand,
+  encodeStamped,
   faultOfCommand,
   storageDemandsOf,
 } from "./log-command.ts";

@@ -4,9 +4,9 @@
  * A command is a type byte and a msgpack or protobuf body (Consul: `MessageType` in agent/structs/structs.go).
  *
  *     0           1
- *     +-+---------+----------------------
- *     |i| type    | body
- *     +-+---------+----------------------
+ *     +-+---------+----------------------+--------------------------------------------
+ *     |i| type    | body                 | stamp (optional, and only after msgpack)
+ *     +-+---------+----------------------+--------------------------------------------
  *
  * `i` (0x80): servers that do not know the type ignore the command. Without the flag, such a server refuses to store the
  * command, because its state would diverge from the others'.
@@ -46,6 +46,7 @@ import * as acl from "./acl-write.ts";
 import { applyAutopilot } from "./autopilot-write.ts";
 import { applyConnectCa, applyConnectCaLeaf } from "./ca-write.ts";
 import { applyCoordinates, deregister, register } from "./catalog-write.ts";
+import { decodeStamp, encodeStamp, type CommandStamp } from "./command-stamp.ts";
 import { applyConfigEntry, applyFederationState } from "./config-entry-write.ts";
 import { applyIntention } from "./intention-write.ts";
 import { applyKvs, expireKeys, reapTombstones } from "./kv-write.ts";
@@ -60,7 +61,10 @@ import { applyTxn } from "./txn-write.ts";
 import { setManualVirtualIps } from "./virtual-ip-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
-type BodyCodec<T> = Pick<Codec<T>, "read" | "write">;
+type BodyCodec<T> = Pick<Codec<T>, "read" | "write"> & {
+  /** Such a body extends to the end of the command, so no stamp can follow it. */
+  readonly isProtobuf?: true;
+};
 
 /** The value that Consul's FSM returns for the command. */
 export type ApplyValue = null | boolean | number | string | TxnResponse | ManualVirtualIpsResult;
@@ -88,6 +92,7 @@ const row = <B>(
 ): CommandRow<B> => ({ code, codec, apply, demands, metric, op, isIgnorable });
 
 const protobufBody = <T>(type: MessageType<T>): BodyCodec<T> => ({
+  isProtobuf: true,
   read: ({ bytes, offset }) => type.decode(bytes.subarray(offset)),
   write: (into, body) => into.bytes(type.encode(body)),
 });
@@ -198,12 +203,20 @@ const decodedBytes = new ByteArena();
 /** Shared by all commands, so that its buffer grows only once. */
 const writer = new MsgpackWriter();
 
-export function encodeCommand(command: Command): Uint8Array {
+export const encodeCommand = (command: Command): Uint8Array => encodeStamped(command).encoded;
+
+/** `commandBytes` is the length without the stamp. Limits apply to it. */
+export function encodeStamped(
+  command: Command,
+  stamp?: CommandStamp,
+): { readonly encoded: Uint8Array; readonly commandBytes: number } {
   const { code, codec, isIgnorable } = COMMANDS[command.type] as CommandRow<unknown>;
   const into = writer.reset();
   into.byte(isIgnorable ? code | IGNORE_FLAG : code);
   codec.write(into, command.body);
-  return into.finish(commandArena);
+  const commandBytes = into.lengthBytes;
+  if (stamp !== undefined && !codec.isProtobuf) into.bytes(encodeStamp(stamp));
+  return { encoded: into.finish(commandArena), commandBytes };
 }
 
 /**
@@ -244,10 +257,19 @@ function typeOf(encoded: Uint8Array, skipsType?: SkipsType): Command["type"] | u
  * @returns undefined for an unknown type that may be ignored, or is skipped
  * @throws {RollcallError} `wire/malformed`, also for other unknown types
  */
-export function decodeCommand(encoded: Uint8Array, skipsType?: SkipsType): Command | undefined {
+export const decodeCommand = (encoded: Uint8Array, skipsType?: SkipsType): Command | undefined =>
+  decodeStamped(encoded, skipsType)?.command;
+
+/** Like `decodeCommand`. Bytes after the body that are no valid stamp are ignored. */
+export function decodeStamped(
+  encoded: Uint8Array,
+  skipsType?: SkipsType,
+): { readonly command: Command; readonly stamp: CommandStamp | undefined } | undefined {
   const type = typeOf(encoded, skipsType);
   if (type === undefined) return undefined;
   const from = new MsgpackReader(encoded, 1, ELEMENTS_MAX, decodedBytes);
   from.returnsViews = type === "KVS" || type === "Txn";
-  return { type, body: COMMANDS[type].codec.read(from) } as Command;
+  const { codec } = COMMANDS[type];
+  const command = { type, body: codec.read(from) } as Command;
+  return { command, stamp: codec.isProtobuf ? undefined : decodeStamp(encoded, from.offset) };
 }

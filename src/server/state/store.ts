@@ -13,6 +13,7 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import type { Command, TxnOp, TxnResponse } from "../../model/index.ts";
+import type { CommandStamp } from "./command-stamp.ts";
 import { applyCommand, type ApplyValue } from "./log-command.ts";
 import { IndexView, ReadView } from "./read-view.ts";
 import { CachedResult, ResultCache, estimateResultBytes } from "./result-cache.ts";
@@ -35,8 +36,16 @@ export interface RestoredState {
 
 /** Sees every change, just before the blocking queries that depend on it. */
 export interface StoreObserver {
-  /** @returns whether results that contain the recorded changes are stale */
-  applied(tables: Tables, index: number, changes: readonly RecordChange[]): boolean;
+  /**
+   * @param stamp undefined under a leader that writes none, and beside servers that close the gate `stamps`
+   * @returns whether results that contain the recorded changes are stale
+   */
+  applied(
+    tables: Tables,
+    index: number,
+    changes: readonly RecordChange[],
+    stamp?: CommandStamp,
+  ): boolean;
   /** Called after a snapshot has replaced the state. */
   restored(index: number): void;
 }
@@ -97,8 +106,11 @@ export class Store {
     return this.#restoreCount;
   }
 
-  /** @param index of the command in the log; increases with each call */
-  apply(index: number, command: Command): ApplyResult {
+  /**
+   * @param index of the command in the log; increases with each call
+   * @param stamp only for the observers
+   */
+  apply(index: number, command: Command, stamp?: CommandStamp): ApplyResult {
     this.#lastIndex = index;
     const tx = new WriteTx(this.#tables, this.#values, this.#watches, index);
     let value: ApplyValue;
@@ -113,7 +125,8 @@ export class Store {
     const failures: (() => void)[] = [];
     for (const [observer, onFailure] of this.#observers) {
       try {
-        if (observer.applied(this.#tables, index, tx.changes)) tx.invalidate(dependency.changes());
+        if (observer.applied(this.#tables, index, tx.changes, stamp))
+          tx.invalidate(dependency.changes());
       } catch (error) {
         failures.push(() => onFailure(error));
       }

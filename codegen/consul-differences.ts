@@ -28,8 +28,8 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
   },
   "own-features": {
     http: [
-      /^only Rollcall has \w+ \/(debug\/pprof|v1\/(openapi|agent\/(ready|top)|watch\/|connect\/troubleshoot|acl\/(explain|record|oidc)))/,
-      /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup|storage|features|top)|internal\/ui\/(summary|changes|agent))/,
+      /^only Rollcall has \w+ \/(debug\/pprof|v1\/(openapi|history|agent\/(ready|top)|watch\/|connect\/troubleshoot|acl\/(explain|record|oidc)))/,
+      /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup|storage|features|top)|internal\/ui\/(summary|agent))/,
       /\/v1\/(kv|health)\/.* with (explain|count|versions|fence|ttl)=/,
       /x-rollcall-fence: missing/,
       /(Tags\.(ft_en|ft_pv|rollcall|quota)|Config\.(RollcallVersion|BindAddr)): missing/,

@@ -62,7 +62,7 @@ test.each(["follower", "leader"] as const)(
     const answers = (await clock.until(Promise.all(lookups))).filter((one) => one !== undefined);
     expect(new Set(answers.map(changeIn))).toEqual(new Set([1]));
     expect(watches.map(({ response }) => changeIn(response?.body ?? ""))).toEqual([1, 1, 1]);
-    const history = JSON.parse((await call(used, "GET /v1/internal/ui/changes?stale")).body);
+    const history = JSON.parse((await call(used, "GET /v1/history?stale")).body);
     expect(JSON.stringify(history).split('"early"').length - 1).toBeLessThan(2);
   },
 );

@@ -871,20 +871,46 @@ export interface Endpoints {
     readonly body: KeyringArgs;
     readonly answer: unknown;
   };
+  /** List the changes of keys, the catalog, config entries, intentions and ACL objects. */
+  "GET /v1/history": {
+    readonly query: ReadQuery & {
+      /** Comma-separated: node, service, check, key, session, leader, snapshot, config-entry, intention, acl */
+      readonly kind?: string;
+      /** Prefix of the names */
+      readonly prefix?: string;
+      /** Only changes of this service, and those of nodes and their own checks */
+      readonly service?: string;
+      /** Accessor ID of a token; needs `acl:read` */
+      readonly author?: string;
+      /** Earliest time: a duration ago such as 2h, or RFC 3339 */
+      readonly since?: string;
+      /** Latest time, like since */
+      readonly until?: string;
+      /** Only changes with a greater index */
+      readonly after?: number;
+      /** Only the changes with this index */
+      readonly request?: number;
+      /** `Next` of the previous page */
+      readonly before?: string;
+      /** Include previous values; each needs write permission for its record */
+      readonly values?: boolean;
+      /** Changes in a page: 100 by default, at most 1,000 */
+      readonly limit?: number;
+    };
+    readonly body: undefined;
+    readonly answer: HistoryPage;
+  };
+  /** Delete the history on all servers of the datacenter. */
+  "DELETE /v1/history": {
+    readonly query: DcQuery;
+    readonly body: undefined;
+    readonly answer: HistoryPurge;
+  };
   /** Get the state of all services and nodes, and the failing checks. */
   "GET /v1/internal/ui/summary": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: CatalogSummary;
-  };
-  /** List the recent changes of services, checks, nodes, keys and sessions. */
-  "GET /v1/internal/ui/changes": {
-    readonly query: ReadQuery & {
-      /** Only changes with a greater index */
-      readonly after?: number;
-    };
-    readonly body: undefined;
-    readonly answer: RecentChanges;
   };
   /** Start or end maintenance, or deregister a service, at the agent of any node. */
   "PUT /v1/internal/ui/agent/:node": {
@@ -2389,6 +2415,15 @@ export interface CatalogSummary {
   readonly FailingChecks: readonly FailingCheck[] | null;
 }
 
+export interface ChangeAuthor {
+  /** Token of the request; empty without ACLs */
+  readonly AccessorID: string;
+  /** Description of the token at that time */
+  readonly Description: string;
+  /** Node or address of the agent that sent the request, if known */
+  readonly Source: string;
+}
+
 export interface CheckDefinition {
   readonly CheckID?: string;
   readonly Name?: string;
@@ -3104,6 +3139,38 @@ export interface HealthSummary {
   readonly Passing: number;
   readonly Warning: number;
   readonly Critical: number;
+}
+
+export interface HistoryGap {
+  /** First index whose changes can be missing */
+  readonly FromIndex: number;
+  /** Last such index */
+  readonly ToIndex: number;
+  readonly From: string | null;
+  readonly To: string | null;
+  /** The kinds that can be missing */
+  readonly Kinds?: readonly string[] | null;
+  readonly Reason: string;
+}
+
+export interface HistoryPage {
+  /** Server that recorded the changes; empty if it records none */
+  readonly Server: string;
+  /** Start of the history */
+  readonly Since: string;
+  /** The start of the history, and the gaps in this page */
+  readonly Gaps: readonly HistoryGap[] | null;
+  /** Newest first */
+  readonly Changes: readonly StateChange[] | null;
+  /** The parameter `before` of the next page; empty after the last */
+  readonly Next: string;
+}
+
+export interface HistoryPurge {
+  /** Servers that have deleted their history */
+  readonly Purged: readonly string[] | null;
+  /** Servers that may still have theirs */
+  readonly Missing: readonly string[] | null;
 }
 
 export interface ImportedService {
@@ -3886,6 +3953,14 @@ export interface PreparedQueryInput {
   readonly ModifyIndex?: number;
 }
 
+export interface PreviousValue {
+  /** Its ModifyIndex */
+  readonly Index: number;
+  readonly Flags: number;
+  /** For a config entry or intention: the JSON of the whole entry */
+  readonly Value: string | null;
+}
+
 export interface ProxyConfigEntry {
   readonly Kind: string;
   readonly Name: string;
@@ -3987,14 +4062,6 @@ export interface RaftServer {
 
 export interface RaftTransferLeaderReply {
   readonly Success: boolean;
-}
-
-export interface RecentChanges {
-  /** Server that recorded the changes; empty if it records none */
-  readonly Server: string;
-  /** Start of the recording */
-  readonly Since: string;
-  readonly Changes: readonly StateChange[] | null;
 }
 
 export interface RegisterRequest {
@@ -4596,28 +4663,34 @@ export interface SourceIntention {
 }
 
 export interface StateChange {
-  /** Raft index of the change */
+  /** Raft index of the request */
   readonly Index: number;
-  /** Time at which the server applied it */
-  readonly Time: string;
-  /** node, service, check, key, session, leader or snapshot */
+  /** Time of the request; null if the server does not know it */
+  readonly Time: string | null;
+  /** node, service, check, key, session, leader, snapshot, config-entry, intention, acl */
   readonly Kind: string;
-  /** created, changed or deleted; locked or unlocked for keys; elected; restored for snapshots */
+  /** created, changed or deleted; elected for leaders; restored for snapshots */
   readonly Action: string;
-  /** Name of the object; for several keys, their common prefix */
+  /** Name of the object: KIND/NAME for config entries and ACL objects; for several keys, their common prefix */
   readonly Name: string;
   readonly Node?: string;
   readonly Service?: string;
   readonly ServiceID?: string;
   readonly CheckID?: string;
-  /** Earlier status of a check */
+  /** Earlier status of a check, or of a deleted instance */
   readonly Before?: string;
-  /** Status of a check */
+  /** Status of a check, or of a created instance */
   readonly Status?: string;
-  /** Start of the check's output, or its notes */
+  /** Start of a check's output or notes; the changed sources of intentions */
   readonly Output?: string;
   /** Number of keys that one request changed, if many */
   readonly Count?: number;
+  /** A recursive delete removed the key */
+  readonly IsRecursive?: boolean;
+  readonly Author?: ChangeAuthor | null;
+  readonly Previous?: PreviousValue | null;
+  /** The reason why Previous is missing: permission or not-kept */
+  readonly Withheld?: string;
 }
 
 export interface Status {

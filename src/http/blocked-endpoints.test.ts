@@ -51,7 +51,11 @@ test.each([
   "GET /v1/watch/services",
   "GET /v1/acl/list",
   "GET /v1/snapshot",
-  "GET /v1/internal/ui/changes",
+  "GET /v1/history?kind=key",
+  "GET /v1/history?kind=key&prefix=sec",
+  "GET /v1/history?kind=check",
+  "GET /v1/history?kind=node,acl",
+  "GET /v1/history?author=a",
   "PUT /v1/snapshot",
   "PUT /v1/internal/ui/agent/n2",
 ])("a blocked endpoint also blocks the same data in %s", async (request) => {

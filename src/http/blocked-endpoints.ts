@@ -1,10 +1,10 @@
 /**
  * `http_config.block_endpoints`: prefixes of paths that the agent rejects. Like in Consul, a path is blocked if it starts with
  * one of them. In addition, a blocked key is blocked in lists of keys, transactions, watches and snapshots, which would
- * return it too, and in the list of recent changes. A blocked change of this agent's services cannot be made at other agents either.
+ * return it too, and in the history. A blocked change of this agent's services cannot be made at other agents either.
  */
 import { RollcallError } from "../errors/index.ts";
-import { foldCase } from "../model/index.ts";
+import { CHANGE_KINDS, foldCase, type ChangeKind } from "../model/index.ts";
 import type { Query } from "./query-string.ts";
 
 export const BLOCKED_TEXT = "Endpoint is blocked by agent configuration";
@@ -12,8 +12,18 @@ export const BLOCKED_TEXT = "Endpoint is blocked by agent configuration";
 const KV = "/v1/kv/";
 /** Make a request concern all keys that begin with its path. */
 const TREE_PARAMETERS = ["recurse", "keys", "count"];
-/** Contain names of all keys. */
-const WHOLE_STATE: ReadonlySet<string> = new Set(["/v1/snapshot", "/v1/internal/ui/changes"]);
+/** The endpoints that return the records of a kind of change. */
+const PATHS_OF_CHANGES: Readonly<Record<Exclude<ChangeKind, "key">, readonly string[]>> = {
+  node: ["catalog/node"],
+  service: ["catalog/node", "catalog/service", "catalog/connect", "health/"],
+  check: ["health/"],
+  session: ["session/info", "session/list", "session/node"],
+  "config-entry": ["config/"],
+  intention: ["config/service-intentions", "connect/intentions"],
+  acl: ["acl/token", "acl/polic", "acl/role", "acl/auth-method", "acl/binding-rule"],
+  leader: ["status/leader"],
+  snapshot: [],
+};
 /** Makes the same changes as the endpoints below, at another agent. */
 const OTHER_AGENT = "/v1/internal/ui/agent/";
 const AGENT_CHANGES: readonly string[] = [
@@ -57,7 +67,20 @@ export function isBlocked(
   }
   const original = ORIGINAL_PATHS.get(path);
   if (original !== undefined) return isPathBlocked(original);
-  return WHOLE_STATE.has(path) && isTreeBlocked(blockEndpoints, "");
+  return path === "/v1/snapshot" && isTreeBlocked(blockEndpoints, "");
+}
+
+/** Returns the kinds whose changes can describe a blocked record. @param namePrefix of the requested changes */
+export function blockedChangeKinds(
+  blockEndpoints: readonly string[],
+  namePrefix: string,
+): readonly ChangeKind[] {
+  const folded = blockEndpoints.map((prefix) => foldCase(prefix));
+  return CHANGE_KINDS.filter((kind) =>
+    kind === "key"
+      ? isTreeBlocked(blockEndpoints, namePrefix)
+      : PATHS_OF_CHANGES[kind].some((path) => isSubtreeBlocked(folded, `/v1/${path}`)),
+  );
 }
 
 /** @throws {RollcallError} `request/forbidden` if the key, or for a tree a key that starts with it, is blocked */

@@ -11,7 +11,6 @@ export type {
 } from "./methods/acl.ts";
 export type { NodeMetaQuery, ServiceQuery } from "./methods/catalog.ts";
 export type { ExcludedInstance, HealthServiceQuery, Instances, Reason } from "./methods/health.ts";
-export { RecentChanges } from "./methods/internal.ts";
 export type { NodeDump, ServiceDump } from "./methods/internal.ts";
 export type { LockReply } from "./methods/kv.ts";
 export type {

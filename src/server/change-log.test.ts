@@ -1,4 +1,5 @@
 import { setFlagsFromString } from "node:v8";
+import { ALL_CHANGES } from "./endpoints/testkit.ts";
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
@@ -99,15 +100,21 @@ test.each<readonly [string, readonly Command[], readonly string[]]>([
 ])("%s", async (_, commands, expected) => {
   const { apply, delegate } = endpointsUnderTest();
   for (const command of commands) apply(command);
-  const { value } = await delegate.call("Internal.RecentChanges", query({ After: 0 }));
+  const { value } = await delegate.call(
+    "Internal.RecentChanges",
+    query({ ...ALL_CHANGES, After: 0 }),
+  );
   expect((value.Changes ?? []).map(line)).toEqual(expected);
 });
 
 test("a blocking query returns the next change only", async () => {
   const { apply, delegate } = endpointsUnderTest();
   apply(kvs("set", "a"));
-  const { meta } = await delegate.call("Internal.RecentChanges", query({ After: 0 }));
-  const args = query({ After: meta.Index, MinQueryIndex: meta.Index });
+  const { meta } = await delegate.call(
+    "Internal.RecentChanges",
+    query({ ...ALL_CHANGES, After: 0 }),
+  );
+  const args = query({ ...ALL_CHANGES, After: meta.Index, MinQueryIndex: meta.Index });
   const next = delegate.call("Internal.RecentChanges", args);
   apply({ type: "CoordinateBatchUpdate", body: [] });
   apply(kvs("set", "b"));

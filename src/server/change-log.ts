@@ -3,9 +3,8 @@
  * leader has them too. Commands have no time: those that a server missed, and applies later, are not recorded.
  */
 import { timeAt } from "../go/index.ts";
-import type { StateChange } from "../model/index.ts";
+import type { HistoryPage, StateChange } from "../model/index.ts";
 import type { Clock } from "../platform/index.ts";
-import type { RecentChanges } from "../rpc/index.ts";
 import {
   describeChanges,
   type RecordChange,
@@ -94,11 +93,13 @@ export class ChangeLog implements StoreObserver {
   }
 
   /** Returns the changes after an index, in their order. */
-  after(index: number): RecentChanges {
+  after(index: number): HistoryPage {
     const Changes = [...newest(this.#others, index), ...newest(this.#keys, index)];
     return {
       Server: this.#options.server,
       Since: timeAt(this.#since?.wallMs ?? this.#options.clock.wallMs()),
+      Gaps: [],
+      Next: "",
       Changes: Changes.toSorted((a, b) => a.Index - b.Index),
     };
   }
@@ -138,6 +139,10 @@ const NO_DETAILS = {
   Status: "",
   Output: "",
   Count: 0,
+  IsRecursive: false,
+  Author: null,
+  Previous: null,
+  Withheld: "" as const,
 };
 
 /** Reads from the end: nearly all requests are for the last few changes. */

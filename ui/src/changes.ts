@@ -49,7 +49,7 @@ export function changeLines(changes: readonly StateChange[], dc: string): readon
   for (const change of changes.toReversed()) {
     const { Kind, Action, Name, Node = "", ServiceID = "", Status = "" } = change;
     const equal = [Kind, Action, Name, Node, ServiceID, Status].join("\0");
-    const atMs = parseTimeMs(change.Time);
+    const atMs = parseTimeMs(change.Time ?? "");
     const place = places.get(equal) ?? lines.length;
     const later = lines[place];
     if (later !== undefined && (Kind === "key" || later.atMs - atMs < FOLD_MS)) {

@@ -21,7 +21,7 @@ export function observeChanges(): void {
     const api = client.value;
     let last: CatalogSummary | undefined;
     observed.value = { server: "", sinceMs: wallMs(), changes: [] };
-    const probe = api.call("GET /v1/internal/ui/changes", { after: NONE_AFTER });
+    const probe = api.call("GET /v1/history", { after: NONE_AFTER });
     let areRecorded = true;
     void probe.then(
       ({ value }) => (areRecorded = value.Server !== ""),
@@ -57,10 +57,10 @@ function readChanges(): Parameters<typeof useLive<RecordedChanges>>[1] {
   return async (options) => {
     const { index = "0" } = options;
     if (index === "0") known = [];
-    const request = { ...options, after: Number(index) };
-    const answer = await client.peek().call("GET /v1/internal/ui/changes", request);
+    const request = { ...options, after: Number(index), limit: 1000 };
+    const answer = await client.peek().call("GET /v1/history", request);
     const { Server: server, Since, Changes } = answer.value;
-    known = [...known, ...(Changes ?? [])].slice(-RECORDED_MAX);
+    known = [...known, ...(Changes ?? []).toReversed()].slice(-RECORDED_MAX);
     const value = { server, sinceMs: parseTimeMs(Since), changes: known };
     // Consul's servers return at once.
     return { ...answer, value, index: server === "" ? "" : answer.index };

@@ -36,6 +36,7 @@ import { statusRoutes } from "./status.ts";
 import { topRoutes } from "./top.ts";
 import { troubleshootRoute } from "./troubleshoot.ts";
 import { txnRoutes } from "./txn.ts";
+import { historyRoute } from "./history.ts";
 import { uiRoutes } from "./ui.ts";
 import { unsupportedRoutes } from "./unsupported.ts";
 import { watchRoutes } from "./watch.ts";
@@ -61,6 +62,7 @@ const API_ROUTES: readonly Route[] = [
   ...usageRoutes,
   ...topRoutes,
   ...keyringRoutes,
+  historyRoute,
   ...uiRoutes,
   ...federationStateRoutes,
   ...snapshotRoutes,

@@ -8,7 +8,7 @@ import {
   ManualVirtualIpsResult,
   NodeInfo,
 } from "../../model/index.ts";
-import { RecentChanges, type NodeDump } from "../../rpc/index.ts";
+import type { NodeDump } from "../../rpc/index.ts";
 import {
   catalogOptions,
   PEER_PARAMETERS,
@@ -21,7 +21,7 @@ import {
   tokenOf,
 } from "../query-options.ts";
 import { indexHeaders, read } from "../read.ts";
-import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
+import { jsonBodyReader, type HttpRequest } from "../request.ts";
 import { nodeInfoWithNonNullLists } from "../response-records.ts";
 import {
   cachedJsonBody,
@@ -42,7 +42,6 @@ const nodesBody = cachedJsonBody(NODES, ({ Dump, ImportedDump = [] }: NodeDump) 
 );
 const nodeBody = jsonBody(NodeInfo);
 const catalogBody = cachedJsonBody(CatalogSummary, (value: CatalogSummary) => value);
-const changesBody = cachedJsonBody(RecentChanges, (value: RecentChanges) => value);
 
 async function listNodes(request: HttpRequest): Promise<HttpResponse> {
   const { value, meta } = await read(request, "Internal.NodeDump", queryOptions(request));
@@ -61,14 +60,6 @@ async function getNode(request: HttpRequest): Promise<HttpResponse> {
 async function summarizeAll(request: HttpRequest): Promise<HttpResponse> {
   const { value, meta } = await read(request, "Internal.CatalogSummary", queryOptions(request));
   return respond(catalogBody(value), indexHeaders(meta));
-}
-
-async function listChanges(request: HttpRequest): Promise<HttpResponse> {
-  const after = request.query.get("after");
-  if (!/^\d{0,15}$/.test(after)) throw badRequest("Invalid after");
-  const args = { ...queryOptions(request), After: Number(after) };
-  const { value, meta } = await read(request, "Internal.RecentChanges", args);
-  return respond(changesBody(value), indexHeaders(meta));
 }
 
 const readAgentChange = jsonBodyReader(AgentChange, { unknown: "refuse" });
@@ -111,21 +102,6 @@ export const uiRoutes = [
       responseHeaders: "index",
       responses: { 200: { description: "The summary", schema: CatalogSummary } },
       handle: summarizeAll,
-    },
-  }),
-  defineRoute("/v1/internal/ui/changes", TAG, {
-    GET: {
-      summary: "List the recent changes of services, checks, nodes, keys and sessions",
-      description:
-        "Each server records up to 10,000 changes in memory. Values of keys are not recorded. Consul does not have this endpoint; if its servers respond, Server is empty.",
-      permission: "by-server",
-      query: {
-        ...READ_PARAMETERS,
-        after: { description: "Only changes with a greater index", type: "integer" },
-      },
-      responseHeaders: "index",
-      responses: { 200: { description: "Oldest first", schema: RecentChanges } },
-      handle: listChanges,
     },
   }),
   defineRoute("/v1/internal/ui/agent/:node", TAG, {

@@ -8,6 +8,9 @@ import {
   CATALOG_SUMMARY,
   CheckServiceNode,
   extension,
+  HISTORY_FILTER,
+  HISTORY_PAGE,
+  HistoryPurge,
   int,
   list,
   map,
@@ -16,14 +19,13 @@ import {
   msgpackCodec,
   NodeInfo,
   overviewOf,
-  StateChange,
   struct,
   summarizeCatalog,
   text,
-  time,
   type CatalogOverview,
   type CatalogSummary,
-  type Static,
+  type HistoryFilter,
+  type HistoryPage,
 } from "../../model/index.ts";
 import { peerQueryArgs } from "./catalog.ts";
 import {
@@ -81,13 +83,14 @@ export interface ServiceDump {
   readonly ImportedNodes?: readonly CheckServiceNode[];
 }
 
-const RECENT_CHANGES = {
-  Server: text({ description: "Server that recorded the changes; empty if it records none" }),
-  Since: time({ description: "Start of the recording" }),
-  Changes: list(StateChange),
-};
-export const RecentChanges = struct("RecentChanges", RECENT_CHANGES);
-export type RecentChanges = Static<typeof RecentChanges>;
+/** `Index` is that of the last command whose changes are deleted; the leader sets it. */
+type PurgeRequest = Readonly<{ Datacenter: string; Token: string; Index: number }>;
+const PURGE = {
+  rate: "write",
+  isVital: true,
+  args: requestArgs(struct("PurgeRequest", { Datacenter: text(), Token: text(), Index: int() })),
+  reply: unconvertedReply(msgpackCodec(HistoryPurge)),
+} as const;
 
 const SERVICE_DUMP_QUERY = {
   ...PEER_QUERY,
@@ -197,17 +200,36 @@ export const INTERNAL = {
       },
     ),
   }),
-  /** The changes after the index `After`. Consul does not have this method. */
-  "Internal.RecentChanges": query<QueryOptions & { readonly After: number }, RecentChanges>({
+  /** A page of the history. `Gaps` is null from a server of Rollcall 1.0.0, which ignores the filter. Consul does not have this method. */
+  "Internal.RecentChanges": query<QueryOptions & HistoryFilter, HistoryPage>({
     ...BLOCKING_READ,
     reads: "leader",
-    echoesIndex: true,
-    args: queryArgs({ After: int() }),
-    reply: answer(RECENT_CHANGES, { toWire: (value) => value, fromWire: (wire) => wire }),
+    replySize: "large",
+    args: queryArgs(HISTORY_FILTER),
+    reply: answer(HISTORY_PAGE, {
+      toWire: (value) => value,
+      fromWire: ({ Server, Since, Gaps, Changes, Next }) => ({
+        Server,
+        Since,
+        Gaps,
+        Changes,
+        Next,
+      }),
+    }),
     fallback: async () => ({
-      value: { Server: "", Since: timeAt(0), Changes: [] },
+      value: { Server: "", Since: timeAt(0), Gaps: [], Changes: [], Next: "" },
       meta: { Index: 1, KnownLeader: true, LastContactMs: 0 },
     }),
+  }),
+  /** Deletes the history on all servers of the datacenter. Consul does not have this method, nor the next. */
+  "Internal.PurgeHistory": method<PurgeRequest, HistoryPurge>({
+    ...PURGE,
+    routing: "leader",
+    isIdempotent: true,
+  }),
+  "Internal.PurgeOwnHistory": method<PurgeRequest, HistoryPurge>({
+    ...PURGE,
+    routing: "any-server",
   }),
   "Internal.EventFire": serverMethod<EventFire, void>({
     rate: "write",

@@ -50,8 +50,6 @@ export type MethodTraits<A> = CallTraits &
     readonly isSavedInCache?: true;
     /** The result depends on a token in a record, which can be deleted while the agent cache has the result. */
     readonly usesStoredToken?: true;
-    /** The index of a reply can be one that the client has chosen. */
-    readonly echoesIndex?: true;
     /** The arguments of this query may be as large as those of a write. */
     readonly hasLargeArgs?: true;
     /** Returns whether a call can change the permissions of an existing token. A server applies such a change before it replies. */

@@ -2,6 +2,7 @@
  * Calls every RPC method with a token without permissions. A method that is missing in `CALLS` does not compile, and one
  * whose rule lets everything through is found.
  */
+import { ALL_CHANGES } from "../endpoints/testkit.ts";
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import {
@@ -214,7 +215,9 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Coordinate.Update": { Node: "n1", Segment: "", Coord: COORDINATE },
   "Coordinate.ListNodes": {},
   "Coordinate.Node": NODE,
-  "Internal.RecentChanges": { After: 0 },
+  "Internal.RecentChanges": ALL_CHANGES,
+  "Internal.PurgeHistory": { Index: 0 },
+  "Internal.PurgeOwnHistory": { Index: 0 },
   "Internal.CatalogOverview": {},
   "Internal.CatalogSummary": {},
   "Internal.NodeDump": {},
@@ -506,7 +509,7 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     KVS.Get: key "a/needs-permission" read
     KVS.List: key_prefix "a/" read
     KVS.ListKeys: key_prefix "a/" read
-    KVS.Versions: key "a/b" read
+    KVS.Versions: key "a/b" write
     Session.Apply: session "n1" write
     Session.Get: session "n1" read
     Session.List: session_prefix "" read
@@ -522,6 +525,8 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     Coordinate.ListNodes: node_prefix "" read
     Coordinate.Node: node "n1" read
     Internal.RecentChanges: key_prefix "" read; node_prefix "" read; service_prefix "" read; session_prefix "" read
+    Internal.PurgeHistory: acl = "write"
+    Internal.PurgeOwnHistory: acl = "write"
     Internal.CatalogOverview: operator = "read"
     Internal.CatalogSummary: node_prefix "" read; service_prefix "" read
     Internal.NodeDump: node_prefix "" read; service_prefix "" read

@@ -19,7 +19,7 @@ import type { Answer, Instances, NodeDump } from "../../rpc/index.ts";
 import { NAME_MAX_CHARS } from "../state/index.ts";
 import { summarizeAfterOthers } from "./catalog-summary.ts";
 import { requireDeregistration, requireRegistration } from "./affected-records.ts";
-import { filterValue, type AccessRules, type ReplyFilter } from "./access-rule.ts";
+import { filterValue, requires, type AccessRules, type ReplyFilter } from "./access-rule.ts";
 import { canReadKey } from "./kv.ts";
 
 export const canReadNode = ({ authorizer }: ResolvedToken, node: string): boolean =>
@@ -233,6 +233,10 @@ function canSeeChange(
     case "service":
     case "check":
       return canRead("node", Node) && (Service === "" || canRead("service", Service));
+    case "config-entry":
+    case "intention":
+    case "acl":
+      return false;
     case "leader":
     case "snapshot":
       return true;
@@ -298,6 +302,8 @@ export const internalAccess: AccessRules<"Internal"> = {
           ...value,
           Changes: value.Changes?.filter((change) => canSeeChange(caller, change)) ?? null,
         })),
+  "Internal.PurgeHistory": requires("acl", "write"),
+  "Internal.PurgeOwnHistory": requires("acl", "write"),
   "Internal.AssignManualServiceVIPs": (caller) => {
     requireAccess(caller, "mesh", "", "write");
     return undefined;

@@ -1,4 +1,5 @@
 /** Answers do not depend on the content of records that the caller may not read. */
+import { ALL_CHANGES } from "../endpoints/testkit.ts";
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import {
@@ -364,7 +365,10 @@ test("recent changes omit a hidden node whose name is cut", async () => {
     token: Token,
   } = await setUp(`node_prefix "" { policy = "read" } node "${name}" { policy = "deny" }`);
   apply({ type: "Register", body: registration(name) });
-  const { value } = await delegate.call("Internal.RecentChanges", query({ After: 0, Token }));
+  const { value } = await delegate.call(
+    "Internal.RecentChanges",
+    query({ ...ALL_CHANGES, After: 0, Token }),
+  );
   expect(value.Changes?.filter(({ Kind }) => Kind === "node")).toMatchObject([{ Node: "vault" }]);
 });
 

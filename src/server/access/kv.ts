@@ -33,8 +33,9 @@ export const kvAccess: AccessRules<"KVS"> = {
     requireAccess(caller, "key", Key, "read");
     return undefined;
   },
+  /** In Consul, `key:read` gives only the current value. */
   "KVS.Versions": (caller, { Key }) => {
-    requireAccess(caller, "key", Key, "read");
+    requireAccess(caller, "key", Key, "write");
     return undefined;
   },
   "KVS.List": (caller, { Key, Since = 0 }, { requiresKeyList }) => {

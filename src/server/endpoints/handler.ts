@@ -11,6 +11,7 @@ import type {
   TopRequest,
   Verification,
   Command,
+  HistoryPage,
   KeyVersion,
   KvReplication,
   KvReplicationState,
@@ -29,7 +30,6 @@ import type {
   PreparedQueryRemoteExecution,
   PreparedQueryResult,
   QueryMeta,
-  RecentChanges,
 } from "../../rpc/index.ts";
 import type { FilteredValues, PendingOwners, TokenResolver } from "../access/index.ts";
 import type { CertificateAuthority } from "../ca/index.ts";
@@ -83,7 +83,7 @@ export interface EndpointContext {
   readonly leadership: Leadership;
   readonly datacenters: Datacenters;
   /** The recent changes after an index. */
-  readonly changesAfter: (index: number) => RecentChanges;
+  readonly changesAfter: (index: number) => HistoryPage;
   /** The last versions of a key, latest first; undefined if none are kept. */
   readonly keyVersions: (key: string) => readonly KeyVersion[] | undefined;
   readonly gates: Gates;

@@ -119,6 +119,8 @@ export const internalHandlers: Handlers<"Internal"> = {
   "Internal.ExportedServicesForPeer": exportedServicesForPeer,
   "Internal.RecentChanges": (context, args, signal) =>
     changesHandler(context)(context, args, signal),
+  "Internal.PurgeHistory": () => Promise.reject(refused("This server cannot purge its history")),
+  "Internal.PurgeOwnHistory": () => Promise.reject(refused("This server cannot purge its history")),
 };
 
 /** Stands for the state of the catalog until its next change, so that writes do not wait for a new summary. */
@@ -159,13 +161,15 @@ function summarize({ store, changesAfter, platform }: HandlerContext): Promise<C
 }
 
 const changesHandler = ({ changesAfter }: HandlerContext) =>
-  queryHandler(({ After }: Methods["Internal.RecentChanges"]["args"]) => ({
-    cacheKey: cacheKeyOf("Internal.RecentChanges", String(After)),
+  queryHandler(({ After, Kinds, Limit }: Methods["Internal.RecentChanges"]["args"]) => ({
+    cacheKey: cacheKeyOf("Internal.RecentChanges", String(After), String(Kinds), String(Limit)),
     evaluate: (view) => {
       view.dependOnRecordedChanges();
-      return changesAfter(After);
+      const page = changesAfter(After);
+      const Changes = page.Changes?.filter(({ Kind }) => Kinds?.includes(Kind) ?? true) ?? [];
+      return { ...page, Changes: Limit === 0 ? Changes : Changes.toReversed() };
     },
-    index: (_, { Changes }) => Changes?.at(-1)?.Index ?? After,
+    index: (_, { Changes }) => Math.max(Changes.at(0)?.Index ?? 0, Changes.at(-1)?.Index ?? 0),
   }));
 
 function allInstances(view: ReadView): CheckServiceNode[] {

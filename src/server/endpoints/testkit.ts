@@ -7,6 +7,8 @@ import {
   NO_BACKUPS,
   Top,
   zeroValue,
+  struct,
+  HISTORY_FILTER,
   ZERO_CHECK,
   ZERO_KV_ENTRY,
   ZERO_SESSION,
@@ -32,6 +34,8 @@ import { AgentTasks } from "./agent-tasks.ts";
 import type { AclContext, AutoConfigContext, CaContext, EndpointContext } from "./handler.ts";
 import { localDelegate } from "./local-delegate.ts";
 import { LockQueues } from "./lock-queues.ts";
+
+export const ALL_CHANGES = zeroValue(struct("HistoryFilter", HISTORY_FILTER));
 
 export interface EndpointsUnderTest {
   readonly store: Store;

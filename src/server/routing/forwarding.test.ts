@@ -211,15 +211,6 @@ test("a default read on the leader waits for the committed entries, and a stale 
   expect((await clock.until(read)).meta.Index).toBe(8);
 });
 
-test("an index that a client has chosen does not make a follower forward later queries", async () => {
-  const { clock, state, delegate, query } = follower();
-  await clock.until(
-    delegate.call("Internal.RecentChanges", { ...DEFAULT_QUERY, Consistency: "stale", After: 10 }),
-  );
-  state.stateAgeMs = 0;
-  expect(await query()).toEqual(["own"]);
-});
-
 test("forwards a read if a repair empties the store after the read index", async () => {
   const { clock, state, delegate } = follower(undefined, {
     prepare: () => Promise.resolve(true),

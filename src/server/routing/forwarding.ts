@@ -170,7 +170,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       };
       const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });
       if (consistency !== "stale") return reply;
-      if (!METHODS[method].echoesIndex) reply.then(noteIndex, () => {});
+      reply.then(noteIndex, () => {});
       const answered = MinQueryIndex === 0 ? reply : reply.then(waitUntilApplied);
       return answered.catch((error: unknown) => {
         const hasNoAnswer = isNoLeader(error) || outcomeOf(error) !== undefined;

@@ -77,6 +77,10 @@ const change = (
   Status: shortened(details.Status),
   Output: details.Output ?? "",
   Count: details.Count ?? 0,
+  IsRecursive: false,
+  Author: null,
+  Previous: null,
+  Withheld: "",
 });
 
 const shortened = (name = ""): string =>

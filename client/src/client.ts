@@ -28,6 +28,7 @@ import { Config } from "./resources/config.ts";
 import { Coordinates } from "./resources/coordinate.ts";
 import { Events } from "./resources/event.ts";
 import { Health, type InstanceOptions } from "./resources/health.ts";
+import { History } from "./resources/history.ts";
 import { Intentions } from "./resources/intention.ts";
 import { Kv } from "./resources/kv.ts";
 import { Operator } from "./resources/operator.ts";
@@ -75,6 +76,7 @@ export class Client {
   readonly coordinate: Coordinates;
   readonly event: Events;
   readonly health: Health;
+  readonly history: History;
   readonly intention: Intentions;
   readonly kv: Kv;
   readonly operator: Operator;
@@ -108,6 +110,7 @@ export class Client {
     this.coordinate = new Coordinates(transport);
     this.event = new Events(transport);
     this.health = new Health(transport);
+    this.history = new History(transport);
     this.intention = new Intentions(transport);
     this.kv = new Kv(transport);
     this.operator = new Operator(transport);

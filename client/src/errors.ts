@@ -66,6 +66,18 @@ export class InvalidConfigError extends Error {
   }
 }
 
+/** A request cannot be reverted. */
+export class UndoError extends Error {
+  override readonly name = "UndoError";
+  /** `changed`: a record is locked or has a later change. The option `skipChanged` reverts the others. */
+  readonly reason: "changed" | "gap" | "unknown" | "unsupported" | "withheld";
+
+  constructor(reason: UndoError["reason"], message: string) {
+    super(message);
+    this.reason = reason;
+  }
+}
+
 /** Returns undefined instead of an error with status 404. */
 export const unlessMissing = <T>(call: Promise<T>): Promise<T | undefined> =>
   call.catch((error: unknown) => {

@@ -7,6 +7,7 @@ export {
   LockConflictError,
   NoAnswerError,
   NoInstanceError,
+  UndoError,
 } from "./errors.ts";
 export type { LiveConfig, LiveConfigOptions, StandardSchema } from "./live-config.ts";
 export { LockLostError, type Fence, type Lock, type LockOptions } from "./lock.ts";
@@ -22,4 +23,5 @@ export type { Runtime, Timer } from "./runtime.ts";
 export type { ServiceFetch } from "./service-fetch.ts";
 export type { TlsOptions } from "./node-fetch.ts";
 export type { Answer } from "./transport.ts";
+export type { UndoOptions, UndoPlan, UndoStep } from "./undo.ts";
 export type { Watch, WatchOptions } from "./watch.ts";

@@ -238,7 +238,7 @@ async function decodeResponse<T>(response: Response, endpoint: Endpoint): Promis
 
 /** Adds the text `ExactFlags` to each key whose flags a number cannot hold. Quotes inside of strings are escaped, and do not match. */
 function parseJson(text: string, endpoint: Endpoint): unknown {
-  if (!/\/v1\/(kv|txn)/.test(endpoint)) return JSON.parse(text);
+  if (!/\/v1\/(kv|txn|history)/.test(endpoint)) return JSON.parse(text);
   return JSON.parse(text.replace(/"Flags": ?(\d{16,})/g, '$&,"ExactFlags":"$1"'));
 }
 

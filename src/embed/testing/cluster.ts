@@ -32,6 +32,9 @@ const COMMON: Settings = { ports: { dns: -1, serf_wan: -1 }, disable_coordinates
 /** Starts the nodes `node-1`, `node-2`, … and resolves when a leader is elected. */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   await loadServer();
+  // Loading takes real time. This call loads the client's undo, and sends nothing.
+  const { history } = new Client({ address: "http://localhost", token: "" });
+  await history.planUndo(1, { signal: AbortSignal.abort() }).catch(() => {});
   const cluster = new Cluster(options);
   await cluster.startNodes();
   return cluster;

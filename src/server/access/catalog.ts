@@ -19,7 +19,7 @@ import type { Answer, Instances, NodeDump } from "../../rpc/index.ts";
 import { NAME_MAX_CHARS } from "../state/index.ts";
 import { summarizeAfterOthers } from "./catalog-summary.ts";
 import { requireDeregistration, requireRegistration } from "./affected-records.ts";
-import { filterValue, requires, type AccessRules, type ReplyFilter } from "./access-rule.ts";
+import { filterValue, type AccessRules, type ReplyFilter } from "./access-rule.ts";
 import { canReadKey } from "./kv.ts";
 
 export const canReadNode = ({ authorizer }: ResolvedToken, node: string): boolean =>
@@ -243,6 +243,11 @@ function canSeeChange(
   }
 }
 
+function requireAclWrite(caller: ResolvedToken): undefined {
+  requireAccess(caller, "acl", "", "write");
+  return undefined;
+}
+
 const readableNames = (caller: ResolvedToken) =>
   filterValue<{ readonly Services: readonly { readonly Name: string }[] }>(
     caller,
@@ -302,8 +307,8 @@ export const internalAccess: AccessRules<"Internal"> = {
           ...value,
           Changes: value.Changes?.filter((change) => canSeeChange(caller, change)) ?? null,
         })),
-  "Internal.PurgeHistory": requires("acl", "write"),
-  "Internal.PurgeOwnHistory": requires("acl", "write"),
+  "Internal.PurgeHistory": requireAclWrite,
+  "Internal.PurgeOwnHistory": requireAclWrite,
   "Internal.AssignManualServiceVIPs": (caller) => {
     requireAccess(caller, "mesh", "", "write");
     return undefined;

@@ -5,11 +5,15 @@
  */
 import { dirname } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
-import type { AuditedRequest, AuditLog } from "../http/index.ts";
+import type { AuditedObject, AuditedRequest, AuditLog } from "../http/index.ts";
 import { formatTime, timeAt } from "../go/index.ts";
 import { createUuid } from "../model/index.ts";
 import type { DisposableScope } from "../platform/index.ts";
 import { openLogFile, type LogFile, type Logger, type Platform } from "../platform/index.ts";
+
+/** A caller without permissions must not displace the log with a few large requests. A transaction has at most 128 operations. */
+const OBJECTS_MAX = 256;
+const NAME_MAX_CHARS = 1024;
 
 export interface AuditLogOptions {
   readonly platform: Platform;
@@ -63,5 +67,23 @@ const toEvent = (request: AuditedRequest, id: string, time: string) => ({
     stage: "OperationComplete",
     decision: request.isDenied ? "denied" : "allowed",
     ...(request.missing === "" ? {} : { missing_permission: request.missing }),
+    ...(request.datacenter !== "" && { datacenter: shorten(request.datacenter) }),
+    ...(request.objects.length > 0 && {
+      objects: request.objects.slice(0, OBJECTS_MAX).map(toFields),
+    }),
+    ...(request.objects.length > OBJECTS_MAX && {
+      omitted_objects: request.objects.length - OBJECTS_MAX,
+    }),
   },
 });
+
+const shorten = (text: string): string =>
+  text.length > NAME_MAX_CHARS ? `${text.slice(0, NAME_MAX_CHARS)}…` : text;
+
+/** Omits empty fields, but not the name of a key: a recursive delete of "" deletes all keys. */
+const toFields = (object: AuditedObject) =>
+  Object.fromEntries(
+    Object.entries<string | undefined>({ ...object }).flatMap(([field, text = ""]) =>
+      text === "" && object.kind !== "key" ? [] : [[field, shorten(text)]],
+    ),
+  );

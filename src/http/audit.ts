@@ -1,28 +1,34 @@
 /** Reports writes and denied requests to the audit log. */
 import { parseDeniedError } from "../acl/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
+import { objectsOf } from "./audited-objects.ts";
 import type { AuditedRequest, AuditLog } from "./local-agent.ts";
 import { callerOf } from "./permission.ts";
 import type { HttpRequest } from "./request.ts";
 import type { HttpResponse } from "./response.ts";
+import type { Route } from "./route.ts";
 
 export interface AuditOptions {
   readonly audit: AuditLog;
   readonly request: HttpRequest;
+  readonly route: Route;
   readonly isWrite: boolean;
   readonly described: Pick<AuditedRequest, "method" | "path" | "from">;
 }
 
 /** Runs the handler, and reports the request if it is a write or denied. */
 export async function withAudit(
-  { audit, request, isWrite, described }: AuditOptions,
+  { audit, request, route, isWrite, described }: AuditOptions,
   handle: () => HttpResponse | Promise<HttpResponse>,
 ): Promise<HttpResponse> {
   // Before the handler: a logout deletes the token.
   const accessor = isWrite ? await accessorOf(request) : undefined;
-  const report = async (status: number, error: string): Promise<void> => {
+  const report = async (status: number, error: string, result?: unknown): Promise<void> => {
     const isDenied = status === 403 || request.denial !== "" || DENIED_KEYRING.test(error);
     if (!isWrite && !isDenied) return;
+    const { query, pathParameter } = request;
+    const body: Partial<Record<string, string>> = request.decodedBody ?? {};
+    const parts = { method: described.method, query, pathParameter, body, result: result ?? {} };
     audit.write({
       ...described,
       accessor: accessor ?? (await accessorOf(request)),
@@ -31,11 +37,13 @@ export async function withAudit(
       status,
       isDenied,
       missing: parseDeniedError(request.denial || error)?.permission ?? "",
+      objects: accessor === undefined ? [] : (objectsOf(route.path, { ...parts, accessor }) ?? []),
+      datacenter: body["Datacenter"] || query.get("dc"),
     });
   };
   try {
     const response = await handle();
-    await report(response.status, "");
+    await report(response.status, "", response.body?.value);
     return response;
   } catch (error) {
     await report(error instanceof RollcallError ? error.status : 500, messageOf(error));

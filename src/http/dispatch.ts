@@ -207,8 +207,9 @@ export class Dispatcher {
     logged: LoggedRequest,
   ): Promise<HttpResponse> {
     const isWrite = !SAFE_METHODS.has(logged.exchange.method);
-    return withAudit({ audit, request, isWrite, described: describe(logged) }, () =>
-      this.#respond(logged.route, settings, request, logged),
+    const { route } = logged;
+    return withAudit({ audit, request, route, isWrite, described: describe(logged) }, () =>
+      this.#respond(route, settings, request, logged),
     );
   }
 

@@ -1,6 +1,6 @@
 export { startHttpServer } from "./server.ts";
 export type { HttpServer } from "./server.ts";
-export type { AuditedRequest, AuditLog } from "./local-agent.ts";
+export type { AuditedObject, AuditedRequest, AuditLog } from "./local-agent.ts";
 export type {
   HttpContext,
   KeyringRequest,

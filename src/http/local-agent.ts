@@ -217,7 +217,7 @@ export interface HttpContext {
   }) => DnsSelection;
 }
 
-/** A handled request, without the values that can be secret: its query, its body and its error. */
+/** A handled request, without the values that can be secret: of its query and its body it has only the names of objects. */
 export interface AuditedRequest {
   /** Accessor of its token; "" for an unknown token, and without access control. */
   readonly accessor: string;
@@ -232,6 +232,16 @@ export interface AuditedRequest {
   readonly isDenied: boolean;
   /** The missing permission of a denied request, if it is known. */
   readonly missing: string;
+  /** Empty for a read, whose path names its object. */
+  readonly objects: readonly AuditedObject[];
+  /** The datacenter that the request names, or "". */
+  readonly datacenter: string;
+}
+
+export interface AuditedObject extends Readonly<
+  Partial<Record<"name" | "id" | "node" | "verb", string | undefined>>
+> {
+  readonly kind: string;
 }
 
 export interface AuditLog {

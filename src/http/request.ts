@@ -43,6 +43,8 @@ export class HttpRequest {
   errorHeaders: readonly string[] = [];
   /** Set if the response reports a denied access, but has another status than 403. */
   denial = "";
+  /** The decoded JSON body, for the audit log. */
+  decodedBody: unknown;
 
   constructor(
     exchange: Exchange,
@@ -217,7 +219,7 @@ export function jsonBodyReader<T extends TSchema>(
     request.reserveMemory(estimateDecodedBytes(bytes));
     try {
       checkJsonValues(bytes);
-      return parse(bytes.length === 0 ? emptyBody : bytes);
+      return (request.decodedBody = parse(bytes.length === 0 ? emptyBody : bytes));
     } catch (error) {
       if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
       throw badRequest(errorPrefix + error.message);

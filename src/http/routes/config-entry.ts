@@ -68,6 +68,7 @@ async function putEntry(request: HttpRequest): Promise<HttpResponse> {
   const body = await request.readBody();
   request.reserveMemory(estimateDecodedBytes(body));
   const entry = decodeBody(body);
+  request.decodedBody = entry;
   const ModifyIndex = expectedIndex(request);
   const isWritten = await context.delegate.call("ConfigEntry.Apply", {
     Datacenter: query.get("dc"),

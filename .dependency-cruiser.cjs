@@ -96,6 +96,7 @@ const MODULES = {
     "go",
     ...BASE,
   ],
+  "server/history": ["server/state", "model", "msgpack", "go", ...BASE],
   "server/login": ["acl", "http-client", "model", "go", "model/filter", ...BASE],
   "server/ca": [
     "server/state",
@@ -109,6 +110,7 @@ const MODULES = {
     ...BASE,
   ],
   "server/endpoints": [
+    "server/history",
     "server/access",
     "server/ca",
     "server/login",
@@ -187,6 +189,7 @@ const MODULES = {
     "grpc",
     "server/grpc",
     "server/verify",
+    "server/history",
     "server/access",
     "server/backup",
     "server/ca",

@@ -154,9 +154,9 @@ export class SimAgent {
     const newStore: ServerRules["newStore"] = (...options) => {
       const store = (rules.newStore ?? SERVER_RULES.newStore)(...options);
       const apply = store.apply.bind(store);
-      store.apply = (index, command) => {
+      store.apply = (index, command, stamp) => {
         this.#applyFaults.check(index, command);
-        return apply(index, command);
+        return apply(index, command, stamp);
       };
       this.store = store;
       return store;

@@ -281,6 +281,36 @@ test("limits.kv_versions is the number of versions that servers keep of a key", 
   }
 });
 
+test("history.retention and history.exclude_prefixes also apply to what was recorded before", async () => {
+  const platform = simPlatform({ seed: "history", hostname: "n1" });
+  const { clock, disk } = platform;
+  const run = async (
+    hcl: string,
+    act?: (running: TestAgent) => Promise<void>,
+  ): Promise<readonly string[]> => {
+    await using running = await startSingleServer(hcl, platform);
+    await act?.(running);
+    const page = await clock.until(running.get("/v1/history?kind=key&values"));
+    const { Changes } = page as {
+      Changes: { Name: string; Withheld?: string; Previous?: { Value: string } }[];
+    };
+    return Changes.map(
+      ({ Name, Withheld = "", Previous }) => `${Name} ${Withheld}${atob(Previous?.Value ?? "")}`,
+    );
+  };
+  const writeTwice = async (running: TestAgent): Promise<void> => {
+    for (const value of ["old", "new"])
+      for (const key of ["a", "vault/a"]) await clock.until(running.put(`/v1/kv/${key}`, value));
+  };
+  expect(await run("", writeTwice)).toEqual(["a old", "a "]);
+  expect(await run('history { exclude_prefixes = ["a"] }')).toEqual([]);
+  expect(await run("limits { kv_versions = 0 }")).toEqual(["a not-kept", "a "]);
+  expect(await run('history { retention = "1m" }')).toHaveLength(2);
+  expect(await run('history { retention = "1m" }', () => clock.run(60_000))).toEqual([]);
+  expect(await run('history { retention = "0s" }', writeTwice)).toEqual(["a old", "a new"]);
+  expect(disk.filesBelow("/data/history").size).toBe(0);
+});
+
 test("limits.rpc_client_timeout ends a call to a server that does not respond, but no blocking query", async () => {
   const timeouts = 'limits { rpc_client_timeout = "1s" } performance { rpc_hold_timeout = "1ms" }';
   await using cluster = await startAgentCluster(3, timeouts);

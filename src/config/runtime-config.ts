@@ -281,7 +281,7 @@ export interface RuntimeConfig {
     readonly rpcMaxBurst: number;
     readonly kvMaxValueSizeBytes: number;
     readonly transparentProxyMaxServices: number;
-    /** Versions of each key that servers keep in memory. */
+    /** Versions of a key that servers return. 0: the history has no values. */
     readonly kvVersions: number;
     /** Size of the memory budget. 0: it follows from the machine. */
     readonly memoryMaxBytes: number;
@@ -314,6 +314,7 @@ export interface RuntimeConfig {
   readonly discoveryMaxStaleMs: number;
   /** The first two limit the background queries of each cached result. The rate is per second; -1: no limit. */
   readonly cache: Readonly<Record<"fetchRate" | "fetchMaxBurst" | "persistMs", number>>;
+  readonly history: { readonly retentionMs: number; readonly excludePrefixes: readonly string[] };
   readonly sessionTtlMinMs: number;
   readonly checkUpdateIntervalMs: number;
   readonly checkOutputMaxSizeBytes: number;

@@ -120,6 +120,7 @@ const RULES: readonly Rule[] = [
   ({ cache }) =>
     cache.fetchRate === 0 ? "cache.entry_fetch_rate must be strictly positive, was: 0" : undefined,
   positive("cache.entry_fetch_max_burst"),
+  ({ history }) => (history.retentionMs < 0 ? "history.retention cannot be negative" : undefined),
   ({ cache: { persistMs } }) =>
     persistMs < 0 || persistMs > PERSIST_MAX_MS ? "cache.persist must be from 0 to 72h" : undefined,
   ({ server, gossip }) =>

@@ -421,6 +421,12 @@ export interface Settings {
     /** Multiplier for the time until a suspect member is marked as failed, which grows with log10 of the pool's size. Default: 6. */
     readonly suspicion_mult?: number;
   };
+  readonly history?: {
+    /** Prefixes of keys whose changes a server neither records nor shows. */
+    readonly exclude_prefixes?: readonly string[];
+    /** Time for which a server keeps the history in its data directory. `0s` deletes the files, and keeps recent changes in memory. Default: "168h". */
+    readonly retention?: string;
+  };
   readonly http_config?: {
     /** Networks that may send HTTP requests that write. Empty: all networks. */
     readonly allow_write_http_from?: readonly string[];
@@ -446,7 +452,7 @@ export interface Settings {
     readonly https_handshake_timeout?: string;
     /** Maximum size of a KV value, in bytes. Default: 524288. */
     readonly kv_max_value_size?: number;
-    /** Versions of each key that servers keep in memory (32 MB in all), for the history in the web UI. 0 keeps none. Default: 20. */
+    /** Versions of a key that `?versions` returns from the history. With 0, servers neither record nor show earlier values of any kind. Default: 20. */
     readonly kv_versions?: number;
     /** Memory for requests, replies, caches, proxies and local registrations, in bytes. 0: a quarter of the memory limit of the process. Default: 0. */
     readonly memory_max_bytes?: number;

@@ -95,6 +95,7 @@ interface InMemoryConsensusOptions {
 export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptions): Consensus {
   let lastIndex = store.lastIndex;
   let isOpen = true;
+  const snapshot = { index: 0, term: 0 };
   const refuse = (): Promise<never> => {
     const text = "need at least one voter in configuration";
     return Promise.reject(refused(text));
@@ -121,7 +122,7 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
     condition: CURRENT,
     members: [{ ...self, isVoter: true }],
     membersIndex: 1,
-    snapshot: { index: 0, term: 0 },
+    snapshot,
     lastResponseMs: () => Infinity,
     async apply(command, stamp) {
       if (!isOpen) throw new RollcallError("raft/no-leader");
@@ -135,9 +136,10 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
     change: refuse,
     transferLeadership: refuse,
     async restore(_slices, index, install) {
-      install();
       // As in Raft: one index for the snapshot, one for the noop after it.
-      lastIndex = Math.max(lastIndex, index) + 2;
+      Object.assign(snapshot, { index: Math.max(lastIndex, index) + 1, term: TERM });
+      install();
+      lastIndex = snapshot.index + 1;
     },
     subscribe: () => ({ [Symbol.dispose]: () => {} }),
     onCondition: () => ({ [Symbol.dispose]: () => {} }),

@@ -188,7 +188,7 @@ async function start(setup: ServerSetup): Promise<Server> {
   // These stop before the port, so that pending calls get their errors.
   for (const part of [consensus, verifier, leaderLoop]) scope.use(part);
   const hasRaft = consensus instanceof RaftConsensus;
-  if (hasRaft) await startRaft(setup, consensus);
+  if (hasRaft) await startRaft(setup, consensus, raft.history);
   isOpen = true;
   const bootstrap = hasRaft ? scope.use(await bootstrapCluster(setup, consensus, rpc)) : undefined;
   const established = leaderLoop.start();

@@ -82,6 +82,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   "src/agent/server-settings.test.ts": [
     ...words("raft_snapshot_threshold raft_snapshot_interval raft_trailing_logs replicate"),
     ...below("backup", "interval retain path s3"),
+    ...below("history", "retention exclude_prefixes"),
     ...below("performance", "raft_multiplier leave_drain_time rpc_hold_timeout"),
     ...below(
       "limits",

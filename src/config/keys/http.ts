@@ -54,7 +54,7 @@ export const HTTP_KEYS: readonly KeyRow[] = [
   copied("limits.kv_max_value_size", "uint64", 524288, "limits.kvMaxValueSizeBytes",
     "Maximum size of a KV value, in bytes."),
   copied("limits.kv_versions", "int", 20, "limits.kvVersions",
-    "Versions of each key that servers keep in memory (32 MB in all), for the history in the web UI. 0 keeps none."),
+    "Versions of a key that `?versions` returns from [the history](history.md). With 0, servers neither record nor show earlier values of any kind."),
   copied("limits.storage_max_bytes", "uint64", 0, "limits.storageMaxBytes",
     "Estimated memory of the data above which the leader refuses to add more, in bytes. 0: a quarter of the memory limit of the process.",
     { reloads: true }),

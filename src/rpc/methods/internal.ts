@@ -90,6 +90,10 @@ const PURGE = {
   isVital: true,
   args: requestArgs(struct("PurgeRequest", { Datacenter: text(), Token: text(), Index: int() })),
   reply: unconvertedReply(msgpackCodec(HistoryPurge)),
+  fallback: () =>
+    Promise.reject(
+      refused("The leader cannot purge the history: it runs Consul or Rollcall 1.0.0"),
+    ),
 } as const;
 
 const SERVICE_DUMP_QUERY = {

@@ -156,6 +156,7 @@ export const KV = {
   "KVS.Versions": query<KeyQuery, { readonly Versions: readonly KeyVersion[] }>({
     ...BLOCKING_READ,
     reads: "leader",
+    replySize: "large",
     args: queryArgs({ Key: text() }),
     reply: listAnswer("Versions", KeyVersion),
     fallback: () =>

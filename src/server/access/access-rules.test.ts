@@ -447,7 +447,11 @@ test(
 );
 
 /** Their handlers leave out what the caller may not read, so that the index does not tell about it. */
-const FILTERED_BY_HANDLER: readonly MethodName[] = ["KVS.List", "KVS.ListKeys"];
+const FILTERED_BY_HANDLER: readonly MethodName[] = [
+  "KVS.List",
+  "KVS.ListKeys",
+  "Internal.RecentChanges",
+];
 const RULED = PROTECTED.filter(
   (method) => typeof ACCESS_RULES[method] === "function" && !FILTERED_BY_HANDLER.includes(method),
 );
@@ -524,7 +528,7 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     Coordinate.Update: node "n1" write
     Coordinate.ListNodes: node_prefix "" read
     Coordinate.Node: node "n1" read
-    Internal.RecentChanges: key_prefix "" read; node_prefix "" read; service_prefix "" read; session_prefix "" read
+    Internal.RecentChanges: acl = "read"; mesh = "read"; key_prefix "" read; node_prefix "" read; service_prefix "" read; session_prefix "" read
     Internal.PurgeHistory: acl = "write"
     Internal.PurgeOwnHistory: acl = "write"
     Internal.CatalogOverview: operator = "read"

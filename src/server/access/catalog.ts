@@ -13,14 +13,12 @@ import {
   type HealthCheck,
   type NodeInfo,
   type ServiceNode,
-  type StateChange,
 } from "../../model/index.ts";
 import type { Answer, Instances, NodeDump } from "../../rpc/index.ts";
-import { NAME_MAX_CHARS } from "../state/index.ts";
 import { summarizeAfterOthers } from "./catalog-summary.ts";
 import { requireDeregistration, requireRegistration } from "./affected-records.ts";
 import { filterValue, type AccessRules, type ReplyFilter } from "./access-rule.ts";
-import { canReadKey } from "./kv.ts";
+import { historyFilterOf } from "./history.ts";
 
 export const canReadNode = ({ authorizer }: ResolvedToken, node: string): boolean =>
   authorizer.allows("node", node, "read");
@@ -33,12 +31,6 @@ const areBoth = (nodes: boolean, services: boolean): boolean => nodes && service
 /** Returns whether a result with any nodes and services needs no filter. */
 export const canReadCatalog = (authorizer: Authorizer): boolean =>
   areBoth(canReadAllNodes(authorizer), authorizer.allowsAll("service", "read"));
-/** Like `canReadCatalog`, for a result that also has keys and sessions. */
-const canReadState = (authorizer: Authorizer): boolean => {
-  const readsKeys = authorizer.allowsPrefix("key", "", "read");
-  const readsSessions = authorizer.allowsAll("session", "read");
-  return areBoth(areBoth(readsKeys, readsSessions), canReadCatalog(authorizer));
-};
 /** Like `canReadCatalog`, for a request about one service. */
 const canReadServiceOnAllNodes = (authorizer: Authorizer, service: string): boolean =>
   areBoth(canReadAllNodes(authorizer), authorizer.allowsAll("service", "read", service));
@@ -212,37 +204,6 @@ export const readablePart = (caller: ResolvedToken, info: NodeInfo): NodeInfo | 
       }
     : undefined;
 
-/** A cut name, and the common prefix of several keys, stand for all names that start with it. */
-function canSeeChange(
-  caller: ResolvedToken,
-  { Kind, Name, Node, Service, Count }: StateChange,
-): boolean {
-  const { authorizer } = caller;
-  const canRead = (resource: "node" | "service" | "session", name: string): boolean =>
-    name.length >= NAME_MAX_CHARS
-      ? authorizer.allowsAll(resource, "read")
-      : authorizer.allows(resource, name, "read");
-  switch (Kind) {
-    case "key":
-      return Count > 0 || Name.length >= NAME_MAX_CHARS
-        ? authorizer.allowsPrefix("key", Name, "read")
-        : canReadKey(caller, Name);
-    case "session":
-      return canRead("session", Node);
-    case "node":
-    case "service":
-    case "check":
-      return canRead("node", Node) && (Service === "" || canRead("service", Service));
-    case "config-entry":
-    case "intention":
-    case "acl":
-      return false;
-    case "leader":
-    case "snapshot":
-      return true;
-  }
-}
-
 function requireAclWrite(caller: ResolvedToken): undefined {
   requireAccess(caller, "acl", "", "write");
   return undefined;
@@ -300,13 +261,7 @@ export const internalAccess: AccessRules<"Internal"> = {
             select: (node) => readablePart(caller, node),
           }),
         ),
-  "Internal.RecentChanges": (caller) =>
-    canReadState(caller.authorizer)
-      ? undefined
-      : filterValue(caller, (value) => ({
-          ...value,
-          Changes: value.Changes?.filter((change) => canSeeChange(caller, change)) ?? null,
-        })),
+  "Internal.RecentChanges": (caller, filter) => historyFilterOf(caller, filter),
   "Internal.PurgeHistory": requireAclWrite,
   "Internal.PurgeOwnHistory": requireAclWrite,
   "Internal.AssignManualServiceVIPs": (caller) => {

@@ -1,6 +1,7 @@
 /** Access to config entries: to the service that an entry is for, and to those where it sends requests. */
 import { requireAccess, requireChoices, type ResolvedToken } from "../../acl/index.ts";
 import { referencesOf } from "../../connect/discovery-chain/index.ts";
+import { RollcallError } from "../../errors/index.ts";
 import type { ConfigEntry, ConfigEntryKind } from "../../model/index.ts";
 import { filterValue, type AccessRules } from "./access-rule.ts";
 
@@ -22,7 +23,10 @@ function readPermissionOf(
     : ["mesh", ""];
 }
 
-export function canReadEntry(caller: ResolvedToken, entry: ConfigEntry): boolean {
+export function canReadEntry(
+  caller: ResolvedToken,
+  entry: Pick<ConfigEntry, "Kind" | "Name">,
+): boolean {
   const permission = readPermissionOf(caller, entry);
   return permission === undefined || caller.authorizer.allows(...permission, "read");
 }
@@ -33,6 +37,17 @@ function requireWrite(caller: ResolvedToken, entry: ConfigEntry, stored?: Config
   if (!isOfOneService(entry.Kind)) return;
   for (const service of new Set(referencesOf(entry))) {
     if (service !== "") requireAccess(caller, "service", service, "read");
+  }
+}
+
+/** Returns whether the caller could delete this entry. */
+export function canWriteEntry(caller: ResolvedToken, entry: ConfigEntry): boolean {
+  try {
+    requireWrite(caller, entry, entry);
+    return true;
+  } catch (error) {
+    if (error instanceof RollcallError) return false;
+    throw error;
   }
 }
 

@@ -36,7 +36,8 @@ export {
   readableInstances,
   readablePart,
 } from "./catalog.ts";
-export { canReadEntry } from "./config-entry.ts";
+export { canReadEntry, canWriteEntry } from "./config-entry.ts";
+export { canReadRecordedName, canSeeAnyChange, canSeeChange } from "./history.ts";
 export { canReadIntention, requireIntentionWrite } from "./intention.ts";
 export { PendingOwners } from "./pending-owners.ts";
 export { hasName } from "./prepared-query.ts";

@@ -11,8 +11,7 @@ import type {
   TopRequest,
   Verification,
   Command,
-  HistoryPage,
-  KeyVersion,
+  HistoryPurge,
   KvReplication,
   KvReplicationState,
   NodeCoordinate,
@@ -33,6 +32,7 @@ import type {
 } from "../../rpc/index.ts";
 import type { FilteredValues, PendingOwners, TokenResolver } from "../access/index.ts";
 import type { CertificateAuthority } from "../ca/index.ts";
+import type { History } from "../history/index.ts";
 import type { Logins } from "../login/index.ts";
 import type { Gates } from "../feature-gates.ts";
 import type { ApplyResult, CommandStamp, Store } from "../state/index.ts";
@@ -82,10 +82,9 @@ export interface EndpointContext {
   readonly apply: (command: Command, origin?: CommandOrigin) => Promise<ApplyResult>;
   readonly leadership: Leadership;
   readonly datacenters: Datacenters;
-  /** The recent changes after an index. */
-  readonly changesAfter: (index: number) => HistoryPage;
-  /** The last versions of a key, latest first; undefined if none are kept. */
-  readonly keyVersions: (key: string) => readonly KeyVersion[] | undefined;
+  readonly history: History;
+  /** Deletes the history on all servers, this one being the leader. */
+  readonly purgeServers: (token: string) => Promise<HistoryPurge>;
   readonly gates: Gates;
   /** "": the default policy of ACLs applies. */
   readonly defaultIntentionPolicy: "" | "allow" | "deny";

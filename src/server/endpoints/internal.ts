@@ -8,15 +8,15 @@ import {
   NodeInfo,
   oncePer,
   overviewOf,
-  statusTimes,
   type CatalogSummary,
   type ManualVirtualIpsResult,
 } from "../../model/index.ts";
 import { KeyedQueue } from "../../platform/index.ts";
-import type { Answer, Methods, NodeDump, QueryOptions, ServiceDump } from "../../rpc/index.ts";
+import type { Answer, NodeDump, QueryOptions, ServiceDump } from "../../rpc/index.ts";
 import { canReadInstance, readablePart, summarizeInPortions } from "../access/index.ts";
 import { indexRow, nodeInfo, nodeInfos, type IndexView, type ReadView } from "../state/index.ts";
 import { valueOf, type HandlerContext, type Handlers } from "./handler.ts";
+import { listChanges } from "./history.ts";
 import { InstanceJoin } from "./instance-join.ts";
 import { FilterCache, partialReader, readableFilter } from "./list-options.ts";
 import { topologyHandlers } from "./mesh-topology.ts";
@@ -117,10 +117,14 @@ export const internalHandlers: Handlers<"Internal"> = {
   })),
   "Internal.CatalogSummary": summaryHandler,
   "Internal.ExportedServicesForPeer": exportedServicesForPeer,
-  "Internal.RecentChanges": (context, args, signal) =>
-    changesHandler(context)(context, args, signal),
-  "Internal.PurgeHistory": () => Promise.reject(refused("This server cannot purge its history")),
-  "Internal.PurgeOwnHistory": () => Promise.reject(refused("This server cannot purge its history")),
+  "Internal.RecentChanges": listChanges,
+  "Internal.PurgeHistory": ({ purgeServers }, { Token }) => purgeServers(Token),
+  "Internal.PurgeOwnHistory": async ({ history }, { Index }) => {
+    const names = [history.options.server];
+    return (await history.purge(Index))
+      ? { Purged: names, Missing: [] }
+      : { Purged: [], Missing: names };
+  },
 };
 
 /** Stands for the state of the catalog until its next change, so that writes do not wait for a new summary. */
@@ -154,23 +158,10 @@ async function summaryHandler(
   return { value: await summary, meta };
 }
 
-function summarize({ store, changesAfter, platform }: HandlerContext): Promise<CatalogSummary> {
-  const recent = (changesAfter(0).Changes ?? []).filter(({ Kind }) => Kind === "check");
-  const times = recent.map(({ Node, CheckID, Time: Since }) => ({ Node, CheckID, Since }));
-  return summarizeInPortions(store.view(), platform.scheduler, { timeOf: statusTimes(times) });
-}
-
-const changesHandler = ({ changesAfter }: HandlerContext) =>
-  queryHandler(({ After, Kinds, Limit }: Methods["Internal.RecentChanges"]["args"]) => ({
-    cacheKey: cacheKeyOf("Internal.RecentChanges", String(After), String(Kinds), String(Limit)),
-    evaluate: (view) => {
-      view.dependOnRecordedChanges();
-      const page = changesAfter(After);
-      const Changes = page.Changes?.filter(({ Kind }) => Kinds?.includes(Kind) ?? true) ?? [];
-      return { ...page, Changes: Limit === 0 ? Changes : Changes.toReversed() };
-    },
-    index: (_, { Changes }) => Math.max(Changes.at(0)?.Index ?? 0, Changes.at(-1)?.Index ?? 0),
-  }));
+const summarize = ({ store, history, platform }: HandlerContext): Promise<CatalogSummary> =>
+  summarizeInPortions(store.view(), platform.scheduler, {
+    timeOf: (check) => history.failingSince(check),
+  });
 
 function allInstances(view: ReadView): CheckServiceNode[] {
   view.dependOnCatalog();

@@ -14,7 +14,7 @@ import {
   type TxnOp,
   type TxnResponse,
 } from "../../model/index.ts";
-import type { LockReply, Methods } from "../../rpc/index.ts";
+import type { LockReply } from "../../rpc/index.ts";
 import { canReadKey, requireKeyWrite } from "../access/index.ts";
 import {
   indexOfDeletedKeys,
@@ -25,13 +25,8 @@ import {
   type ReadView,
 } from "../state/index.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler } from "./blocking-query.ts";
-import {
-  APPLY_FAILED,
-  valueOf,
-  type EndpointContext,
-  type HandlerContext,
-  type Handlers,
-} from "./handler.ts";
+import { APPLY_FAILED, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
+import { listVersions } from "./history.ts";
 
 /** Each is an entry in the log. Without a limit, one write of the lock's key would repeat all waiting writes. */
 const FENCED_ATTEMPTS_MAX = 5;
@@ -112,7 +107,7 @@ export const kvHandlers: Handlers<"KVS"> = {
     index: (indexes, { Entries }) =>
       Entries[0]?.ModifyIndex ?? indexes.index(indexRow.kv, indexRow.tombstones),
   })),
-  "KVS.Versions": (context, args, signal) => versionsHandler(context)(context, args, signal),
+  "KVS.Versions": listVersions,
   "KVS.List": queryHandler(({ Key, Since = 0, After = "", Limit = 0 }, caller) => {
     const reader = readerOf(caller, Key);
     const parts = [Key, String(Since), After, String(Limit), reader.cacheKey];
@@ -230,25 +225,6 @@ const txnOp = (Verb: string, DirEnt: DirEntry): TxnOp => ({
   Service: null,
   Check: null,
 });
-
-const versionsHandler = ({ keyVersions }: HandlerContext) =>
-  queryHandler(({ Key }: Methods["KVS.Versions"]["args"]) => ({
-    cacheKey: cacheKeyOf("KVS.Versions", Key),
-    evaluate: (view) => {
-      // The versions change only together with the key.
-      const entry = view.key(Key);
-      const Versions = keyVersions(Key);
-      if (Versions === undefined) {
-        const text = "The servers keep no versions of keys: limits.kv_versions is 0";
-        throw new RollcallError("request/not-found", text);
-      }
-      if (Versions.length > 0 || entry === undefined) return { Versions };
-      const { ModifyIndex: Index, Flags, Value } = entry;
-      return { Versions: [{ Index, Time: null, IsDeleted: false, Flags, Value }] };
-    },
-    index: (indexes, { Versions }) =>
-      Versions[0]?.Index ?? indexes.index(indexRow.kv, indexRow.tombstones),
-  }));
 
 const NO_ENTRIES: readonly DirEntry[] = [];
 

@@ -23,8 +23,7 @@ import {
 import { DisposableScope, noLogger, noMeter, pause } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { DEFAULT_QUERY, type Delegate, type QueryOptions } from "../../rpc/index.ts";
-import { ChangeLog } from "../change-log.ts";
-import { KeyVersions } from "../key-versions.ts";
+import { History } from "../history/index.ts";
 import { LockFences } from "./lock-fences.ts";
 import { SERVER_RULES } from "../server-rules.ts";
 import { createPeeringContext } from "../start/peering-context.ts";
@@ -73,10 +72,22 @@ export function endpointsUnderTest(
     isOpen: () => others.consulServer === undefined,
     blockerOf: () => others.consulServer,
   };
-  const changes = new ChangeLog({ clock: platform.clock, server: "s1" });
-  const versions = new KeyVersions({ maxPerKey: 20, timeOf: (index) => changes.timeOf(index) });
-  store.observe(changes);
-  store.observe(versions);
+  const history = new History({
+    platform,
+    logger: noLogger,
+    meter: noMeter,
+    log: {
+      appliedIndex: () => store.lastIndex,
+      snapshotIndex: () => store.lastIndex,
+      isLive: () => true,
+    },
+    server: "s1",
+    dataDir: undefined,
+    retentionMs: 0,
+    excludePrefixes: [],
+    maxVersions: 20,
+  });
+  store.observe(history);
   const lockFences = new LockFences(SERVER_RULES.acceptsFence);
   store.observe(lockFences);
   const lockDelayMs = (): number => 0;
@@ -85,7 +96,6 @@ export function endpointsUnderTest(
     ...platform,
     notify: (node) => agentTasks.report(node, agentTasks.next(node).ID, ""),
   });
-  changes.leaderChanged({ name: "s1", isSelf: true }, 0);
   const apply = (command: Command): ApplyResult => store.apply(store.lastIndex + 1, command);
   const memory = testMemory(2 ** 29);
   const ca = createCa?.({ platform, store });
@@ -125,8 +135,8 @@ export function endpointsUnderTest(
       names: () => (others.executeInDc2 === undefined ? ["dc1"] : ["dc1", "dc2"]),
       execute: () => others.executeInDc2?.() ?? Promise.reject(new RollcallError("dc/unknown")),
     },
-    changesAfter: (index) => changes.after(index),
-    keyVersions: (key) => versions.of(key),
+    history,
+    purgeServers: async () => ({ Purged: (await history.purge(0)) ? ["s1"] : [], Missing: [] }),
     replicatedPrefixes: [],
     replicationStates: () => [],
     backupStatus: () => NO_BACKUPS,

@@ -9,16 +9,19 @@ import { inMemoryConsensus, type Consensus } from "../consensus.ts";
 import { valueOf, type EndpointContext } from "../endpoints/index.ts";
 import { FeatureGates, runsRollcall } from "../feature-gates.ts";
 import { createFsm, type Fsm } from "../fsm.ts";
+import type { History } from "../history/index.ts";
 import { RaftConsensus } from "../raft-consensus.ts";
 import { openRecoveredRaftStorage } from "../raft-storage.ts";
 import { timeCommands, timeTransport } from "../server-metrics.ts";
 import type { ApplyEffects } from "../state/index.ts";
+import { recordHistory } from "./record-history.ts";
 import type { LocalState, ServerSetup } from "./server-setup.ts";
 
 export interface RaftParts {
   readonly consensus: Consensus;
   readonly transport: StreamTransport;
   readonly fsm: Fsm;
+  readonly history: History;
   readonly gates: FeatureGates;
   /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
   readonly remoteLeader: () => RemoteServer | undefined;
@@ -36,7 +39,7 @@ export function createRaft(
   onApplied: OnApplied,
 ): RaftParts {
   const { platform, logger, meter, config, scope, self, lookup, metrics, onFailure } = setup;
-  const { store, changes } = state;
+  const { store } = state;
   const fsm = createStoreFsm(setup, state, onApplied);
   const transport = createTransport(setup, () => consensus.members);
   const nameOf = (id: string): string => lookup.byId(id)?.name ?? id;
@@ -51,6 +54,10 @@ export function createRaft(
         stateMachine: {
           ...metrics.timeRestores(fsm.stateMachine),
           apply: metrics.timeFsmApply((entry) => fsm.stateMachine.apply(entry)),
+          snapshot: () => {
+            history.checkpoint();
+            return fsm.stateMachine.snapshot();
+          },
         },
         settings: config.raft,
         addressOf: (id, configured) => lookup.addressOf(id, configured),
@@ -72,22 +79,14 @@ export function createRaft(
         },
         onFailure: (error) => onFailure(`raft has failed: ${error.message}`),
       });
-  const recordLeader = (): void => {
-    const { leader, lastIndex, condition } = consensus;
-    // The changes may be wrong, and the repair applies old commands again.
-    if (condition.kind === "damaged" && !condition.hasState) return changes.clear();
-    const known = leader && { name: nameOf(leader.id), isSelf: leader.id === self.id };
-    changes.leaderChanged(known, lastIndex);
-  };
-  recordLeader();
+  const history: History = recordHistory(setup, store, consensus);
   setup.rules.observe?.(consensus);
   scope.use(metrics.countStateChanges(consensus));
-  scope.use(consensus.subscribe(recordLeader));
-  scope.use(consensus.onCondition(recordLeader));
   return {
     consensus,
     transport,
     fsm,
+    history,
     gates: new FeatureGates({
       store,
       ownId: self.id,
@@ -158,7 +157,11 @@ function createTransport(
  * Opens the log on disk, and starts Raft. From then on it applies commands.
  * @throws {RollcallError} `disk/failed`, `config/invalid`
  */
-export async function startRaft(setup: ServerSetup, consensus: RaftConsensus): Promise<void> {
+export async function startRaft(
+  setup: ServerSetup,
+  consensus: RaftConsensus,
+  history: History,
+): Promise<void> {
   const { platform, logger, config, metrics, memory } = setup;
   const reportHeap = (): void =>
     consensus.setStall(memory.isHeapFull ? "its memory is nearly full" : undefined);
@@ -169,6 +172,8 @@ export async function startRaft(setup: ServerSetup, consensus: RaftConsensus): P
     logger,
     config.dataDir,
   );
+  const isNew = storage.wal.lastIndex === 0 && storage.snapshots.newest === undefined;
+  await history.open(isNew ? Infinity : setup.importedIndex);
   await consensus.start(metrics.timeLogWrites(storage));
 }
 

@@ -19,6 +19,7 @@ import { createAutoConfigContext } from "./auto-config-context.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { Leader } from "./create-leader.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
+import { purgeServers } from "./record-history.ts";
 import type { LocalState, ServerSetup } from "./server-setup.ts";
 
 interface EndpointOptions {
@@ -78,8 +79,8 @@ export function createEndpointContext(
           wan.call(server, "PreparedQuery.ExecuteRemote", args),
         ),
     },
-    changesAfter: (index) => state.changes.after(index),
-    keyVersions: (key) => state.keyVersions.of(key),
+    history: raft.history,
+    purgeServers: (token) => purgeServers(setup, raft, options.rpc, token),
     replicatedPrefixes: config.replicate.filter(({ writable }) => !writable),
     replicationStates: () => leader.routines.replications,
     backupStatus: () => backups?.status ?? NO_BACKUPS,

@@ -1,6 +1,5 @@
 /** The options of a server, and the parts that depend on nothing else: its identity, its peers in the LAN pool, and its state. */
 import type { RuntimeConfig } from "../../config/index.ts";
-import { messageOf } from "../../errors/index.ts";
 import type { SkipsType } from "../../model/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import {
@@ -14,10 +13,8 @@ import type { Peer } from "../../raft/index.ts";
 import { plaintextRpc, type RpcTls } from "../../rpc/index.ts";
 import { CallRecorder } from "../../top/index.ts";
 import { PendingOwners } from "../access/index.ts";
-import { ChangeLog } from "../change-log.ts";
 import { LockFences } from "../endpoints/index.ts";
 import { skipTypes } from "../fsm.ts";
-import { KeyVersions } from "../key-versions.ts";
 import { LockDelays } from "../leader/session-timers.ts";
 import { PendingInvalidations } from "../pending-invalidations.ts";
 import { ServerLookup } from "../routing/server-lookup.ts";
@@ -89,8 +86,6 @@ export function createSetup(options: ServerOptions, scope: DisposableScope): Ser
 export interface LocalState {
   readonly store: Store;
   readonly quota: StorageQuota;
-  readonly changes: ChangeLog;
-  readonly keyVersions: KeyVersions;
   readonly lockFences: LockFences;
   readonly lockDelays: LockDelays;
   readonly invalidations: PendingInvalidations;
@@ -102,16 +97,6 @@ export function createState(setup: ServerSetup): LocalState {
   const { clock, scheduler } = platform;
   const store = rules.newStore();
   store.limitCache(memory.cache("results", () => store.clearCache()));
-  const changes = new ChangeLog({ clock, server: config.nodeName });
-  const keyVersions = new KeyVersions({
-    maxPerKey: config.limits.kvVersions,
-    importedIndex: setup.importedIndex,
-    timeOf: (index) => changes.timeOf(index),
-  });
-  const logFailure = (error: unknown): void =>
-    logger.error("failed to record the history of a change", { error: messageOf(error) });
-  store.observe(changes, logFailure);
-  store.observe(keyVersions, logFailure);
   const lockFences = new LockFences(rules.acceptsFence);
   store.observe(lockFences);
   return {
@@ -124,8 +109,6 @@ export function createState(setup: ServerSetup): LocalState {
       hasAcls: config.acl.enabled,
       configuredBytes: () => currentConfig().limits.storageMaxBytes,
     }),
-    changes,
-    keyVersions,
     lockFences,
     lockDelays: scope.use(new LockDelays(clock)),
     invalidations: new PendingInvalidations(store, scheduler),

@@ -1,147 +1,323 @@
-/** Describes the changes of a command for people: only those that matter to an operator, and never the values of keys. */
+/** Describes the changes of a command for the history: only those that matter to an operator, and each record once. */
+import { isDeepStrictEqual } from "node:util";
 import {
+  sameBytes,
   SHOWN_OUTPUT_MAX_CHARS,
+  type ChangeKind,
   type DirEntry,
   type HealthCheck,
   type Node,
+  type OpaqueRecord,
+  type ServiceIntentions,
   type Session,
-  type StateChange,
 } from "../../model/index.ts";
-import { commonLengthOf, foldCase, joinKey } from "./keys.ts";
+import { foldCase, joinKey } from "./keys.ts";
+import { getIndex, getText, OPAQUE_RECORD } from "./opaque-record.ts";
+import { decodeStoredEntry } from "./record-decoder.ts";
 import type { ServiceRecord, Tables } from "./tables.ts";
 import type { RecordChange } from "./write-tx.ts";
 
-export type ChangeDescription = Omit<StateChange, "Index" | "Time">;
+export const NO_DETAILS = {
+  Node: "",
+  Service: "",
+  ServiceID: "",
+  CheckID: "",
+  Before: "",
+  Status: "",
+  Output: "",
+};
+type Details = Readonly<typeof NO_DETAILS>;
 
-/** More keys of one command are described by their common prefix. */
-const KEYS_MAX = 64;
-/** Longer names are cut. Consul limits neither. */
+/** See `StateChange`. */
+export interface RecordedChange {
+  readonly Kind: ChangeKind;
+  readonly Action: string;
+  readonly Name: string;
+  readonly IsRecursive: boolean;
+  /** The value of a config entry is its record in msgpack. */
+  readonly previous: Pick<DirEntry, "ModifyIndex" | "LockIndex" | "Flags" | "Value"> | undefined;
+  readonly details: Details;
+}
+
+interface Selection {
+  readonly keepsValues: boolean;
+  isExcluded(key: string): boolean;
+}
+
+/** A record before and after the command. At least one exists. */
+type Versions<R> = Readonly<Record<"before" | "after", R | undefined>>;
+
+/** Longer names are cut, except those of keys, config entries and intentions. Consul limits none. */
 export const NAME_MAX_CHARS = 500;
+
+/** The tables of ACL objects, with the start of their names and the field with the rest. The keys of tokens are their secrets. */
+const ACL_TABLES = [
+  ["aclTokens", "token", "AccessorID"],
+  ["aclPolicies", "policy", "Name"],
+  ["aclRoles", "role", "Name"],
+  ["aclAuthMethods", "auth-method", "Name"],
+  ["aclBindingRules", "binding-rule", "ID"],
+] as const;
 
 /** @param index of the command */
 export function describeChanges(
   tables: Tables,
   index: number,
   changes: readonly RecordChange[],
-): readonly ChangeDescription[] {
-  const found: ChangeDescription[] = [];
-  const keys = changes.filter(({ table }) => table === tables.kv);
-  for (const { table, key, previous } of changes) {
+  selection: Selection,
+): readonly RecordedChange[] {
+  const found: RecordedChange[] = [];
+  for (const change of merged(changes.filter(({ table }) => isDescribed(tables, table)))) {
+    const { table, previous: before, next: after } = change;
     // A transaction can create a record and delete it again.
-    if (table === tables.kv || (previous === undefined && table.get(key) === undefined)) continue;
-    if (table === tables.checks) {
-      const check = describeCheck(tables, index, {
-        before: previous as HealthCheck | undefined,
-        after: tables.checks.get(key),
-      });
-      if (check !== undefined) found.push(check);
-    } else if (table === tables.services) {
-      const before = previous as ServiceRecord | undefined;
-      const after = tables.services.get(key);
-      // The deletion of a node says enough.
-      if (after === undefined && !hasNode(tables, before?.Node)) continue;
-      const record = (after ?? before) as ServiceRecord;
-      const { ID, Service } = record.Service;
-      const Action = actionOf(before, after);
-      found.push(change("service", Action, ID, { Node: record.Node, Service, ServiceID: ID }));
-    } else if (table === tables.nodes) {
-      const before = previous as Node | undefined;
-      const after = tables.nodes.get(key);
-      const { Node: name } = (after ?? before) as Node;
-      found.push(change("node", actionOf(before, after), name, { Node: name }));
-    } else if (table === tables.sessions) {
-      const before = previous as Session | undefined;
-      const after = tables.sessions.get(key);
-      const { Name, ID, Node: node } = (after ?? before) as Session;
-      found.push(change("session", actionOf(before, after), Name || ID, { Node: node }));
-    }
+    if (before === undefined && after === undefined) continue;
+    if (table !== tables.kv) found.push(...describeRecord(tables, index, change, selection));
+    else if (!selection.isExcluded(change.key)) describeKey(change, selection, found);
   }
-  if (keys.length > KEYS_MAX) return [...found, describeKeys(keys)];
-  return [...found, ...keys.map((one) => change("key", keyAction(one), one.key))];
+  return found;
 }
 
-const change = (
-  Kind: StateChange["Kind"],
+/** These are the most frequent of the other tables. */
+const isDescribed = (tables: Tables, table: unknown): boolean =>
+  table !== tables.indexes && table !== tables.tombstones && table !== tables.coordinates;
+
+/** Returns one change for each record. */
+function merged(changes: readonly RecordChange[]): readonly RecordChange[] {
+  // A recursive delete can remove millions of keys, but none twice.
+  if (changes.length === 1 || changes.every(({ next }) => next === undefined)) return changes;
+  const byTable = new Map<unknown, Map<string, RecordChange>>();
+  for (const change of changes) {
+    const byKey = byTable.get(change.table) ?? new Map<string, RecordChange>();
+    const earlier = byKey.get(change.key);
+    byKey.set(change.key, earlier ? { ...change, previous: earlier.previous } : change);
+    byTable.set(change.table, byKey);
+  }
+  return [...byTable.values()].flatMap((byKey) => [...byKey.values()]);
+}
+
+function describeKey(
+  change: RecordChange,
+  { keepsValues }: Selection,
+  into: RecordedChange[],
+): void {
+  const before = change.previous as DirEntry | undefined;
+  const after = change.next as DirEntry | undefined;
+  // Millions of expiring keys would only displace the others.
+  if (!isLasting(before) && !isLasting(after)) return;
+  if (before !== undefined && after !== undefined && hasSameValue(before, after)) return;
+  into.push({
+    Kind: "key",
+    Action: actionOf({ before, after }),
+    Name: change.key,
+    IsRecursive: change.isRecursive === true,
+    previous: keepsValues && isLasting(before) ? before : undefined,
+    details: NO_DETAILS,
+  });
+}
+
+const isLasting = (entry: DirEntry | undefined): boolean =>
+  entry !== undefined && entry.ExpiresAt === undefined;
+
+/** A lock is not a part of the value. */
+const hasSameValue = (before: DirEntry, after: DirEntry): boolean =>
+  before.Flags === after.Flags &&
+  isLasting(before) === isLasting(after) &&
+  sameBytes(before.Value ?? NO_BYTES, after.Value ?? NO_BYTES);
+const NO_BYTES = new Uint8Array();
+
+function describeRecord(
+  tables: Tables,
+  index: number,
+  { table, previous, next }: RecordChange,
+  selection: Selection,
+): readonly RecordedChange[] {
+  const versions = <R>() => ({ before: previous, after: next }) as Versions<R>;
+  const Action = actionOf(versions());
+  const record = next ?? previous;
+  switch (table) {
+    case tables.checks:
+      return describeCheck(tables, index, versions());
+    case tables.services:
+      return describeService(versions());
+    case tables.nodes:
+      return [eventOf("node", Action, (record as Node).Node, { Node: (record as Node).Node })];
+    case tables.sessions: {
+      const { Name, ID, Node: node } = record as Session;
+      return [eventOf("session", Action, Name || ID, { Node: node })];
+    }
+    case tables.configEntries:
+      return describeEntry(versions(), selection);
+    case tables.intentions:
+      return describeLegacyIntention(versions());
+    default:
+      return ACL_TABLES.filter(([name]) => tables[name] === table).map(([, kind, field]) =>
+        eventOf("acl", Action, `${kind}/${getText(record as OpaqueRecord, field)}`),
+      );
+  }
+}
+
+/** Returns a change without a previous value. */
+export function eventOf(
+  Kind: ChangeKind,
   Action: string,
   name: string,
-  details: Partial<ChangeDescription> = {},
-): ChangeDescription => ({
-  Kind,
-  Action,
-  Name: shortened(name),
-  Node: shortened(details.Node),
-  Service: shortened(details.Service),
-  ServiceID: shortened(details.ServiceID),
-  CheckID: shortened(details.CheckID),
-  Before: shortened(details.Before),
-  Status: shortened(details.Status),
-  Output: details.Output ?? "",
-  Count: details.Count ?? 0,
-  IsRecursive: false,
-  Author: null,
-  Previous: null,
-  Withheld: "",
-});
-
-const shortened = (name = ""): string =>
-  name.length <= NAME_MAX_CHARS ? name : copyOf(name.slice(0, NAME_MAX_CHARS));
-
-/** A part of a text keeps the whole text in memory. */
-const copyOf = (part: string): string => Buffer.from(part, "utf16le").toString("utf16le");
-
-const actionOf = (before: object | undefined, after: object | undefined): string =>
-  after === undefined ? "deleted" : before === undefined ? "created" : "changed";
-
-const hasNode = (tables: Tables, name = ""): boolean =>
-  tables.nodes.get(foldCase(name)) !== undefined;
-
-function keyAction({ previous, next }: RecordChange): string {
-  const [before, after] = [previous, next] as (DirEntry | undefined)[];
-  if (after === undefined || after.Session === (before?.Session ?? "")) {
-    return actionOf(before, after);
-  }
-  return after.Session === "" ? "unlocked" : "locked";
+  given: Partial<Details> = {},
+): RecordedChange {
+  const details = { ...NO_DETAILS };
+  for (const [field, text] of Object.entries(given))
+    details[field as keyof Details] = shortened(text);
+  return { Kind, Action, Name: shortened(name), IsRecursive: false, previous: undefined, details };
 }
 
-/** One command can change the same check thousands of times, and its output can be megabytes of spaces. */
-const outputOf = ({ Output, Notes }: HealthCheck): string =>
-  (Output || Notes).slice(0, 4 * SHOWN_OUTPUT_MAX_CHARS).trim();
+/** Copies the part, which would keep the whole text in memory. */
+const shortened = (text: string, maxChars = NAME_MAX_CHARS): string =>
+  text.length <= maxChars ? text : copyOf(text.slice(0, maxChars));
+const copyOf = (part: string): string => Buffer.from(part, "utf16le").toString("utf16le");
 
-/** @returns undefined for a new output of the same status, and for a check that changed with its service or node */
+const actionOf = ({ before, after }: Versions<unknown>): string =>
+  after === undefined ? "deleted" : before === undefined ? "created" : "changed";
+
+function describeService({ before, after }: Versions<ServiceRecord>): readonly RecordedChange[] {
+  // The readers of the old name may not be those of the new one.
+  if (
+    before !== undefined &&
+    after !== undefined &&
+    before.Service.Service !== after.Service.Service
+  )
+    return [
+      { before, after: undefined },
+      { before: undefined, after },
+    ].flatMap(describeService);
+  const { Node: node, Service: instance } = (after ?? before) as ServiceRecord;
+  const details = { Node: node, Service: instance.Service, ServiceID: instance.ID };
+  return [eventOf("service", actionOf({ before, after }), instance.ID, details)];
+}
+
+/** The output of a check can be megabytes of spaces. */
+const outputOf = ({ Output, Notes }: HealthCheck): string =>
+  copyOf(
+    (Output || Notes)
+      .slice(0, 4 * SHOWN_OUTPUT_MAX_CHARS)
+      .trim()
+      .slice(0, SHOWN_OUTPUT_MAX_CHARS),
+  );
+
+/** Omits a new output of the same status, a passing check that comes or goes, and the first result of a new service or node. */
 function describeCheck(
   tables: Tables,
   index: number,
-  { before, after }: Record<"before" | "after", HealthCheck | undefined>,
-): ChangeDescription | undefined {
-  if (before?.Status === after?.Status) return undefined;
-  const check = (after ?? before) as HealthCheck;
-  const { Node: node, Name, CheckID, ServiceID } = check;
+  { before, after }: Versions<HealthCheck>,
+): readonly RecordedChange[] {
+  if ((before?.Status ?? "passing") === (after?.Status ?? "passing")) return [];
+  const { Node: node, Name, CheckID, ServiceID, ServiceName } = (after ?? before) as HealthCheck;
   const owner =
     ServiceID === ""
       ? tables.nodes.get(foldCase(node))
       : tables.services.get(joinKey(foldCase(node), foldCase(ServiceID)))?.Service;
-  if (owner === undefined) return undefined;
-  // A passing check is nothing new, and neither is the first result of a new service.
-  if (before === undefined && (after?.Status === "passing" || owner.CreateIndex === index)) {
-    return undefined;
-  }
-  if (after === undefined && before?.Status === "passing") return undefined;
-  return change("check", actionOf(before, after), Name || CheckID, {
-    Node: node,
-    Service: check.ServiceName,
-    ServiceID,
-    CheckID,
-    Before: before?.Status ?? "",
-    Status: after?.Status ?? "",
-    Output: after === undefined ? "" : copyOf(outputOf(after).slice(0, SHOWN_OUTPUT_MAX_CHARS)),
+  if (before === undefined && owner?.CreateIndex === index) return [];
+  return [
+    eventOf("check", actionOf({ before, after }), Name || CheckID, {
+      Node: node,
+      Service: ServiceName,
+      ServiceID,
+      CheckID,
+      Before: before?.Status ?? "",
+      Status: after?.Status ?? "",
+      Output: after === undefined ? "" : outputOf(after),
+    }),
+  ];
+}
+
+function describeEntry(
+  { before, after }: Versions<OpaqueRecord>,
+  { keepsValues }: Selection,
+): readonly RecordedChange[] {
+  const record = (after ?? before) as OpaqueRecord;
+  const [kind, name] = [getText(record, "Kind"), getText(record, "Name")];
+  // The leader's controller writes these.
+  const isStatus = "Status" in record && isDeepStrictEqual(settingsOf(before), settingsOf(after));
+  if (kind === "bound-api-gateway" || isStatus) return [];
+  const Action = actionOf({ before, after });
+  const Service = kind.startsWith("service-") || kind.endsWith("-gateway") ? name : "";
+  // A certificate has its private key.
+  const isKept = keepsValues && before !== undefined && kind !== "inline-certificate";
+  const previous = isKept
+    ? {
+        ModifyIndex: getIndex(before, "ModifyIndex"),
+        LockIndex: 0,
+        Flags: 0n,
+        Value: OPAQUE_RECORD.encode(before),
+      }
+    : undefined;
+  if (kind !== "service-intentions")
+    return [
+      { ...eventOf("config-entry", Action, "", { Service }), Name: `${kind}/${name}`, previous },
+    ];
+  const Output = compareSources(sourcesOf(before), sourcesOf(after));
+  return [{ ...eventOf("intention", Action, "", { Service, Output }), Name: name, previous }];
+}
+
+const settingsOf = (record: OpaqueRecord | undefined): OpaqueRecord | undefined =>
+  record && { ...record, Status: null, Hash: null, ModifyIndex: null };
+
+/** Returns the action by the name of the source. */
+function sourcesOf(record: OpaqueRecord | undefined): ReadonlyMap<string, string> {
+  const entry = record && (decodeStoredEntry(record) as ServiceIntentions);
+  return new Map(
+    entry?.Sources?.map(({ Name, Peer, Action }) => [
+      Peer === "" ? Name : `${Name} of peer ${Peer}`,
+      Action || "permissions",
+    ]),
+  );
+}
+
+function compareSources(...both: readonly ReadonlyMap<string, string>[]): string {
+  const lines = [...new Set(both.flatMap((sources) => [...sources.keys()]))].flatMap((name) => {
+    const [before, after] = both.map((sources) => sources.get(name) ?? "none");
+    return before === after ? [] : `${name}: ${before} → ${after}`;
+  });
+  return lines.join(", ");
+}
+
+/** The table of Consul 1.8 has a record for each source. It counts as a change of its destination, without a value. */
+function describeLegacyIntention({
+  before,
+  after,
+}: Versions<OpaqueRecord>): readonly RecordedChange[] {
+  const destinations = [before, after].flatMap((one) =>
+    one ? getText(one, "DestinationName") : [],
+  );
+  return [...new Set(destinations)].map((Service) => {
+    const sourceOf = (one: OpaqueRecord | undefined): ReadonlyMap<string, string> =>
+      new Map(
+        one && getText(one, "DestinationName") === Service
+          ? [[getText(one, "SourceName"), getText(one, "Action")]]
+          : [],
+      );
+    const Output = compareSources(sourceOf(before), sourceOf(after));
+    return { ...eventOf("intention", "changed", "", { Service, Output }), Name: Service };
   });
 }
 
-/** Describes many keys by their common prefix. */
-function describeKeys(keys: readonly RecordChange[]): ChangeDescription {
-  const actions = new Set(keys.map(keyAction));
-  const [action = ""] = actions;
-  let prefix = keys[0]?.key.slice(0, NAME_MAX_CHARS + 1) ?? "";
-  for (const { key } of keys) prefix = prefix.slice(0, commonLengthOf(prefix, key));
-  return change("key", actions.size === 1 ? action : "changed", prefix, { Count: keys.length });
+/** Returns the name of the only node with an address; otherwise "". */
+export function nodeAt(tables: Tables, address: string): string {
+  if (address === "") return "";
+  const [first, second] = tables.nodes.index("byAddress").entries(joinKey(address, ""));
+  return first === undefined || second !== undefined ? "" : shortened(first[1].Node);
+}
+
+/** Also finds a token that has deleted itself with these changes. */
+export function tokenDescriptionOf(
+  { aclTokens }: Tables,
+  changes: readonly RecordChange[],
+  accessorId: string,
+): string {
+  const token =
+    aclTokens.index("secondary").get(accessorId) ??
+    changes
+      .flatMap(({ table, previous }) =>
+        table === aclTokens && previous ? [previous as OpaqueRecord] : [],
+      )
+      .find((one) => accessorId !== "" && foldCase(getText(one, "AccessorID")) === accessorId);
+  return token === undefined ? "" : shortened(getText(token, "Description"));
 }

@@ -13,8 +13,17 @@ export { respellCheckCommands } from "./check-spelling.ts";
 export { ChunkCollector, faultOfChunk, isChunk, splitCommand } from "./command-chunks.ts";
 export type { ChunkingState, CommandChunk } from "./command-chunks.ts";
 export type { CommandStamp } from "./command-stamp.ts";
-export { describeChanges, NAME_MAX_CHARS } from "./describe-changes.ts";
-export { escapeKeyPart, foldCase } from "./keys.ts";
+export {
+  describeChanges,
+  eventOf,
+  NAME_MAX_CHARS,
+  NO_DETAILS,
+  nodeAt,
+  tokenDescriptionOf,
+  type RecordedChange,
+} from "./describe-changes.ts";
+export { decodeEntryBytes } from "./record-decoder.ts";
+export { commonLengthOf, escapeKeyPart, foldCase } from "./keys.ts";
 export {
   finishMigrationCommand,
   legacyIntentionCommand,

@@ -31,6 +31,10 @@ export const decodeStoredEntry = oncePer((record: OpaqueRecord): ConfigEntry | u
   isConfigEntryKind(getText(record, "Kind")) ? entryOfRecord(record) : undefined,
 );
 
+/** Like `decodeStoredEntry`, for a record in msgpack. */
+export const decodeEntryBytes = (bytes: Uint8Array): ConfigEntry | undefined =>
+  decodeStoredEntry(OPAQUE_RECORD.read(new MsgpackReader(bytes, 0, Infinity)));
+
 /** Returns a function that decodes a record when it is stored. Otherwise the first list would decode all records without a pause. */
 export const decodeInAdvance =
   (decode: (record: OpaqueRecord) => unknown) =>

@@ -108,10 +108,13 @@ export function checksOfSession(session: Session): readonly string[] {
   ];
 }
 
-const NODES: TableRow<Node, "byId", string> = {
+const NODES: TableRow<Node, "byId" | "byAddress", string> = {
   indexRow: "nodes",
   key: (node) => foldCase(node.Node),
-  indexes: { byId: (node) => (node.ID === "" ? [] : [foldCase(node.ID)]) },
+  indexes: {
+    byId: (node) => (node.ID === "" ? [] : [foldCase(node.ID)]),
+    byAddress: (node) => [joinKey(node.Address, shortNodeKeyOf(node.Node))],
+  },
 };
 const SERVICES: TableRow<ServiceRecord, "byName" | "byMesh" | "byAddress", string> = {
   indexRow: "services",

@@ -31,6 +31,8 @@ export interface RecordChange {
   readonly previous: unknown;
   /** undefined: the record was removed. */
   readonly next: unknown;
+  /** Set if `removeAll` has removed it. */
+  readonly isRecursive?: boolean;
 }
 
 export class WriteTx {
@@ -98,7 +100,7 @@ export class WriteTx {
   /** Removes records of the table; faster than one by one if their keys are neighbors. */
   removeAll<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {
     table.removeAll(records);
-    this.#noteRemoved(table, records);
+    this.#noteRemoved(table, records, { isRecursive: true });
   }
 
   /** Removes the selected records whose keys are in a range, and returns them. */
@@ -108,13 +110,23 @@ export class WriteTx {
     isSelected: (record: R) => boolean,
   ): readonly R[] {
     const records = table.removeRange(First, Last, isSelected);
-    this.#noteRemoved(table, records);
+    this.#noteRemoved(table, records, { isRecursive: false });
     return records;
   }
 
-  #noteRemoved<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {
+  #noteRemoved<R, I extends string>(
+    table: Table<R, I>,
+    records: readonly R[],
+    { isRecursive = false },
+  ): void {
     for (const previous of records) {
-      this.#undo.push({ table, key: table.keyOf(previous), previous, next: undefined });
+      this.#undo.push({
+        table,
+        key: table.keyOf(previous),
+        previous,
+        next: undefined,
+        isRecursive,
+      });
     }
   }
 

@@ -44,11 +44,10 @@ export const ACCESS_CONTROL: Rows = {
   "key-versions": {
     subject: "Earlier values of a key, also of a deleted one",
     consul: "cannot be read",
-    rollcall:
-      "can be read with `?versions` and `key:read`, also those that the log has from before the move",
-    reason: "[The history](web-ui.md) restores them",
+    rollcall: "are kept for 7 days from the move on, and can be read with `key:write`",
+    reason: "[The history](history.md) restores them",
     difference: [
-      "A token that may read a key can also read its earlier and deleted values. If they contain secrets, set limits.kv_versions = 0 on the servers.",
+      "After the move, servers keep replaced and deleted values on disk for 7 days, and a token that may write a key can read them. For secrets, set history.exclude_prefixes or limits.kv_versions = 0. DELETE /v1/history purges them.",
       ofConfig(({ server, acl, limits }, { snapshot }) =>
         server && acl.enabled && limits.kvVersions > 0
           ? counted(snapshot.state.keyCount(), "key")

@@ -1,0 +1,75 @@
+/** Access to the history. A change needs today's read permission for its record, and its previous value the write permission. */
+import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
+import type { ChangeKind, HistoryFilter, HistoryPage } from "../../model/index.ts";
+import type { Answer } from "../../rpc/index.ts";
+import { NAME_MAX_CHARS, type RecordedChange } from "../state/index.ts";
+import { withFilterNote, type ReplyFilter } from "./access-rule.ts";
+import { canReadEntry } from "./config-entry.ts";
+
+/** The handler selects the changes, so that neither counts nor pages depend on hidden ones. */
+export function historyFilterOf(
+  caller: ResolvedToken,
+  { Author }: HistoryFilter,
+): ReplyFilter<Answer<HistoryPage>> | undefined {
+  if (Author !== "") requireAccess(caller, "acl", "", "read");
+  const { authorizer } = caller;
+  // All are asked for, so that a recording of the token contains all.
+  const permissions = [
+    authorizer.allowsPrefix("key", "", "read"),
+    ...(["session", "node", "service", "intention", "mesh", "acl"] as const).map((resource) =>
+      authorizer.allowsAll(resource, "read"),
+    ),
+  ];
+  return permissions.includes(false) ? (reply) => withFilterNote(caller, reply) : undefined;
+}
+
+/** Returns false if the caller may see no change of this kind. */
+export function canSeeAnyChange({ authorizer }: ResolvedToken, kind: ChangeKind): boolean {
+  if (kind === "key" || kind === "session") return authorizer.allowsAny(kind, "read");
+  const needsNode = kind === "node" || kind === "service" || kind === "check";
+  return !needsNode || authorizer.allowsAny("node", "read");
+}
+
+/** A cut name stands for all names that start with it. */
+export const canReadRecordedName = (
+  { authorizer }: ResolvedToken,
+  resource: "node" | "service" | "session",
+  name: string,
+): boolean =>
+  name.length >= NAME_MAX_CHARS
+    ? authorizer.allowsAll(resource, "read")
+    : authorizer.allows(resource, name, "read");
+
+/** @param requiresKeyList whether names of keys need `list` permission */
+export function canSeeChange(
+  caller: ResolvedToken,
+  { Kind, Name, details: { Node, Service } }: RecordedChange,
+  requiresKeyList: boolean,
+): boolean {
+  const { authorizer } = caller;
+  switch (Kind) {
+    case "key":
+      return authorizer.allows("key", Name, requiresKeyList ? "list" : "read");
+    case "session":
+      return canReadRecordedName(caller, "session", Node);
+    case "node":
+    case "service":
+    case "check":
+      return (
+        canReadRecordedName(caller, "node", Node) &&
+        (Service === "" || canReadRecordedName(caller, "service", Service))
+      );
+    case "config-entry": {
+      const slash = Name.indexOf("/");
+      const entry = { Kind: Name.slice(0, slash), Name: Name.slice(slash + 1) };
+      return canReadEntry(caller, entry);
+    }
+    case "intention":
+      return authorizer.allows("intention", Name, "read");
+    case "acl":
+      return authorizer.allows("acl", "", "read");
+    case "leader":
+    case "snapshot":
+      return true;
+  }
+}

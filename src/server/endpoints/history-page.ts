@@ -1,0 +1,306 @@
+/** Reads one page of the history: merges the journals from the newest index, and selects what the caller asks for and may see. */
+import type { ResolvedToken } from "../../acl/index.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { timeAt } from "../../go/index.ts";
+import {
+  ENTRY_JSON,
+  FIRST_CHANGE_KINDS,
+  foldCase,
+  HISTORY_PAGE_ROWS_MAX,
+  jsonEncoder,
+  oncePer,
+  type ConfigEntryKind,
+  type HistoryFilter,
+  type HistoryGap,
+  type HistoryPage,
+  type StateChange,
+  type TSchema,
+} from "../../model/index.ts";
+import {
+  canReadRecordedName,
+  canSeeAnyChange,
+  canSeeChange,
+  canWriteEntry,
+} from "../access/index.ts";
+import type { ChangeAuthor, Journal, JournalEntry } from "../history/index.ts";
+import { commonLengthOf, decodeEntryBytes, type RecordedChange } from "../state/index.ts";
+import type { HandlerContext } from "./handler.ts";
+
+/** A page ends after this much of the journals, of names and values, or of gaps. */
+const SCAN_BYTES_MAX = 16 * 1024 * 1024;
+const PAGE_BYTES_MAX = 4 * 1024 * 1024;
+const GAPS_MAX = 1000;
+/** More keys of one request are shown by their common prefix. */
+const KEYS_MAX = 64;
+const CHANGES_PER_STEP = 1000;
+/** Times come from the clocks of several leaders, and so can decrease. */
+const CLOCK_SKEW_MS = 60_000;
+const START = "before the start of the history: the server is new, or has deleted older changes";
+
+export type Pause = () => Promise<void> | undefined;
+
+interface PageRequest {
+  readonly context: HandlerContext;
+  /** Undefined without ACLs. */
+  readonly caller: ResolvedToken | undefined;
+  readonly filter: HistoryFilter;
+  readonly throughIndex: number;
+  readonly pause: Pause;
+}
+
+/** A journal that is being read. */
+interface Source {
+  readonly journal: Journal;
+  readonly batches: ReturnType<Journal["read"]>;
+  /** The next one is the last. */
+  entries: JournalEntry[];
+  isDone: boolean;
+  lastMs: number;
+  /** The last entry, if it is a gap. */
+  gap: { -readonly [K in keyof HistoryGap]: HistoryGap[K] } | undefined;
+}
+
+/** @throws {RollcallError} `request/bad` for an invalid cursor */
+export async function readPage(request: PageRequest): Promise<HistoryPage> {
+  const { filter } = request;
+  const Limit = Math.min(Math.max(1, filter.Limit), HISTORY_PAGE_ROWS_MAX);
+  if (filter.Limit !== 0)
+    return new PageReader({ ...request, filter: { ...filter, Limit } }).read();
+  const legacy = { ...filter, Kinds: FIRST_CHANGE_KINDS, Limit: HISTORY_PAGE_ROWS_MAX };
+  const page = await new PageReader({ ...request, filter: legacy }).read();
+  return { ...page, Changes: page.Changes?.filter(({ Time }) => Time !== null).toReversed() ?? [] };
+}
+
+const timeOrNull = (wallMs: number): StateChange["Time"] => (wallMs === 0 ? null : timeAt(wallMs));
+const encoderOf = oncePer((schema: TSchema) => jsonEncoder(schema));
+
+class PageReader {
+  readonly #request: PageRequest;
+  readonly #changes: StateChange[] = [];
+  readonly #gaps: HistoryGap[] = [];
+  #scannedBytes = 0;
+  #pageBytes = 0;
+  #stepCount = 0;
+
+  constructor(request: PageRequest) {
+    this.#request = request;
+  }
+
+  async read(): Promise<HistoryPage> {
+    const { context, caller, filter } = this.#request;
+    const { history, platform, store } = context;
+    const cursor = parseCursor(filter.Before);
+    const range = {
+      afterIndex: Math.max(filter.After, filter.Request - 1),
+      throughIndex: Math.min(this.#request.throughIndex, filter.Request || Infinity, cursor.index),
+    };
+    const journals = history.journals.filter(({ kinds }) =>
+      kinds.some(
+        (kind) =>
+          (filter.Kinds?.includes(kind) ?? true) && (!caller || canSeeAnyChange(caller, kind)),
+      ),
+    );
+    const nowMs = platform.clock.wallMs();
+    const starts = journals.map(({ start, kinds: Kinds }) => {
+      const { afterIndex: ToIndex = store.lastIndex, startMs = nowMs } = start ?? {};
+      this.#gaps.push({
+        FromIndex: 0,
+        ToIndex,
+        From: null,
+        To: timeAt(startMs),
+        Kinds,
+        Reason: START,
+      });
+      return startMs;
+    });
+    const sources = journals.map((journal): Source => {
+      const batches = journal.read(range);
+      return { journal, batches, entries: [], isDone: false, lastMs: 0, gap: undefined };
+    });
+    // Each reader takes its view of the journal now, as `starts` has.
+    await Promise.all(sources.map((source) => this.#fill(source)));
+    const Next = await this.#merge(sources, range.throughIndex, cursor);
+    const Since = timeAt(Math.min(nowMs, ...starts));
+    return {
+      Server: history.options.server,
+      Since,
+      Gaps: this.#gaps,
+      Changes: this.#changes,
+      Next,
+    };
+  }
+
+  /** Returns the cursor of the next page. */
+  async #merge(sources: readonly Source[], throughIndex: number, cursor: Cursor): Promise<string> {
+    const { filter, pause } = this.#request;
+    const indexOf = ({ entries }: Source): number =>
+      Math.min(throughIndex, entries.at(-1)?.index ?? 0);
+    for (let isFirst = true; ; isFirst = false) {
+      for (const source of sources)
+        if (source.entries.length === 0 && !source.isDone) await this.#fill(source);
+      const index = Math.max(0, ...sources.map(indexOf));
+      if (index === 0) return "";
+      if (!isFirst && (this.#scannedBytes >= SCAN_BYTES_MAX || this.#gaps.length >= GAPS_MAX))
+        return `${index}.0`;
+      const visible: (readonly [JournalEntry, RecordedChange])[] = [];
+      for (const source of sources) {
+        const entry = indexOf(source) === index ? this.#take(source) : undefined;
+        if (entry?.index !== index || !this.#isSelected(entry)) continue;
+        for (const change of entry.changes) {
+          if (this.#isShown(change)) visible.push([entry, change]);
+          if (++this.#stepCount % CHANGES_PER_STEP === 0) await pause();
+        }
+      }
+      const count = filter.HasValues || filter.Request > 0 ? 0 : groupKeys(visible);
+      for (
+        let at = index === cursor.index ? cursor.skipCount : 0, row;
+        (row = visible[at]);
+        at += 1
+      ) {
+        if (this.#changes.length >= filter.Limit || this.#pageBytes >= PAGE_BYTES_MAX)
+          return `${index}.${at}`;
+        this.#add(...row, row[1].Kind === "key" ? count : 0);
+      }
+    }
+  }
+
+  async #fill(source: Source): Promise<void> {
+    while (source.entries.length === 0 && !source.isDone) {
+      const { value } = await source.batches.next();
+      source.entries = value?.entries.toReversed() ?? [];
+      source.isDone = value === undefined;
+      this.#scannedBytes += value?.sizeBytes ?? 0;
+      await this.#request.pause();
+    }
+  }
+
+  /** Removes the next entry of a journal, and notes its gap. */
+  #take(source: Source): JournalEntry {
+    const entry = source.entries.pop() as JournalEntry;
+    const { afterIndex, index: ToIndex, wallMs, gap: Reason } = entry;
+    if (source.gap?.Reason === Reason) source.gap.FromIndex = afterIndex + 1;
+    else {
+      if (source.gap !== undefined) source.gap.From = timeOrNull(wallMs);
+      source.gap = undefined;
+      const To = Reason === "" ? null : timeOrNull(wallMs || source.lastMs);
+      const Kinds = source.journal.kinds;
+      if (Reason !== "")
+        this.#gaps.push(
+          (source.gap = { FromIndex: afterIndex + 1, ToIndex, From: null, To, Kinds, Reason }),
+        );
+    }
+    source.lastMs = wallMs;
+    if (wallMs > 0 && wallMs < this.#request.filter.SinceMs - CLOCK_SKEW_MS) {
+      source.entries = [];
+      source.isDone = true;
+    }
+    return entry;
+  }
+
+  /** A change whose time is unknown can be in any period. */
+  #isSelected({ wallMs, author }: JournalEntry): boolean {
+    const { SinceMs, UntilMs, Author } = this.#request.filter;
+    if (wallMs > 0 && (wallMs < SinceMs || wallMs > (UntilMs || Infinity))) return false;
+    return Author === "" || author?.accessorId === Author.toLowerCase();
+  }
+
+  #isShown(change: RecordedChange): boolean {
+    const { context, caller, filter } = this.#request;
+    const { Kind, Name } = change;
+    if (filter.Kinds?.includes(Kind) === false || !Name.startsWith(filter.Prefix)) return false;
+    if (filter.Service !== "" && !concernsService(change, filter.Service)) return false;
+    if (Kind === "key" && context.history.isExcluded(Name)) return false;
+    return !caller || canSeeChange(caller, change, context.acl?.requiresKeyList === true);
+  }
+
+  #add(
+    { index: Index, wallMs, author }: JournalEntry,
+    change: RecordedChange,
+    Count: number,
+  ): void {
+    const { Kind, Action, Name, IsRecursive, details } = change;
+    const hasValue =
+      Action !== "created" && (Kind === "key" || Kind === "config-entry" || Kind === "intention");
+    const value = hasValue && this.#request.filter.HasValues ? this.#valueOf(change) : "";
+    const [Previous, Withheld] =
+      typeof value === "string" ? ([null, value] as const) : ([value, ""] as const);
+    const [Time, Author] = [timeOrNull(wallMs), this.#authorOf(author)];
+    this.#changes.push({
+      Index,
+      Time,
+      Kind,
+      Action,
+      Name,
+      ...details,
+      Count,
+      IsRecursive,
+      Author,
+      Previous,
+      Withheld,
+    });
+    this.#pageBytes += Name.length + (Previous?.Value?.length ?? 0);
+  }
+
+  #valueOf({
+    Kind,
+    Name,
+    previous,
+  }: RecordedChange): NonNullable<StateChange["Previous"]> | StateChange["Withheld"] {
+    const { context, caller } = this.#request;
+    if (Kind === "key" && caller?.authorizer.allows("key", Name, "write") === false)
+      return "permission";
+    if (previous === undefined || !context.history.keepsValues) return "not-kept";
+    const { ModifyIndex: Index, Flags, Value } = previous;
+    // A view would keep its whole segment in memory.
+    if (Kind === "key" || Value === null)
+      return { Index, Flags, Value: Value && Uint8Array.from(Value) };
+    const entry = decodeEntryBytes(Value);
+    if (entry === undefined) return "not-kept";
+    if (caller !== undefined && !canWriteEntry(caller, entry)) return "permission";
+    const json = encoderOf(ENTRY_JSON[entry.Kind as ConfigEntryKind])(entry);
+    return { Index, Flags, Value: Buffer.from(json) };
+  }
+
+  #authorOf(author: ChangeAuthor | undefined): StateChange["Author"] {
+    const { caller } = this.#request;
+    if (author === undefined || caller?.authorizer.allows("acl", "", "read") === false) return null;
+    const { accessorId: AccessorID, description: Description, address, node } = author;
+    const isHidden =
+      node !== "" && caller !== undefined && !canReadRecordedName(caller, "node", node);
+    return { AccessorID, Description, Source: isHidden ? "" : node || address };
+  }
+}
+
+/** A page starts at an index, after this many of its visible changes. */
+type Cursor = Readonly<Record<"index" | "skipCount", number>>;
+
+function parseCursor(text: string): Cursor {
+  if (text === "") return { index: Infinity, skipCount: 0 };
+  const [, index, skipCount] = /^(\d{1,15})\.(\d{1,9})$/.exec(text) ?? [];
+  if (index !== undefined) return { index: Number(index), skipCount: Number(skipCount) };
+  throw new RollcallError("request/bad", "Invalid before: use Next of the previous page");
+}
+
+function concernsService({ Kind, details: { Service } }: RecordedChange, name: string): boolean {
+  if (Service === "") return Kind === "node" || Kind === "check";
+  return foldCase(Service) === foldCase(name) || (Kind === "intention" && Service === "*");
+}
+
+/** Replaces many keys of a request by one change with their common prefix. Returns their number, or else 0. */
+function groupKeys(rows: (readonly [JournalEntry, RecordedChange])[]): number {
+  if (rows.length <= KEYS_MAX) return 0;
+  const keys = rows.filter(([, { Kind }]) => Kind === "key");
+  const [first] = keys;
+  if (first === undefined || keys.length <= KEYS_MAX) return 0;
+  let { Name, Action, IsRecursive } = first[1];
+  for (const [, key] of keys) {
+    Name = Name.slice(0, commonLengthOf(Name, key.Name));
+    if (key.Action !== Action) Action = "changed";
+    IsRecursive &&= key.IsRecursive;
+  }
+  const others = rows.filter(([, { Kind }]) => Kind !== "key");
+  rows.length = 0;
+  rows.push([first[0], { ...first[1], Name, Action, IsRecursive }]);
+  for (const row of others) rows.push(row);
+  return keys.length;
+}

@@ -1,0 +1,121 @@
+/** The views of the history: pages of changes, and the versions of a key. Both read the journals, and are never cached. */
+import type { ResolvedToken } from "../../acl/index.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { oncePer, type DirEntry, type HistoryPage, type KeyVersion } from "../../model/index.ts";
+import { timeAt } from "../../go/index.ts";
+import type { Methods } from "../../rpc/index.ts";
+import type { History } from "../history/index.ts";
+import { indexRow, type RecordedChange } from "../state/index.ts";
+import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import type { Handler, HandlerContext } from "./handler.ts";
+import { readPage, type Pause } from "./history-page.ts";
+
+const waitForChange = oncePer((history: History) =>
+  queryHandler(() => ({
+    cacheKey: cacheKeyOf("Internal.RecentChanges"),
+    evaluate: (view) => {
+      view.dependOnRecordedChanges();
+      return {};
+    },
+    index: () => history.lastIndex,
+  })),
+);
+
+export const listChanges: Handler<"Internal.RecentChanges"> = async (
+  context,
+  args,
+  signal,
+  caller,
+) => {
+  const { meta } = await waitForChange(context.history)(context, args, signal);
+  const value: HistoryPage = await inTurn(context, caller, signal, (pause) =>
+    readPage({ context, caller, filter: args, throughIndex: meta.Index, pause }),
+  );
+  return { value, meta };
+};
+
+const waitForKey = queryHandler(({ Key }: Methods["KVS.Versions"]["args"]) => ({
+  cacheKey: cacheKeyOf("KVS.Versions", Key),
+  evaluate: (view) => ({ entry: view.key(Key) }),
+  index: (indexes, { entry }) =>
+    entry?.ModifyIndex ?? indexes.index(indexRow.kv, indexRow.tombstones),
+}));
+
+export const listVersions: Handler<"KVS.Versions"> = async (context, args, signal, caller) => {
+  const { history, store } = context;
+  if (!history.keepsValues) {
+    const text = "The servers keep no versions of keys: limits.kv_versions is 0";
+    throw new RollcallError("request/not-found", text);
+  }
+  const { meta } = await waitForKey(context, args, signal);
+  const Versions = await inTurn(context, caller, signal, (pause) =>
+    readVersions(history, args.Key, store.view().key(args.Key), store.lastIndex, pause),
+  );
+  return { value: { Versions }, meta };
+};
+
+/** A change has the time of a write, and the next change or the current entry has its value. */
+async function readVersions(
+  history: History,
+  name: string,
+  current: DirEntry | undefined,
+  throughIndex: number,
+  pause: Pause,
+): Promise<readonly KeyVersion[]> {
+  const { maxVersions } = history.options;
+  const versions = new Map<number, KeyVersion>();
+  const add = (Index: number, wallMs: number, of: RecordedChange["previous"]): void => {
+    const Time = wallMs === 0 ? null : timeAt(wallMs);
+    const Value = of?.Value ? Uint8Array.from(of.Value) : null;
+    versions.set(Index, { Index, Time, IsDeleted: !of, Flags: of?.Flags ?? 0n, Value });
+  };
+  let value: RecordedChange["previous"] = current;
+  const journal = history.journals.find(({ kinds }) => kinds.includes("key"));
+  const range = { afterIndex: 0, throughIndex: history.isExcluded(name) ? 0 : throughIndex, name };
+  for await (const { entries } of journal?.read(range) ?? []) {
+    for (const { index, wallMs, changes } of entries) {
+      for (const { Kind, Action, Name, previous } of changes) {
+        if (Kind !== "key" || Name !== name || versions.size >= maxVersions) continue;
+        // A lock raises the index of a value. So does a write in a gap, whose time is unknown.
+        const isOwn =
+          Action !== "deleted" &&
+          value !== undefined &&
+          (value.ModifyIndex === index || (value.ModifyIndex > index && value.LockIndex > 0));
+        if (value !== undefined) add(isOwn ? index : value.ModifyIndex, isOwn ? wallMs : 0, value);
+        if (Action === "deleted") add(index, wallMs, undefined);
+        value = previous;
+      }
+    }
+    if (versions.size >= maxVersions) break;
+    await pause();
+  }
+  if (value !== undefined && !versions.has(value.ModifyIndex)) add(value.ModifyIndex, 0, value);
+  return [...versions.values()].slice(0, maxVersions);
+}
+
+/** The last scan of each token. */
+const scansOf = oncePer(() => new Map<string, Promise<unknown>>());
+
+/** Runs one scan of each token at a time, which bounds the memory, and gives the tokens equal time. Repeats a scan after a purge. */
+async function inTurn<T>(
+  { history, platform }: HandlerContext,
+  caller: ResolvedToken | undefined,
+  signal: AbortSignal | undefined,
+  scan: (pause: Pause) => Promise<T>,
+): Promise<T> {
+  const client = caller?.accessor ?? "";
+  const run = async (): Promise<T> => {
+    signal?.throwIfAborted();
+    const { clearCount } = history;
+    const result = await scan(() => platform.scheduler.yield("bulk", client, signal));
+    return history.clearCount === clearCount ? result : run();
+  };
+  const scans = scansOf(history);
+  const running = scans.get(client)?.then(run, run) ?? run();
+  scans.set(client, running);
+  try {
+    return await running;
+  } finally {
+    if (scans.get(client) === running) scans.delete(client);
+  }
+}

@@ -1,0 +1,305 @@
+/**
+ * Records the changes of each command that this server applies, with its time and author. Applying never waits for it.
+ *
+ * Invariants:
+ *   1. Each change is in its journal once, or in a gap. A replay of the log adds only what a journal lacks.
+ *   2. An empty journal starts when the server has caught up with a leader. So it never gets a value that was replaced before this
+ *      server first ran, or before a purge.
+ */
+import { timeAt } from "../../go/index.ts";
+import type { ChangeKind, HealthCheck, StateChange } from "../../model/index.ts";
+import { every, waitAtMost, type Logger, type Meter, type Platform } from "../../platform/index.ts";
+import {
+  describeChanges,
+  eventOf,
+  nodeAt,
+  tokenDescriptionOf,
+  type CommandStamp,
+  type RecordChange,
+  type RecordedChange,
+  type StoreObserver,
+  type Tables,
+} from "../state/index.ts";
+import { JournalFiles } from "./journal-files.ts";
+import type { ChangeAuthor } from "./journal-format.ts";
+import { Journal, SEGMENT_AGE_SHARE, type JournalOptions } from "./journal.ts";
+
+const MIB = 1024 * 1024;
+/** Separate, so that a key that is written all the time displaces neither the failure of a node nor an intention. */
+const JOURNALS: readonly (readonly [name: string, maxBytes: number, readonly ChangeKind[]])[] = [
+  ["keys", 128 * MIB, ["key", "session"]],
+  ["catalog", 96 * MIB, ["node", "service", "check"]],
+  ["configuration", 32 * MIB, ["config-entry", "intention", "acl", "leader", "snapshot"]],
+];
+const FLUSH_DELAY_MS = 1000;
+/** The longest time that a start, a purge or a stop waits for the files. */
+const DISK_WAIT_MS = 5000;
+const TRIM_INTERVAL_MAX_MS = 3_600_000;
+
+/** Raft, as this server knows it. */
+interface AppliedLog {
+  appliedIndex(): number;
+  /** Index of the newest snapshot. */
+  snapshotIndex(): number;
+  /** Whether the store has all entries that were committed a moment ago, and so the next command is new. */
+  isLive(): boolean;
+}
+
+interface HistoryOptions {
+  readonly platform: Pick<Platform, "clock" | "disk" | "scheduler">;
+  readonly logger: Logger;
+  readonly meter: Meter;
+  readonly log: AppliedLog;
+  /** Name of this server. */
+  readonly server: string;
+  /** Undefined for a server without files. */
+  readonly dataDir: string | undefined;
+  /** 0 keeps the history only in memory. */
+  readonly retentionMs: number;
+  readonly excludePrefixes: readonly string[];
+  /** Versions of a key that `?versions` returns. 0 keeps no values of any kind. */
+  readonly maxVersions: number;
+}
+
+export class History implements StoreObserver, AsyncDisposable {
+  readonly journals: readonly Journal[];
+  readonly options: HistoryOptions;
+  /** A reader that sees this change must discard what it has read. */
+  clearCount = 0;
+  readonly #files: JournalFiles | undefined;
+  readonly #trimTimer: Disposable | undefined;
+  /** The authors since the last flush, by accessor and address. */
+  readonly #authors = new Map<string, ChangeAuthor>();
+  /** The time since which each check fails, by node and ID. */
+  readonly #failingSince = new Map<string, number>();
+  #flushTimer: Disposable | undefined;
+  #isOpen = false;
+  #isClosed = false;
+  #hasCaughtUp = false;
+  /** Index of the last command or snapshot. */
+  #appliedIndex = 0;
+  #purgedIndex = 0;
+  #leader: string | undefined;
+  /** Recorded at the next index without a command. */
+  #election: { readonly wallMs: number; readonly changes: readonly RecordedChange[] } | undefined;
+
+  constructor(options: HistoryOptions) {
+    const { platform, meter, dataDir, retentionMs } = options;
+    const { clock } = platform;
+    this.options = options;
+    this.journals = JOURNALS.map(([name, maxBytes, kinds]) => {
+      const readFile: JournalOptions["readFile"] = async (segment) =>
+        (await this.#files?.read(name, segment)) ?? new Uint8Array();
+      return new Journal({ name, maxBytes, kinds, retentionMs, clock, meter, readFile });
+    });
+    const files = { ...options, journals: this.journals, isDurable: retentionMs > 0 };
+    this.#files = dataDir === undefined ? undefined : new JournalFiles({ ...files, dataDir });
+    const trimMs = Math.min(TRIM_INTERVAL_MAX_MS, retentionMs * SEGMENT_AGE_SHARE);
+    if (trimMs > 0)
+      this.#trimTimer = every(clock, Math.max(FLUSH_DELAY_MS, trimMs), () => this.flushSoon());
+  }
+
+  /** The highest index in any journal. */
+  get lastIndex(): number {
+    return Math.max(...this.journals.map(({ lastIndex = 0 }) => lastIndex));
+  }
+
+  /**
+   * Continues the journals in the files. Call it before the first command. Files that are not loaded are deleted.
+   * @param minIndex a journal that ends before it belongs to another log
+   */
+  async open(minIndex: number): Promise<void> {
+    const { platform, retentionMs } = this.options;
+    let isLate = false;
+    const loading = this.journals.map(async (journal) => {
+      const found = retentionMs > 0 ? await this.#files?.load(journal.name) : undefined;
+      if (found !== undefined && found.lastIndex >= minIndex && !isLate)
+        journal.resume(found.segments, found.lastIndex);
+    });
+    await waitAtMost(
+      platform.clock,
+      DISK_WAIT_MS,
+      Promise.allSettled(loading).then(() => {}),
+    );
+    isLate = true;
+    this.#isOpen = true;
+    this.flushSoon();
+  }
+
+  applied(
+    tables: Tables,
+    index: number,
+    changes: readonly RecordChange[],
+    stamp?: CommandStamp,
+  ): boolean {
+    const { log, platform } = this.options;
+    this.#beginIfLive(index - 1);
+    const isElected = this.#recordElection(index - 1);
+    this.#appliedIndex = index;
+    try {
+      const described = describeChanges(tables, index, changes, this);
+      if (described.length === 0) return isElected;
+      const wallMs = stamp?.wallMs ?? (log.isLive() ? Math.floor(platform.clock.wallMs()) : 0);
+      const author = stamp && this.#authorOf(stamp, tables, changes);
+      for (const journal of this.journals) {
+        const own = described.filter(({ Kind }) => journal.kinds.includes(Kind));
+        if (own.length > 0) journal.add({ index, wallMs, author, changes: own });
+      }
+      for (const change of described) if (change.Kind === "check") this.#noteStatus(change, wallMs);
+    } catch (error) {
+      for (const journal of this.journals)
+        journal.addGap(index - 1, index, "the server has failed to record them");
+      throw error;
+    }
+    this.flushSoon();
+    return true;
+  }
+
+  restored(): void {
+    const index = this.options.log.snapshotIndex();
+    const reason = "the server has loaded a snapshot instead of these changes";
+    for (const journal of this.journals) {
+      const isShown = this.#hasCaughtUp && journal.kinds.includes("snapshot");
+      const changes = isShown ? [eventOf("snapshot", "restored", "")] : [];
+      journal.addGap(Math.min(this.#appliedIndex, index - 1), index, reason, changes);
+    }
+    this.#appliedIndex = index;
+    this.#failingSince.clear();
+    this.flushSoon();
+  }
+
+  leaderChanged(name: string): void {
+    if (this.#leader !== undefined && this.#leader !== name) {
+      const wallMs = Math.floor(this.options.platform.clock.wallMs());
+      this.#election = { wallMs, changes: [eventOf("leader", "elected", name)] };
+    }
+    this.#leader = name;
+  }
+
+  /** Whether the changes of a key are neither recorded nor shown. */
+  isExcluded(key: string): boolean {
+    return this.options.excludePrefixes.some((prefix) => key.startsWith(prefix));
+  }
+
+  get keepsValues(): boolean {
+    return this.options.maxVersions > 0;
+  }
+
+  /** Returns the time at which a failing check got its status; null if unknown. */
+  failingSince({ Node, CheckID }: Pick<HealthCheck, "Node" | "CheckID">): StateChange["Time"] {
+    const wallMs = this.#failingSince.get(`${Node}\0${CheckID}`);
+    return wallMs === undefined ? null : timeAt(wallMs);
+  }
+
+  /** Writes how far the journals are complete. Call it when Raft takes a snapshot: a restart replays only the later commands. */
+  checkpoint(): void {
+    const index = this.options.log.appliedIndex();
+    this.#beginIfLive(index);
+    for (const journal of this.journals) journal.advance(index);
+    void this.#flush();
+  }
+
+  /** Encodes and writes the queues after a delay, which collects more changes. Also frees the space on a full disk. */
+  flushSoon(): void {
+    if (this.#isClosed) return;
+    this.#flushTimer ??= this.options.platform.clock.after(FLUSH_DELAY_MS, () => {
+      this.#flushTimer = undefined;
+      void this.#flush();
+    });
+  }
+
+  /** Deletes all changes, and records none until the server has caught up again. */
+  reset(): void {
+    this.#clear();
+    this.#hasCaughtUp = false;
+    this.flushSoon();
+  }
+
+  /**
+   * Deletes all changes, and never records those through an index.
+   * @returns whether the files are deleted; if not, later flushes continue with that
+   */
+  async purge(throughIndex: number): Promise<boolean> {
+    const { log, platform } = this.options;
+    this.#purgedIndex = Math.max(this.#purgedIndex, throughIndex, log.appliedIndex());
+    this.#clear();
+    if (this.#hasCaughtUp) for (const journal of this.journals) journal.begin(this.#purgedIndex);
+    let isDeleted = false;
+    const deleting = this.#flush().then((isSwept) => void (isDeleted = isSwept));
+    await waitAtMost(platform.clock, DISK_WAIT_MS, deleting);
+    return isDeleted;
+  }
+
+  /** Call it after Raft has stopped. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true;
+    this.#flushTimer?.[Symbol.dispose]();
+    this.#trimTimer?.[Symbol.dispose]();
+    using files = this.#files;
+    if (files === undefined || !this.#isOpen) return;
+    for (const journal of this.journals) journal.advance(this.#appliedIndex);
+    await waitAtMost(
+      this.options.platform.clock,
+      DISK_WAIT_MS,
+      this.#flush().then(() => {}),
+    );
+  }
+
+  async #flush(): Promise<boolean> {
+    this.#authors.clear();
+    for (const journal of this.journals) {
+      journal.trim();
+      while (journal.encodeNext()) await this.options.platform.scheduler.yield("bulk", "history");
+    }
+    if (this.#files === undefined) return true;
+    // Before `open`, all files would count as deleted segments.
+    return this.#isOpen && this.#files.sync();
+  }
+
+  #clear(): void {
+    this.clearCount += 1;
+    for (const journal of this.journals) journal.clear();
+  }
+
+  #beginIfLive(appliedIndex: number): void {
+    if (this.#hasCaughtUp || !this.options.log.isLive()) return;
+    this.#hasCaughtUp = true;
+    // After a recovery that has lost entries, other commands get their indexes.
+    if (this.lastIndex > appliedIndex) this.#clear();
+    for (const journal of this.journals) journal.begin(Math.max(appliedIndex, this.#purgedIndex));
+    this.flushSoon();
+  }
+
+  #recordElection(index: number): boolean {
+    const election = this.#election;
+    if (election === undefined || index <= this.#appliedIndex || !this.options.log.isLive())
+      return false;
+    const journal = this.journals.find(({ kinds }) => kinds.includes("leader"));
+    journal?.add({ ...election, index, author: undefined });
+    this.#election = undefined;
+    this.flushSoon();
+    return true;
+  }
+
+  #authorOf(
+    { accessorId, source: address }: CommandStamp,
+    tables: Tables,
+    changes: readonly RecordChange[],
+  ): ChangeAuthor | undefined {
+    const key = accessorId + address;
+    if (key === "") return undefined;
+    let author = this.#authors.get(key);
+    if (author === undefined) {
+      const description = tokenDescriptionOf(tables, changes, accessorId);
+      author = { accessorId, description, address, node: nodeAt(tables, address) };
+      this.#authors.set(key, author);
+    }
+    return author;
+  }
+
+  #noteStatus({ details: { Node, CheckID, Status } }: RecordedChange, wallMs: number): void {
+    const key = `${Node}\0${CheckID}`;
+    if (Status === "" || Status === "passing" || wallMs === 0) this.#failingSince.delete(key);
+    else this.#failingSince.set(key, wallMs);
+  }
+}

@@ -1,0 +1,4 @@
+/** The history of changes, which each server records for itself. It never affects the state. */
+export { History } from "./history.ts";
+export type { ChangeAuthor, JournalEntry } from "./journal-format.ts";
+export type { Journal } from "./journal.ts";

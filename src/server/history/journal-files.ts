@@ -1,0 +1,161 @@
+/**
+ * Makes the directory `history` equal to the segments of the journals, with one call of the disk at a time. A failure only leaves
+ * segments in memory until the next attempt. Raft's log on disk does not fit here: it retries forever, and must never lose an entry.
+ */
+import { join } from "node:path";
+import { messageOf } from "../../errors/index.ts";
+import {
+  KeyedQueue,
+  withoutDiskDeadlines,
+  type Disk,
+  type Logger,
+  type Meter,
+  type Platform,
+} from "../../platform/index.ts";
+import { decodeEntries } from "./journal-format.ts";
+import type { Journal, Segment } from "./journal.ts";
+
+/** With less free space, the files are deleted: Raft's log needs it more. */
+const FREE_BYTES_MIN = 64 * 1024 * 1024;
+const FILE_NAME = /^([a-z]+)-(\d{16})-(\d+)-(\d+)\.journal$/;
+
+const fileNameOf = (journal: string, { offset, afterIndex, startMs }: Segment): string =>
+  `${journal}-${String(offset).padStart(16, "0")}-${afterIndex}-${startMs}.journal`;
+
+interface JournalFilesOptions {
+  readonly platform: Pick<Platform, "clock" | "disk">;
+  readonly logger: Logger;
+  readonly meter: Meter;
+  readonly dataDir: string;
+  readonly journals: readonly Journal[];
+  /** If false, files are only deleted. */
+  readonly isDurable: boolean;
+}
+
+export class JournalFiles implements Disposable {
+  readonly #options: JournalFilesOptions;
+  /** Without deadlines: a late write could bring back a purged value. */
+  readonly #disk: Disk;
+  readonly #directory: string;
+  readonly #jobs = new KeyedQueue<boolean>();
+  /** The files that can exist; undefined until the directory was listed. */
+  #names: Set<string> | undefined;
+  #hasFailed = false;
+  #isClosed = false;
+
+  constructor(options: JournalFilesOptions) {
+    this.#options = options;
+    this.#disk = withoutDiskDeadlines(options.platform).disk;
+    this.#directory = join(options.dataDir, "history");
+  }
+
+  /** Returns the segments of a journal, and its last readable index; undefined if it has no entries. */
+  async load(journal: string) {
+    const segments: Segment[] = [];
+    for (const name of await this.#list().catch((error: unknown) => this.#fail(error) ?? [])) {
+      const [, of, ...numbers] = FILE_NAME.exec(name) ?? [];
+      const [offset = 0, afterIndex = 0, startMs = 0] = numbers.map(Number);
+      if (of !== journal) continue;
+      const previous = segments.at(-1);
+      if (previous !== undefined) previous.sizeBytes = offset - previous.offset;
+      segments.push({
+        offset,
+        afterIndex,
+        startMs,
+        sizeBytes: 0,
+        bytes: undefined,
+        writtenBytes: 0,
+      });
+    }
+    for (const segment of segments.toReversed()) {
+      const file = await this.read(journal, segment);
+      segment.sizeBytes ||= file.length;
+      const lastIndex = decodeEntries(file).at(-1)?.index;
+      if (lastIndex !== undefined) return { segments, lastIndex };
+    }
+    return undefined;
+  }
+
+  /** Returns no bytes for a missing or unreadable file. */
+  async read(journal: string, segment: Segment): Promise<Uint8Array> {
+    const reading = this.#options.platform.disk.read(this.#pathOf(journal, segment));
+    return (await reading.catch((error: unknown) => this.#fail(error))) ?? new Uint8Array();
+  }
+
+  /** Deletes and writes files. Never rejects, but waits as long as the disk hangs. @returns whether no deleted segment has a file */
+  sync(): Promise<boolean> {
+    return this.#jobs.run("", async () => {
+      const { dataDir, journals, isDurable } = this.#options;
+      let isSwept = false;
+      try {
+        const isFull = isDurable && (await this.#disk.freeBytes(dataDir)) < FREE_BYTES_MIN;
+        if (isFull) for (const journal of journals) keepInMemory(journal);
+        await this.#sweep(isDurable && !isFull ? journals : []);
+        isSwept = true;
+        if (isFull) throw new Error("the disk has less than 64 MiB free");
+        if (isDurable) for (const journal of journals) await this.#write(journal);
+        this.#hasFailed = false;
+      } catch (error) {
+        this.#fail(error);
+      }
+      return isSwept;
+    });
+  }
+
+  /** Starts no further changes of files: another process can own the directory next. */
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+  }
+
+  async #list(): Promise<Set<string>> {
+    if (this.#names !== undefined) return this.#names;
+    const names = ((await this.#disk.list(this.#directory)) ?? []).map(({ name }) => name);
+    return (this.#names ??= new Set(names.filter((name) => FILE_NAME.test(name))));
+  }
+
+  async #sweep(kept: readonly Journal[]): Promise<void> {
+    const names = await this.#list();
+    const live = new Set(
+      kept.flatMap(({ name, segments }) => segments.map((one) => fileNameOf(name, one))),
+    );
+    for (const name of names) {
+      if (live.has(name) || this.#isClosed) continue;
+      await this.#disk.remove(join(this.#directory, name));
+      names.delete(name);
+    }
+  }
+
+  async #write(journal: Journal): Promise<void> {
+    for (const segment of journal.segments) {
+      const { bytes, writtenBytes } = segment;
+      if (bytes === undefined || writtenBytes === bytes.length || this.#isClosed) continue;
+      if (writtenBytes === 0) await this.#disk.makeDirectory(this.#directory, { mode: 0o700 });
+      this.#names?.add(fileNameOf(journal.name, segment));
+      await using file = await this.#disk.open(this.#pathOf(journal.name, segment));
+      // Another program can have deleted or truncated the file.
+      const offset = Math.min(writtenBytes, file.sizeBytes);
+      await file.write(offset, bytes.subarray(offset));
+      await file.sync();
+      segment.writtenBytes = bytes.length;
+    }
+  }
+
+  #pathOf(journal: string, segment: Segment): string {
+    return join(this.#directory, fileNameOf(journal, segment));
+  }
+
+  #fail(error: unknown): undefined {
+    const { logger, meter } = this.#options;
+    meter.count("history.disk_errors");
+    if (!this.#hasFailed)
+      logger.warn("failed to use the files of the history; it can get gaps", {
+        error: messageOf(error),
+      });
+    this.#hasFailed = true;
+  }
+}
+
+function keepInMemory(journal: Journal): void {
+  journal.retain(journal.segments.filter(({ bytes }) => bytes !== undefined));
+  for (const segment of journal.segments) segment.writtenBytes = 0;
+}

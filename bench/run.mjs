@@ -4,9 +4,10 @@
  *
  *   CONSUL_1_16=/path/to/consul node bench/run.mjs [WORKLOAD...] [OPTION...]
  *
- *   WORKLOAD: replaces only the samples of these workloads (bench/workloads/); default: all
+ *   WORKLOAD: replaces only the samples of these workloads (bench/workloads/); default: all but `fleet`, which takes hours
  *   --rounds N: default 5; the pages call fewer rounds a trial
  *   --program PATH: the executable of Rollcall; default: dist/rollcall, which `npm run bench` builds
+ *   --set NAME=VALUE: changes a rate or a duration of `fleet` (bench/fleet/settings.mjs)
  *   --without NAME: omits consul, etcd or bare
  *   --output DIRECTORY: reads and writes the results below this directory instead of the checkout
  *   --pages: only generates the pages
@@ -33,6 +34,7 @@ const { values: options, positionals: selected } = parseArgs({
   options: {
     rounds: { type: "string", default: String(FULL_ROUNDS) },
     program: { type: "string", default: inCheckout("dist/rollcall") },
+    set: { type: "string", multiple: true, default: [] },
     without: { type: "string", multiple: true, default: [] },
     output: { type: "string", default: inCheckout("") },
     pages: { type: "boolean" },
@@ -108,8 +110,25 @@ function otherCpuSeconds() {
   return (user + nice - own - descendants) / 100;
 }
 
+/** Returns the settings of a workload with the values of `--set`; undefined if it has none. */
+function settingsOf({ name, settings }) {
+  if (settings === undefined && options.set.length === 0) return undefined;
+  const changed = options.set.map((text) => {
+    const [key, value = ""] = text.split("=");
+    const type = typeof settings?.[key];
+    if (type === "string") return [key, value];
+    if (type === "number" && Number.parseFloat(value) >= 0) return [key, Number.parseFloat(value)];
+    return exitWith(
+      `--set ${text}: the defaults of ${name} are ${JSON.stringify(settings ?? {})}.`,
+    );
+  });
+  return { ...settings, ...Object.fromEntries(changed) };
+}
+
 /** Runs a workload in its own process group, and returns its entry of the results. */
-async function runWorkload({ name, rows, limitSeconds, compares = [] }, allProducts, rounds) {
+async function runWorkload(workload, allProducts, rounds) {
+  const { name, rows, limitSeconds, compares = [] } = workload;
+  const settings = settingsOf(workload);
   const products = allProducts.filter((one) =>
     ["rollcall", "consul", ...compares].includes(one.name),
   );
@@ -117,7 +136,7 @@ async function runWorkload({ name, rows, limitSeconds, compares = [] }, allProdu
   const [directory, samplesFile] = [join(parent, "data"), join(parent, "samples")];
   mkdirSync(directory);
   writeFileSync(samplesFile, "");
-  const task = JSON.stringify({ name, products, rounds, directory, samplesFile });
+  const task = JSON.stringify({ name, products, rounds, directory, settings, samplesFile });
   const [program, ...args] = [
     ...findIsolation(),
     process.execPath,
@@ -147,7 +166,7 @@ async function runWorkload({ name, rows, limitSeconds, compares = [] }, allProdu
   process.off("exit", cleanUp);
   cleanUp();
 
-  const entry = { rounds, seconds, otherCores, error: undefined, rows: {} };
+  const entry = { rounds, settings, seconds, otherCores, error: undefined, rows: {} };
   if (status !== 0) entry.error = `crashed, or reached its time limit, after ${seconds} s`;
   for (const { row, product, ...sample } of lines.map((line) => JSON.parse(line))) {
     if (row === undefined) entry.error = sample.error;
@@ -185,9 +204,9 @@ async function measure() {
       linux: release(),
     },
   };
-  const results = selected.length > 0 ? readResults() : {};
+  const results = readResults();
   for (const workload of WORKLOADS) {
-    if (selected.length > 0 && !selected.includes(workload.name)) continue;
+    if (selected.length > 0 ? !selected.includes(workload.name) : workload.isOptional) continue;
     const entry = { run, ...(await runWorkload(workload, products, rounds)) };
     results[workload.name] = entry;
     write(RESULTS, formatJson(results));

@@ -29,7 +29,7 @@ test("the pages match the results of the benchmark", async () => {
 });
 
 test(
-  "the page shows the median ratio of the rounds, losses, failures and trials",
+  "the page shows the median ratio of the rounds, losses, failures, elections and trials",
   { tags: "slow" },
   () => {
     const samples = (...values: number[]) => values.map((value) => ({ value }));
@@ -45,10 +45,15 @@ test(
         consul: [...samples(1, 1), { error: "lost queries" }],
       },
     };
+    const loss = {
+      rollcall: [2, 0, 1].map((elections) => ({ value: 1, figures: { elections } })),
+    };
     const run = { startedAt: "2026-01-01", commit: "", versions: {}, machine: {} };
-    const [page] = generate(
-      JSON.stringify({ server: { run, rounds: 3, seconds: 1, otherCores: 0, rows } }),
-    );
+    const server = { run, rounds: 3, seconds: 1, otherCores: 0, rows };
+    const fleet = { ...server, rows: { "fleet-500-loss": loss } };
+    const [page] = generate(JSON.stringify({ server, fleet }));
+    expect(page).toMatch(/^- 500 agents: from the loss .* Elections of Rollcall: 3\.$/m);
+    expect(page).not.toContain("5,000 agents:");
     expect(page).toContain("**Only a trial: 3 of 5 rounds.**");
     expect(page).toContain("ahead of Consul in 1, level in 0, and behind in 1.");
     expect(page).toContain("| KV read | 2.00 (1.00–9.00) | 25 % |  |  | 40 | 10 |");

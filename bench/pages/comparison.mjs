@@ -1,5 +1,5 @@
 /** Reduces the samples of results.json to the figures that the pages show. */
-import { median } from "../harness/statistics.mjs";
+import { median, sum } from "../harness/statistics.mjs";
 import { COMPARISONS } from "../workloads/index.mjs";
 
 export const FULL_ROUNDS = 5;
@@ -62,6 +62,9 @@ function compareRow(entry, id, { title, unit, better }) {
     title,
     unit,
     failures,
+    elections: Object.entries(samples)
+      .map(([product, list]) => [product, sum(list.map(({ figures }) => figures?.elections ?? 0))])
+      .filter(([, count]) => count > 0),
     values: Object.fromEntries(
       Object.entries(samples).map(([product, list]) => [product, valueOf(list)]),
     ),
@@ -75,8 +78,15 @@ function compareRow(entry, id, { title, unit, better }) {
 
 /** Returns each workload with the figures of its rows. A product that failed in one round has no figure. */
 export const compare = (results) =>
-  COMPARISONS.map(({ name, title, description, rows }) => ({
-    title,
-    description,
-    rows: Object.entries(rows).map(([id, row]) => compareRow(results[name], id, row)),
-  }));
+  COMPARISONS.flatMap(({ name, title, description, rows, isOptional }) => {
+    const entry = results[name];
+    const isShown = ([id]) =>
+      !isOptional || entry?.error !== undefined || entry?.rows[id] !== undefined;
+    const shown = Object.entries(rows).filter(isShown);
+    if (shown.length === 0) return [];
+    return {
+      title,
+      description: typeof description === "function" ? description(entry?.settings) : description,
+      rows: shown.map(([id, row]) => compareRow(entry, id, row)),
+    };
+  });

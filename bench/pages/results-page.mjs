@@ -69,7 +69,7 @@ function summary(rows) {
   );
 }
 
-/** Returns a list item for each failure, and for each row whose responses differ in size. */
+/** Returns a list item for each failure, and for each row with elections or with responses that differ in size. */
 function problemsOf({ title: workload, rows }) {
   const failed = rows.flatMap(({ failures }) => Object.values(failures));
   const reason = failed[0]?.split("\n")[0].replaceAll("`", "'").slice(0, 150);
@@ -82,6 +82,9 @@ function problemsOf({ title: workload, rows }) {
       : [
           `- ${workload}: figures are missing for ${[...products].join(", ")}. The first error: \`${reason}\`\n`,
         ]),
+    ...rows.flatMap(({ title, elections }) =>
+      elections.map(([name, count]) => `- ${title}. Elections of ${NAMES[name]}: ${count}.\n`),
+    ),
     ...rows
       .filter(({ sizeRatio = 1 }) => Math.max(sizeRatio, 1 / sizeRatio) > SIZE_FACTOR_MAX)
       .map(
@@ -155,7 +158,7 @@ ${groups.flatMap(problemsOf).join("")}
 
 ## Workloads
 
-Only the production mix has ACLs and TLS. Elsewhere, Rollcall and Consul have the same configuration: the defaults, except for
+ACLs and TLS are off, unless a workload names them. Rollcall and Consul have the same configuration: the defaults, except for
 \`raft_multiplier = 1\`, \`log_level = "WARN"\` and 10,000 connections for each client. Servers write to the disk, except with \`-dev\`.
 
 ${groups.map(({ title, description }) => `- **${title}.** ${oneLine(description)}`).join("\n")}

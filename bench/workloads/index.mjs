@@ -5,15 +5,18 @@
  * - `rows`: `title`, `unit` and `better` ("higher" or "lower") by the ID of a row
  * - `compares`: the products that it measures besides Rollcall and Consul
  * - `limitSeconds`: the time after which it counts as failed
+ * - `isOptional`: it runs only if it is named, and the page has only the rows that were measured
+ * - `settings`: the defaults of the values that `--set` changes; `description` is then a function of them
  * - `run(context)`, which calls `record` once for each row, product and round; harness/run-workload.mjs has the context
  */
 import cluster from "./cluster.mjs";
 import cold from "./cold.mjs";
 import failover from "./failover.mjs";
+import fleet from "./fleet.mjs";
 import mix from "./mix.mjs";
 import server from "./server.mjs";
 import sizing from "./sizing.mjs";
 import start from "./start.mjs";
 
-export const COMPARISONS = [mix, server, cluster, failover, start, cold];
+export const COMPARISONS = [mix, fleet, server, cluster, failover, start, cold];
 export const WORKLOADS = [...COMPARISONS, sizing];

@@ -1,0 +1,28 @@
+/**
+ * The differences between the client agents of the two products, as their servers see them. Intervals are means in seconds, for a
+ * datacenter of `count` agents. Sources: agent/ae/ae.go and agent/local/state.go of Consul 1.16.4, and src/agent/local/.
+ */
+
+/** 1 up to 128 agents, and one more for each doubling. */
+const syncScale = (count) => Math.max(0, Math.ceil(Math.log2(count / 128))) + 1;
+
+export const CLIENT_PROFILES = {
+  rollcall: {
+    watch: "differences",
+    syncSeconds: (count) => 90 * syncScale(count),
+    servicesMethod: "Catalog.NodeServices",
+    sendsServiceWithCheck: false,
+    /** The connections send the pings of src/rpc/yamux-session.ts. */
+    pingSeconds: undefined,
+  },
+  consul: {
+    watch: "subscribe",
+    syncSeconds: (count) => 60 + 30 * syncScale(count),
+    servicesMethod: "Catalog.NodeServiceList",
+    sendsServiceWithCheck: true,
+    pingSeconds: 30,
+  },
+};
+
+/** The same in both products. */
+export const coordinateSeconds = (count) => 1.5 * Math.max(15, count / 64);

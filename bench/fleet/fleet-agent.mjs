@@ -1,0 +1,236 @@
+/**
+ * Stands for one client agent: it has its own address, token and TLS connections, and sends the calls of an agent to the servers.
+ * Connections, retries and the choice of a server are Rollcall's own code, from the build in dist/.
+ */
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { connect } from "node:net";
+import { connect as connectTls } from "node:tls";
+import { GrpcChannel } from "../../dist/grpc/index.js";
+import { testMemory } from "../../dist/limits/testkit.js";
+import { DEFAULT_SERVICE, ZERO_CHECK } from "../../dist/model/index.js";
+import { noLogger } from "../../dist/platform/index.js";
+import { nodePlatform } from "../../dist/platform/node/index.js";
+import {
+  clientDelegate,
+  CONNECTION_TYPE,
+  DEFAULT_QUERY,
+  ipAddress,
+  isOutdated,
+  RpcPool,
+  ServerList,
+} from "../../dist/rpc/index.js";
+
+const { clock, scheduler, random } = nodePlatform();
+const memory = testMemory(2 ** 34);
+const DATACENTER = "dc1";
+const HOLD_TIMEOUT_MS = 7000;
+const EVENT_MAX_BYTES = 8 * 1024 * 1024;
+const PROBE = {
+  ...DEFAULT_QUERY,
+  Consistency: "stale",
+  SessionID: "00000000-0000-0000-0000-000000000000",
+};
+
+/** Omits the timers of Rollcall's pings, and keeps those that send data or close an idle connection. */
+const CLOCK_WITHOUT_PINGS = {
+  ...clock,
+  after: (delayMs, fire) =>
+    delayMs > 1000 && delayMs < 60_000 ? { [Symbol.dispose]() {} } : clock.after(delayMs, fire),
+};
+
+/** Returns a clock whose first timer has partly passed. Otherwise all agents would change their server in the same minute. */
+function createStaggeredClock() {
+  let share = Math.random();
+  const after = (delayMs, fire) => {
+    const timer = clock.after(delayMs * share, fire);
+    share = 1;
+    return timer;
+  };
+  return { ...clock, after };
+}
+
+/** Returns the records of an instance in the catalog. */
+export function recordsOf({ id, service, agent, status }) {
+  const Tags = ["production", "http"];
+  return {
+    Service: {
+      ID: id,
+      Service: service.name,
+      Address: agent.address,
+      Port: 8080,
+      Tags,
+      Meta: { version: "1.4.2" },
+      Weights: { Passing: 1, Warning: 1 },
+    },
+    Check: {
+      Node: agent.name,
+      CheckID: `service:${id}`,
+      Name: "Service status",
+      Status: status,
+      ServiceID: id,
+      ServiceName: service.name,
+      ServiceTags: Tags,
+      Output: `HTTP GET http://${agent.address}:8080/health: ${status === "passing" ? "200 OK Output: ok" : "503"}`,
+    },
+  };
+}
+
+export class FleetAgent {
+  id = randomUUID();
+  token = randomUUID();
+  #options;
+  #pool;
+  #servers;
+  #delegate;
+  /** The gRPC connection: `server`, and `channel` as a promise. */
+  #grpc;
+  #sockets = new Set();
+
+  constructor(number) {
+    this.name = `node-${number}`;
+    this.address = `127.14.${Math.floor(number / 250)}.${(number % 250) + 1}`;
+  }
+
+  /**
+   * @param options.servers each with `name` and `address` (`host:port`)
+   * @param options.profile one of `CLIENT_PROFILES`
+   * @param options.secureContext with the certificate of the clients
+   * @param options.agentCount the size of the fleet
+   * @param options.onHandshake called for each new connection
+   */
+  start(options) {
+    this.#options = options;
+    const common = { clock, random, logger: noLogger, datacenter: DATACENTER };
+    const pool = new RpcPool({
+      ...common,
+      ...(options.profile.pingSeconds !== undefined && { clock: CLOCK_WITHOUT_PINGS }),
+      scheduler,
+      memory,
+      dial: (address, _datacenter, signal) => this.#dial(address, signal),
+      onUnavailable: (server) => servers.demote(server),
+    });
+    const servers = new ServerList({
+      clock: createStaggeredClock(),
+      random,
+      memberCount: () => options.agentCount,
+      holdTimeoutMs: HOLD_TIMEOUT_MS,
+      isCurrent: (server) =>
+        pool.call(server, "Session.Get", PROBE).then(
+          ({ meta }) => !isOutdated(meta),
+          () => false,
+        ),
+      interrupt: (server, reason) => pool.interrupt(server, reason),
+    });
+    for (const server of options.servers) servers.add(server);
+    const retries = { holdTimeoutMs: HOLD_TIMEOUT_MS, isLeaving: () => false };
+    this.#delegate = clientDelegate({ ...common, ...retries, servers, pool });
+    [this.#pool, this.#servers] = [pool, servers];
+  }
+
+  stop() {
+    this.#servers?.[Symbol.dispose]();
+    void this.#pool?.[Symbol.asyncDispose]();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  get node() {
+    const { id: ID, name: Node, address: Address } = this;
+    return { ID, Node, Address, TaggedAddresses: { lan: Address, wan: Address } };
+  }
+
+  query(method, args) {
+    return this.#delegate.call(method, { ...DEFAULT_QUERY, Token: this.token, ...args });
+  }
+
+  /** Sends the reads of a full sync, and returns the number of the node's instances. */
+  async sync() {
+    const args = { Node: this.name, Consistency: "stale" };
+    const { value } = await this.query(this.#options.profile.servicesMethod, args);
+    await this.query("Health.NodeChecks", args);
+    return Object.keys(value.NodeServices?.Services ?? {}).length;
+  }
+
+  sendCoordinate() {
+    const Vec = Array.from({ length: 8 }, () => Math.random() / 1000);
+    const Coord = { Vec, Error: 0.2, Adjustment: 0, Height: 0.0001 };
+    return this.#write("Coordinate.Update", { Segment: "", Coord });
+  }
+
+  ping() {
+    for (const server of this.#servers.all) this.#pool.closeIfSilent(server);
+  }
+
+  /** Writes an instance with its check. @param isNew false if only its status has changed */
+  register(instance, isNew) {
+    const { Service, Check } = recordsOf(instance);
+    const hasService = isNew || this.#options.profile.sendsServiceWithCheck;
+    return this.#write("Catalog.Register", {
+      ...this.node,
+      NodeMeta: null,
+      Service: hasService ? { ...DEFAULT_SERVICE, ...Service } : null,
+      Check: null,
+      Checks: [{ ...ZERO_CHECK, ...Check }],
+      Locality: null,
+      SkipNodeUpdate: true,
+    });
+  }
+
+  deregister({ id }) {
+    return this.#write("Catalog.Deregister", { ServiceID: id, CheckID: "" }).catch((error) => {
+      // A repeated call finds no instance.
+      if (!error.message.includes("Unknown service")) throw error;
+    });
+  }
+
+  /** Returns the gRPC connection. As in Consul, it is a second one, which all subscriptions share. */
+  async openChannel() {
+    const { server } = (this.#grpc ??= this.#connectGrpc());
+    const grpc = this.#grpc;
+    const channel = await grpc.channel.catch(() => undefined);
+    if (channel?.isUsable) return channel;
+    if (this.#grpc === grpc) {
+      this.#grpc = undefined;
+      this.#servers.demote(server);
+    }
+    throw new Error(`${this.name}: no gRPC connection to ${server.name}`);
+  }
+
+  #connectGrpc() {
+    const server = this.#servers.current;
+    const channel = this.#dial(server.address).then((socket) => {
+      socket.write(Uint8Array.of(CONNECTION_TYPE.grpc));
+      socket.on("close", () => {
+        if (this.#grpc?.channel === channel) this.#grpc = undefined;
+        this.#servers.demote(server);
+      });
+      const options = { clock, authority: "consul", messageMaxBytes: EVENT_MAX_BYTES };
+      return new GrpcChannel(socket, options);
+    });
+    return { server, channel };
+  }
+
+  #write(method, args) {
+    const own = { Datacenter: DATACENTER, Node: this.name, Token: this.token };
+    return this.#delegate.call(method, { ...own, ...args });
+  }
+
+  async #dial(address, signal) {
+    const plain = connect({ ...ipAddress(address), localAddress: this.address, noDelay: true });
+    this.#sockets.add(plain);
+    plain.on("error", () => {}).on("close", () => this.#sockets.delete(plain));
+    try {
+      await once(plain, "connect", { signal });
+      await new Promise((resolve) => plain.write(Uint8Array.of(CONNECTION_TYPE.tls), resolve));
+      const { secureContext, onHandshake } = this.#options;
+      const socket = connectTls({ socket: plain, secureContext, servername: "server.dc1.consul" });
+      socket.on("error", () => {});
+      await once(socket, "secureConnect", { signal });
+      onHandshake();
+      return socket;
+    } catch (error) {
+      plain.destroy();
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,36 @@
+/** R14, a fleet: its sizes and rates. */
+
+export const SIZES = [500, 2000, 5000];
+/** Each agent watches one popular service and some quiet ones. The deployment replaces the first popular service. */
+export const SHAPE = {
+  instancesPerAgent: 10,
+  popularSizes: [500, 100, 100, 100, 100],
+  quietSize: 10,
+  quietWatches: 3,
+};
+
+/** `bench/run.mjs --set NAME=VALUE` changes them, for both products. */
+export const DEFAULT_SETTINGS = {
+  /** Some of `SIZES`, with commas. */
+  agents: SIZES.join(),
+  /** Changes of checks per second and 1,000 agents. R13 has as many for each instance. */
+  changes: 8,
+  /** Instances that the deployment replaces per second. 0 omits the deployment and the loss of a server. */
+  replacements: 10,
+  warmUpSeconds: 60,
+  steadySeconds: 60,
+  /** A change that has not reached all watchers after this time fails the round. */
+  limitSeconds: 120,
+  /** The setting that Consul recommends for production. */
+  raftMultiplier: 1,
+  /** "lists" or "subscribe" for Rollcall's agents, instead of the "differences" that they use. */
+  watch: "",
+};
+
+export const describe = ({ changes, replacements } = DEFAULT_SETTINGS) =>
+  "Three servers have ACLs and mutual TLS. One program stands for all client agents, and uses the protocol of each product's own clients. " +
+  `Each agent has its own connections and token, ${SHAPE.instancesPerAgent} instances, anti-entropy and coordinates. ` +
+  `It watches one of ${SHAPE.popularSizes.length} popular services, and ${SHAPE.quietWatches} with ${SHAPE.quietSize} instances. ` +
+  `Each second, ${changes} checks change for 1,000 agents. ` +
+  `Then a deployment replaces ${SHAPE.popularSizes[0]} instances, ${replacements} each second. Last, a follower is killed. ` +
+  "Gossip with the agents is left out, and so is the work of the agents themselves.";

@@ -1,0 +1,115 @@
+/** The ways in which a client agent follows the instances of a service. Each function runs until `load` stops. */
+import { setTimeout as sleep } from "node:timers/promises";
+import protobuf from "protobufjs";
+
+/** The fields of src/server/grpc/subscribe.proto that a watcher needs. The decoder skips all others. */
+const { root } = protobuf.parse(`
+  syntax = "proto3";
+  message Subscription { int32 Topic = 1; string Token = 3; uint64 Index = 4; string Datacenter = 5; Subject Subject = 10; }
+  message Subject { string Key = 1; }
+  message Event { uint64 Index = 1; bool EndOfSnapshot = 2; bool NewSnapshot = 3; Batch Batch = 4; Change Change = 10; }
+  message Batch { repeated Event Events = 1; }
+  message Change { bool IsRemoval = 1; Instance Instance = 2; }
+  message Instance { Service Service = 2; repeated Check Checks = 3; }
+  message Service { string ID = 2; }
+  message Check { string Status = 4; }
+`);
+const [Subscription, Event] = ["Subscription", "Event"].map((name) => root.lookupType(name));
+const SUBSCRIBE = { path: "/subscribe.StateChangeSubscription/Subscribe" };
+const SERVICE_HEALTH_TOPIC = 1;
+const LIST_QUERY = { ServiceTags: [], NodeMetaFilters: {}, Status: "any" };
+
+const statusOf = ({ Checks }) =>
+  Checks.find(({ Status }) => Status !== "passing")?.Status ?? "passing";
+
+/** As in Consul's agent/submatview: none after the first failure, then from 200 to 400 ms, which doubles. */
+const backoffMs = (failureCount) =>
+  failureCount < 2 ? 0 : Math.min(60_000, 50 * 2 ** failureCount * (1 + Math.random()));
+
+/** No server has this version, as in src/rpc/received-instances.ts. */
+const NO_BASE = { version: "none", value: { Nodes: [], Excluded: [] } };
+const RESULTS_MAX = 256;
+/** The latest results, by their version or their identity. Watchers share them, which saves the generator most of its memory. */
+const results = new Map();
+
+function resultOf(value) {
+  const { Nodes, Version: version } = value;
+  const key = version ?? Nodes;
+  if (!results.has(key)) {
+    const list = new Map(Nodes.map((one) => [one.Service.ID, statusOf(one)]));
+    results.set(key, { list, base: version === undefined ? NO_BASE : { version, value } });
+    if (results.size > RESULTS_MAX) results.delete(results.keys().next().value);
+  }
+  return results.get(key);
+}
+
+/** Sends blocking queries. @param Base undefined for whole lists. Otherwise, each query names the previous result, and gets a difference. */
+async function sendQueries(service, watcher, load, Base) {
+  for (let index = 0, failureCount = 0; !load.isStopped;) {
+    try {
+      const args = { ...LIST_QUERY, ServiceName: service.name, MinQueryIndex: index, Base };
+      const { value, meta } = await watcher.agent.query("Health.ServiceNodes", args);
+      const { list, base } = resultOf(value);
+      service.replaceList(watcher, list);
+      [index, failureCount, Base] = [meta.Index, 0, Base && base];
+    } catch (error) {
+      load.onError(`${service.name}: ${error.message}`);
+      await sleep(backoffMs(++failureCount));
+    }
+  }
+}
+
+/** Calls Subscribe, which sends a snapshot and then the changed instances. After a failure, it resumes at the last index. */
+async function subscribe(service, watcher, load) {
+  const { agent } = watcher;
+  let [index, failureCount] = [0, 0];
+  /** Defined until the end of a snapshot. */
+  let snapshot;
+  const receive = (bytes) => {
+    const event = Event.decode(bytes);
+    if (event.NewSnapshot) [snapshot, index, watcher.isConnected] = [new Map(), 0, false];
+    for (const { Change } of event.Batch?.Events ?? [event]) {
+      if (!Change) continue;
+      const { ID } = Change.Instance.Service;
+      const status = Change.IsRemoval ? undefined : statusOf(Change.Instance);
+      if (snapshot === undefined) service.updateList(watcher, ID, status);
+      else snapshot.set(ID, status);
+    }
+    if (event.EndOfSnapshot) service.replaceList(watcher, snapshot);
+    else if (snapshot !== undefined) return;
+    [snapshot, index, failureCount] = [undefined, event.Index, 0];
+  };
+  const call = (channel) =>
+    new Promise((_, reject) => {
+      const request = Subscription.encode({
+        Topic: SERVICE_HEALTH_TOPIC,
+        Token: agent.token,
+        Index: index,
+        Datacenter: "dc1",
+        Subject: { Key: service.name },
+      });
+      snapshot = index === 0 ? new Map() : undefined;
+      // A server that has no later event sends nothing.
+      watcher.isConnected = index !== 0;
+      const closed = (error) => reject(error ?? new Error("the subscription has ended"));
+      const started = channel.start(SUBSCRIBE, { receive, closed });
+      started.send(request.finish());
+      started.finish();
+    });
+  while (!load.isStopped) {
+    const error = await agent
+      .openChannel()
+      .then(call)
+      .catch((reason) => reason);
+    watcher.isConnected = false;
+    if (error.status === "aborted") index = 0;
+    load.onError(`${service.name}: ${error.message}`);
+    await sleep(backoffMs(++failureCount));
+  }
+}
+
+export const WATCH_PROTOCOLS = {
+  lists: sendQueries,
+  differences: (...args) => sendQueries(...args, NO_BASE),
+  subscribe,
+};

@@ -1,0 +1,90 @@
+/** R14, a fleet of client agents. Its generator is in bench/fleet/. */
+import { join } from "node:path";
+import { DEFAULT_SETTINGS, describe, SIZES } from "../fleet/settings.mjs";
+import { sum } from "../harness/statistics.mjs";
+
+/** The sample of a row marked with `hasDetails` also has all other figures of its phase. */
+const FIGURES = {
+  "leader-cpu": {
+    title: "CPU of the leader",
+    unit: "% of a core",
+    phase: "steady",
+    read: ({ cpu }) => cpu[0],
+  },
+  cpu: {
+    title: "CPU of all servers",
+    unit: "% of a core",
+    phase: "steady",
+    read: ({ cpu }) => sum(cpu),
+  },
+  memory: {
+    title: "memory of the largest server",
+    unit: "MB",
+    phase: "steady",
+    read: ({ memoryMB }) => Math.max(...memoryMB),
+  },
+  p99: {
+    title: "from a change to its last watcher, p99",
+    unit: "ms",
+    phase: "steady",
+    read: ({ p99Ms }) => p99Ms,
+    hasDetails: true,
+  },
+  deployment: {
+    title: "from a change to its last watcher in a deployment, p99",
+    unit: "ms",
+    phase: "deployment",
+    read: ({ p99Ms }) => p99Ms,
+    hasDetails: true,
+  },
+  loss: {
+    title: "from the loss of a follower until all agents have a change",
+    unit: "ms",
+    phase: "loss",
+    read: ({ seconds }) => 1000 * seconds,
+    hasDetails: true,
+  },
+};
+
+const rowOf = (agents, id) => `fleet-${agents}-${id}`;
+const rows = Object.fromEntries(
+  SIZES.flatMap((agents) =>
+    Object.entries(FIGURES).map(([id, { title, unit }]) => [
+      rowOf(agents, id),
+      { title: `${agents.toLocaleString("en-US")} agents: ${title}`, unit, better: "lower" },
+    ]),
+  ),
+);
+
+export default {
+  name: "fleet",
+  title: "Fleet (R14)",
+  description: describe,
+  isOptional: true,
+  limitSeconds: 5 * 3600,
+  settings: DEFAULT_SETTINGS,
+  rows,
+  async run({ products, rounds, directory, settings, inOrder, record, fail }) {
+    // The generator needs the build, and the pages do not.
+    const { measureFleet } = await import("../fleet/measure-fleet.mjs");
+    const sizes = settings.agents.split(",").map(Number);
+    if (!sizes.every((size) => SIZES.includes(size)))
+      throw new Error(`Set agents to some of ${SIZES.join()}.`);
+    for (const agents of sizes) {
+      for (let round = 1; round <= rounds; round += 1) {
+        for (const product of inOrder(round, products)) {
+          const own = { ...settings, agents, directory: join(directory, product.name) };
+          const phases = await measureFleet(product, own).catch((error) => {
+            for (const id of Object.keys(FIGURES)) fail(rowOf(agents, id), product.name, error);
+            return {};
+          });
+          for (const [id, { phase, read, hasDetails }] of Object.entries(FIGURES)) {
+            if (!(phase in phases)) continue;
+            const details = hasDetails ? { figures: phases[phase] } : {};
+            record(rowOf(agents, id), product.name, read(phases[phase]), details);
+          }
+        }
+      }
+    }
+  },
+};

@@ -3,6 +3,9 @@ import { execFile, spawn } from "node:child_process";
 import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { promisify } from "node:util";
 
+/** Other variables, such as GOGC, NODE_EXTRA_CA_CERTS and CONSUL_HTTP_TOKEN, would change what is measured. */
+const CLEAN_ENVIRONMENT = { PATH: process.env.PATH };
+
 const running = new Set();
 process.on("exit", () => running.forEach((program) => void program.stop()));
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(130));
@@ -15,7 +18,7 @@ export class Program {
     this.startedAt = performance.now();
     this.child = spawn(command, args, {
       stdio: ["ignore", output, output],
-      env: { ...process.env, ...env },
+      env: { ...CLEAN_ENVIRONMENT, ...env },
     });
     closeSync(output);
     this.pid = this.child.pid;
@@ -79,6 +82,6 @@ export async function stopAll() {
 
 /** Runs a command to its end, and returns its output. Rejects if the command fails, or runs for over a minute. */
 export async function runCommand([command, ...args], env = {}) {
-  const options = { env: { ...process.env, ...env }, timeout: 60_000, maxBuffer: 1 << 26 };
+  const options = { env: { ...CLEAN_ENVIRONMENT, ...env }, timeout: 60_000, maxBuffer: 1 << 26 };
   return (await promisify(execFile)(command, args, options)).stdout;
 }

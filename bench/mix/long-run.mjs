@@ -227,7 +227,6 @@ for (const name of ["samples.jsonl", "files"]) {
 }
 console.log(`Samples and logs: ${out}`);
 process.on("exit", () => rmSync(programDirectory, { recursive: true, maxRetries: 3 }));
-process.env.PROBE_DIRECTORY = programDirectory;
 const command = copyProgram(programDirectory);
 const cluster = new SecureCluster({ command, directory: out, clients: FULL_SIZE.clients });
 const hasPassed = await run(cluster).finally(() => cluster.stop());

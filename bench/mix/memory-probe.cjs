@@ -1,6 +1,6 @@
 "use strict";
 /**
- * Loaded into an agent with `node --expose-gc --require`. Listens on the socket `$PROBE_DIRECTORY/PID`, and answers each
+ * Loaded into an agent with `node --expose-gc --require`. Listens on the socket `../../PID`, and answers each
  * connection with the memory after garbage collection and the number of descriptors.
  */
 const { readdirSync } = require("node:fs");
@@ -21,5 +21,5 @@ createServer((socket) => {
   globalThis.gc();
   setTimeout(answer, FREE_MS, socket);
 })
-  .listen(`${process.env.PROBE_DIRECTORY}/${process.pid}`)
+  .listen(`${__dirname}/../../${process.pid}`)
   .unref();

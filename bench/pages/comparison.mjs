@@ -76,14 +76,14 @@ function compareRow(entry, id, { title, unit, better }) {
   };
 }
 
-/** Returns each workload with the figures of its rows. A product that failed in one round has no figure. */
+/** Returns each measured workload with the figures of its rows. A product that failed in one round has no figure. */
 export const compare = (results) =>
   COMPARISONS.flatMap(({ name, title, description, rows, isOptional }) => {
     const entry = results[name];
     const isShown = ([id]) =>
       !isOptional || entry?.error !== undefined || entry?.rows[id] !== undefined;
     const shown = Object.entries(rows).filter(isShown);
-    if (shown.length === 0) return [];
+    if (entry === undefined || shown.length === 0) return [];
     return {
       title,
       description: typeof description === "function" ? description(entry?.settings) : description,

@@ -14,9 +14,10 @@ import cold from "./cold.mjs";
 import failover from "./failover.mjs";
 import fleet from "./fleet.mjs";
 import mix from "./mix.mjs";
+import overload from "./overload.mjs";
 import server from "./server.mjs";
 import sizing from "./sizing.mjs";
 import start from "./start.mjs";
 
-export const COMPARISONS = [mix, fleet, server, cluster, failover, start, cold];
+export const COMPARISONS = [mix, fleet, server, overload, cluster, failover, start, cold];
 export const WORKLOADS = [...COMPARISONS, sizing];

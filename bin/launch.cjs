@@ -5,7 +5,7 @@
  * Loads the chunks with the V8 code cache that the build recorded (scripts/code-cache.mjs). Without it, an agent spends
  * its start and its first thousand requests on compiling. A missing cache, or one of another V8 version, is ignored.
  */
-const { readFileSync } = require("node:fs");
+const { accessSync, constants, readFileSync, statSync } = require("node:fs");
 const { join } = require("node:path");
 const { getAsset, getRawAsset, isSea } = require("node:sea");
 const { Script } = require("node:vm");
@@ -97,9 +97,27 @@ function cacheOf(name) {
  * Variables that change how Node runs, prints or verifies. They are set for other programs, such as the one that `lock` runs.
  * bin/rollcall has the same list. OPENSSL_CONF applies, because it enables FIPS.
  */
-const NODE_VARIABLES = `NODE_COMPILE_CACHE NODE_DEBUG NODE_DEBUG_NATIVE NODE_EXTRA_CA_CERTS NODE_ICU_DATA NODE_OPTIONS
+const NODE_VARIABLES =
+  `NODE_COMPILE_CACHE NODE_DEBUG NODE_DEBUG_NATIVE NODE_EXTRA_CA_CERTS NODE_ICU_DATA NODE_OPTIONS
   NODE_PENDING_DEPRECATION NODE_REDIRECT_WARNINGS NODE_TLS_REJECT_UNAUTHORIZED NODE_USE_ENV_PROXY NODE_USE_SYSTEM_CA
   NODE_V8_COVERAGE UV_THREADPOOL_SIZE UV_USE_IO_URING`.split(/\s+/);
+
+/** Reports whether a variable that Node has seen at its start has no effect once it is deleted. */
+function isHarmless(name) {
+  // Each TLS context names its authorities (src/platform/node/tls.ts). Node still reads the file, and warns if it cannot.
+  if (name === "NODE_EXTRA_CA_CERTS") return isReadableFile(process.env[name]);
+  // The executable ignores the first (scripts/build-exe.mjs). Node reads the second for each connection.
+  return name === "NODE_OPTIONS" || name === "NODE_TLS_REJECT_UNAUTHORIZED";
+}
+
+function isReadableFile(path) {
+  try {
+    accessSync(path, constants.R_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
 
 /**
  * Renames these variables for the child processes (src/platform/node/processes.ts). Node has read some of them already, so the
@@ -107,11 +125,12 @@ const NODE_VARIABLES = `NODE_COMPILE_CACHE NODE_DEBUG NODE_DEBUG_NATIVE NODE_EXT
  */
 function hideNodeVariables() {
   const names = NODE_VARIABLES.filter((name) => name in process.env);
+  const mustRestart = process.platform !== "win32" && !names.every(isHarmless);
   for (const name of names) {
     process.env[`ROLLCALL_CHILD_${name}`] = process.env[name];
     delete process.env[name];
   }
-  if (names.length === 0 || process.platform === "win32") return;
+  if (!mustRestart) return;
   process.execve?.(process.execPath, [process.argv0, ...process.argv.slice(2)], process.env);
 }
 

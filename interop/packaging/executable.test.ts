@@ -1,11 +1,15 @@
 /** `npm run build:exe`: the single executable, in a root directory that contains only the C libraries. */
 import { execFileSync } from "node:child_process";
 import { Resolver } from "node:dns/promises";
+import { once } from "node:events";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
+import { pem, testFile } from "../../src/tls/testkit.ts";
 import { testNodeDefaults } from "./node-defaults.ts";
-import { createDirectory, eventually, run, startDevAgent } from "../harness/index.ts";
+import { createDirectory, eventually, Program, run, startDevAgent } from "../harness/index.ts";
 import { buildExecutable } from "./release-files.ts";
 
 const BLOB_MAGIC = Buffer.from("20da4301", "hex");
@@ -87,6 +91,32 @@ test("V8 accepts the embedded code cache", async () => {
   writeFileSync(copy, program, { mode: 0o755 });
   const { stdout } = await run(["env", "-i", `NODE_OPTIONS=--require=${report}`, copy, "version"]);
   expect(new Set(stdout.match(/^rejected: .*/gm))).toEqual(new Set(["rejected: false"]));
+});
+
+test.each([
+  [1, `NODE_EXTRA_CA_CERTS=${testFile("ca.pem")}`],
+  [1, "NODE_OPTIONS=--require=/no/such.cjs"],
+  [1, "NODE_TLS_REJECT_UNAUTHORIZED=0"],
+  [2, "NODE_EXTRA_CA_CERTS=/no/such.pem"],
+  [2, "NODE_DEBUG=net"],
+])("starts %i times with %s, and ignores it", async (startCount, assignment) => {
+  const [cert, key] = [pem("server.pem"), pem("server.key")];
+  let environment = "";
+  await using server = createServer({ cert, key }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  const flags = [`-http-addr=https://127.0.0.1:${port}`, "-tls-server-name=server.dc1.consul"];
+  // Without authorities of the system, those of Node apply.
+  const variables = ["SSL_CERT_FILE=/none", "SSL_CERT_DIR=/none", assignment];
+  await using program = new Program(["env", "-i", ...variables, executable, "members", ...flags]);
+  // The kernel shows the environment of the last start. The command waits for the handshake.
+  server.prependListener("connection", () => {
+    environment = readFileSync(`/proc/${program.child.pid}/environ`, "latin1");
+  });
+  server.on("request", (_, response) => response.end("[]"));
+  await once(program.child, "close");
+  expect(program.output).toMatch(/^Error [^\n]*x509: certificate signed by unknown authority\n$/);
+  expect(environment.includes("ROLLCALL_CHILD_") ? 2 : 1).toBe(startCount);
 });
 
 testNodeDefaults(() => executable);

@@ -163,16 +163,18 @@ async function createContext(options: TlsContext): Promise<SecureContext> {
   const { constants, getFips } = process.getBuiltinModule("node:crypto");
   const ecdhCurve = options.groups ?? (getFips() === 1 ? undefined : GROUPS);
   const authorities = ca ?? (await systemAuthorities());
+  const tls = process.getBuiltinModule("node:tls");
   try {
-    return process.getBuiltinModule("node:tls").createSecureContext({
-      ...(authorities === undefined ? {} : { ca: authorities }),
+    return tls.createSecureContext({
+      // Node's default would add those of NODE_EXTRA_CA_CERTS, which bin/launch.cjs cannot hide from it.
+      ca: authorities.length > 0 ? authorities : [...tls.rootCertificates],
       // As in Go, each authority is trusted, also an intermediate one without its root.
       allowPartialTrustChain: true,
       ...(cert === undefined ? {} : { cert: withIssuer(cert, ca) }),
       ...(key === undefined ? {} : { key }),
       ...(minVersion === undefined ? {} : { minVersion }),
       // As in Go. With DHE, a server can choose a group that costs its client one second of processor time.
-      ciphers: ciphers ?? `${process.getBuiltinModule("node:tls").DEFAULT_CIPHERS}:!kDHE`,
+      ciphers: ciphers ?? `${tls.DEFAULT_CIPHERS}:!kDHE`,
       honorCipherOrder: prefersOwnCiphers,
       ...(ecdhCurve === undefined ? {} : { ecdhCurve }),
       // As in Go. Clients could use much CPU time with renegotiation. Without it, servers need not support RFC 5746.
@@ -201,11 +203,10 @@ function withIssuer(cert: string, ca = ""): string {
   return issuer === undefined ? cert : `${leaf}\n${issuer}\n`;
 }
 
-/** Returns undefined if the system has none. Then Node's own list applies. */
-async function systemAuthorities(): Promise<string[] | undefined> {
+async function systemAuthorities(): Promise<string[]> {
   // Most certificates are in several files. In one text, an invalid one would hide all later ones.
   const blocks = new Set((await readSystemAuthorities()).flatMap(certificateBlocks));
-  return blocks.size === 0 ? undefined : [...blocks];
+  return [...blocks];
 }
 
 /** Of all connections, because they share the event loop. */

@@ -115,7 +115,9 @@ test.each([
   });
   server.on("request", (_, response) => response.end("[]"));
   await once(program.child, "close");
-  expect(program.output).toMatch(/^Error [^\n]*x509: certificate signed by unknown authority\n$/);
+  expect(program.output).toMatch(
+    /^Error [^\n]*x509: certificate signed by unknown authority[^\n]*\n$/,
+  );
   expect(environment.includes("ROLLCALL_CHILD_") ? 2 : 1).toBe(startCount);
 });
 

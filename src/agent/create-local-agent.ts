@@ -30,7 +30,7 @@ export function createLocalAgent(
     signal: AbortSignal,
   ): Promise<void> => {
     await wait;
-    await platform.scheduler.wait("normal", kind, signal);
+    await platform.scheduler.wait("watch", kind, signal);
   };
   return {
     services: () => state.services,

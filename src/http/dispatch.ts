@@ -17,12 +17,12 @@ import { LimitError, LimitLog, heapFull } from "../limits/index.ts";
 import {
   clientMessageOf,
   hostPort,
+  NEW_WATCHES,
   RepeatLimit,
   type Job,
   type Labels,
   type LogFields,
   type Logger,
-  type Priority,
 } from "../platform/index.ts";
 import { AbandonedWrites } from "./abandoned-writes.ts";
 import { withAudit } from "./audit.ts";
@@ -68,7 +68,8 @@ export class Dispatcher {
   readonly #denied: RepeatLimit;
   readonly #limitLog: LimitLog;
   readonly #watches: SharedWatches;
-  readonly #largeEncodings = { last: Promise.resolve(), count: 0 };
+  readonly #largeEncodings = { priority: "bulk" as const, last: Promise.resolve(), count: 0 };
+  readonly #watchEncodings = { priority: "watch" as const, last: Promise.resolve(), count: 0 };
   readonly #writes: AbandonedWrites;
 
   constructor(context: HttpContext) {
@@ -87,25 +88,22 @@ export class Dispatcher {
     this.#denied = new RepeatLimit(context.platform.clock);
   }
 
-  /**
-   * New blocking queries are `bulk`. When a write ends thousands, each client sends its next query at once. The last client
-   * would otherwise wait for the next queries of all others. A false match only delays a request.
-   */
   handle(route: Route, exchange: Exchange, target: Target): void {
-    const { scheduler } = this.#context.platform;
-    const priority = target.rawQuery.includes("index=") ? "bulk" : "normal";
-    if (scheduler.mayStart(priority)) void this.#run(route, exchange, target);
-    else this.#addJob(route, exchange, target, priority);
+    if (this.#context.platform.scheduler.mayStart("normal"))
+      void this.#run(route, exchange, target);
+    else this.#addJob(route, exchange, target);
   }
 
-  #addJob(route: Route, exchange: Exchange, target: Target, priority: Priority): void {
+  #addJob(route: Route, exchange: Exchange, target: Target): void {
     const { scheduler } = this.#context.platform;
-    const job: Job = {
-      priority: LIVENESS_PATHS.test(route.prefix) ? "liveness" : priority,
-      kind: route.prefix,
-      client: exchange.peer.host,
-      run: () => void this.#run(route, exchange, target),
-    };
+    const { prefix } = route;
+    const { host } = exchange.peer;
+    const run = (): void => void this.#run(route, exchange, target);
+    const priority = LIVENESS_PATHS.test(prefix) ? "liveness" : "normal";
+    const job: Job =
+      priority === "normal" && isWatch(exchange, target)
+        ? { priority: "watch", kind: NEW_WATCHES, client: `${host} ${prefix}`, run }
+        : { priority, kind: prefix, client: host, run };
     scheduler.add(job);
     exchange.onAborted(() => scheduler.delete(job));
   }
@@ -133,7 +131,7 @@ export class Dispatcher {
           : this.#writes.contextFor(exchange),
         config: settings.config,
         watches: this.#watches,
-        largeEncodings: this.#largeEncodings,
+        largeEncodings: isWatch(exchange, target) ? this.#watchEncodings : this.#largeEncodings,
         path: target.path,
         pathParameter: target.path.slice(route.prefix.length),
         query,
@@ -311,6 +309,12 @@ export class Dispatcher {
     this.#logger.error("Request error", { ...logFields(logged), error: text, ...stack });
   }
 }
+
+const BLOCKING_QUERY = /(?:^|&)(?:index=[1-9]|hash=[^&])/;
+
+/** Reports whether a request looks like a blocking query. Only its priority depends on this. */
+const isWatch = ({ method }: Exchange, { rawQuery }: Target): boolean =>
+  method === "GET" && BLOCKING_QUERY.test(rawQuery);
 
 const VITAL_PATHS = /\/(?:deregister|destroy|metrics|leave|pprof|top)\b/;
 

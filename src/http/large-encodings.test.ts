@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
 import { testMemory, testMemoryWith } from "../limits/testkit.ts";
 import { nodePlatform } from "../platform/node/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
+import { SimScheduler, simPlatform } from "../platform/sim/index.ts";
 import { HttpRequest } from "./request.ts";
 import type { Pause } from "./response.ts";
 import { anEntry, META, startTestServer } from "./testkit.ts";
@@ -11,7 +11,7 @@ test("encodes one large response at a time, and none for disconnected clients", 
   const platform = simPlatform({ seed: 1 });
   const request = {
     context: { platform, memory: testMemory() },
-    largeEncodings: { last: Promise.resolve(), count: 0 },
+    largeEncodings: { priority: "bulk", last: Promise.resolve(), count: 0 },
   };
   const log: string[] = [];
   const [, b, c] = ["a", "b", "c", "d"].map((name) => {
@@ -101,4 +101,24 @@ test("refuses a large request for authorizations, which its response would repea
   const body = JSON.stringify([{ Resource: "key", Access: "read", Segment: "<".repeat(300_000) }]);
   const response = await server.send({ method: "POST", path: "/v1/internal/acl/authorize", body });
   expect(response.status).toBe(413);
+});
+
+test("encodes the large response to a blocking query before the others that wait", async () => {
+  const own = simPlatform({ seed: 1 });
+  const platform = { ...own, scheduler: new SimScheduler(own.clock, own.random, 1) };
+  let start = (): void => {};
+  const started = new Promise<void>((resolve) => (start = resolve));
+  const list = () => ({ value: { Entries: [anEntry("a", "x".repeat(2_000_000))] }, meta: META });
+  await using server = await startTestServer({
+    platform,
+    handlers: { "KVS.List": () => started.then(list) },
+  });
+  const order: string[] = [];
+  const responses = ["a", "b", "c", "d", "index=1"].map((name) =>
+    server.send({ path: `/v1/kv/a?recurse&${name}` }).then(() => order.push(name)),
+  );
+  await platform.clock.run(1000);
+  start();
+  await platform.clock.until(Promise.all(responses));
+  expect(order.slice(-2)).toEqual(["c", "d"]);
 });

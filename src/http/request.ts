@@ -32,8 +32,12 @@ export class HttpRequest {
   readonly pathParameter: string;
   readonly query: Query;
   readonly watches: SharedWatches;
-  /** The end of the queue of `encodeLarge`, which all requests share. */
-  readonly largeEncodings: { last: Promise<unknown>; count: number };
+  /** The end of the queue of `encodeLarge`, which all requests of its priority share. */
+  readonly largeEncodings: {
+    readonly priority: "watch" | "bulk";
+    last: Promise<unknown>;
+    count: number;
+  };
   /** IP address of the client; empty on a Unix socket. */
   readonly peerHost: string;
   readonly #exchange: Exchange;
@@ -111,7 +115,7 @@ export class HttpRequest {
     return controller.signal;
   }
   /**
-   * Runs the encoding of a large response as `bulk` work. One runs at a time, so that only one incomplete response is in memory.
+   * Runs the encoding of a large response in portions. Each priority runs one at a time, which limits the incomplete responses in memory.
    * @param value is in memory while the encoding waits
    * @throws `memory_replies`, the signal's reason if the client disconnects, or the error of the encoding
    */
@@ -125,9 +129,9 @@ export class HttpRequest {
     using account = this.context.memory.open("replies", this.peerHost);
     const fits = queue.count === 0 || account.hold(value);
     if (!fits && queue.count >= FEW_RESULTS) throw account.exceeded();
-    const pause: Pause = () => scheduler.yield("bulk", "large responses", signal);
+    const pause: Pause = () => scheduler.yield(queue.priority, "large responses", signal);
     const encoded = queue.last
-      .then(() => scheduler.wait("bulk", "large responses", signal))
+      .then(() => scheduler.wait(queue.priority, "large responses", signal))
       .then(() => encoding(pause));
     const done = (): void => void (queue.count -= 1);
     queue.count += 1;

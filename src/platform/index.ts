@@ -46,7 +46,14 @@ export { KeyedQueue } from "./keyed-queue.ts";
 export { backoffMs, every, onThreads, pause, waitAtMost } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./log/repeat-limit.ts";
-export { clientOfToken, PRIORITIES, type Job, type Priority, type Scheduler } from "./scheduler.ts";
+export {
+  clientOfToken,
+  NEW_WATCHES,
+  PRIORITIES,
+  type Job,
+  type Priority,
+  type Scheduler,
+} from "./scheduler.ts";
 export {
   attachParser,
   disableParserPool,

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { nodePlatform } from "./node/index.ts";
-import type { Job, Priority } from "./scheduler.ts";
+import { NEW_WATCHES, type Job, type Priority } from "./scheduler.ts";
 import { simPlatform } from "./sim/index.ts";
 import { SimScheduler } from "./sim/scheduler.ts";
 
-const PRIORITY_OF: Readonly<Record<string, Priority>> = { l: "liveness", b: "bulk" };
+const PRIORITY_OF: Readonly<Record<string, Priority>> = { l: "liveness", q: "watch", b: "bulk" };
 
 /** `order` gets the names of the started work, and "|" for each later iteration of the event loop. */
 function setUp() {
@@ -97,9 +97,20 @@ test("long requests of many clients do not delay requests of another kind", asyn
 
 test("priorities share the time by weight, so none starves", async () => {
   const { add, finish } = setUp();
-  for (const client of "lnb") add(client, 1, 500);
-  const start = (await finish()).replaceAll("|", "").slice(0, 500);
-  expect(["l", "n", "b"].map((name) => Math.round(countOf(start, name) / 20))).toEqual([16, 8, 1]);
+  for (const client of "lqnb") add(client, 1, 500);
+  const start = (await finish()).replaceAll("|", "").slice(0, 660);
+  const shares = ["l", "q", "n", "b"].map((name) => Math.round(countOf(start, name) / 20));
+  expect(shares).toEqual([16, 8, 8, 1]);
+});
+
+test("new blocking queries of many clients get a ninth of the time of watches while others are woken", async () => {
+  const { scheduler, jobOf, add, finish } = setUp();
+  for (let i = 0; i < 500; i += 1)
+    scheduler.add({ ...jobOf("x", 1), priority: "watch", kind: NEW_WATCHES, client: String(i) });
+  add("q", 1, 500);
+  add("n", 1, 500);
+  const start = (await finish()).replaceAll("|", "").slice(0, 360);
+  expect(["x", "q", "n"].map((name) => Math.round(countOf(start, name) / 20))).toEqual([1, 8, 9]);
 });
 
 test("new work overtakes only jobs of a lower priority", () => {

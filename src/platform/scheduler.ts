@@ -14,11 +14,19 @@ import { LinkedQueue, type Linked } from "./linked-queue.ts";
 
 /**
  * - `liveness`: work whose delay looks like a failure, such as applying the log, renewing sessions and running checks.
- * - `normal`: other requests, handshakes, and blocking queries that were woken.
+ * - `watch`: each step from a change to its watchers, and their next queries. Without a share of their own, load balancers would keep
+ *   dead instances while an agent is overloaded. Any caller can claim it, so it weighs no more than `normal`.
+ * - `normal`: other requests, and handshakes.
  * - `bulk`: large encodings, snapshots, replication, and rebuilds of proxies.
  */
-export type Priority = "liveness" | "normal" | "bulk";
-export const PRIORITIES: readonly Priority[] = ["liveness", "normal", "bulk"];
+export type Priority = "liveness" | "watch" | "normal" | "bulk";
+export const PRIORITIES: readonly Priority[] = ["liveness", "watch", "normal", "bulk"];
+
+/**
+ * The kind of blocking queries that have not started, with an eighth of the time of another kind. When a write ends thousands, each
+ * client sends its next query at once. The last client would otherwise wait for the next queries of all others.
+ */
+export const NEW_WATCHES = "new watches";
 
 export interface Job extends Linked<Job> {
   /** Default: `normal`. It must not change while the job waits. */
@@ -82,9 +90,9 @@ class Share implements Linked<Share> {
   }
 
   /** Returns the child with this name, and lets it take part in the round. */
-  activate(name = ""): Share {
+  activate(name = "", roundMs = ROUND_MS): Share {
     let child = (this.#children ??= new Map<string, Share>()).get(name);
-    if (child === undefined) this.#children.set(name, (child = new Share(this, name)));
+    if (child === undefined) this.#children.set(name, (child = new Share(this, name, roundMs)));
     this.round.push(child);
     return child;
   }
@@ -123,6 +131,7 @@ export class Scheduler {
   readonly #loop: EventLoop;
   readonly #root = new Share();
   readonly #liveness = new Level(this.#root, "liveness", 16 * ROUND_MS);
+  readonly #watch = new Level(this.#root, "watch", 8 * ROUND_MS);
   readonly #normal = new Level(this.#root, "normal", 8 * ROUND_MS);
   readonly #bulk = new Level(this.#root, "bulk", ROUND_MS);
   readonly #meters = new Set<Sampler>();
@@ -149,7 +158,7 @@ export class Scheduler {
   /** Reports whether work may start now. Otherwise the caller adds a job. */
   mayStart(priority: Priority): boolean {
     let aheadCount = this.#liveness.jobCount;
-    if (priority !== "liveness") aheadCount += this.#normal.jobCount;
+    if (priority !== "liveness") aheadCount += this.#watch.jobCount + this.#normal.jobCount;
     if (priority === "bulk") aheadCount += this.#bulk.jobCount;
     if (aheadCount > 0 || this.#togetherCount === TOGETHER_MAX || !this.#hasTime()) return false;
     this.#togetherCount += 1;
@@ -161,7 +170,8 @@ export class Scheduler {
   add(job: Job): void {
     if (job.queue !== undefined) return;
     const level = this.#levelOf(job.priority);
-    level.activate(job.kind).activate(job.client).jobs.push(job);
+    const roundMs = job.kind === NEW_WATCHES ? ROUND_MS / 8 : ROUND_MS;
+    level.activate(job.kind, roundMs).activate(job.client).jobs.push(job);
     level.jobCount += 1;
     this.#root.round.push(level);
     if (!this.#isRunning && this.#hasTime()) this.#runAfterPromises();
@@ -217,6 +227,7 @@ export class Scheduler {
 
   #levelOf(priority: Priority = "normal"): Level {
     if (priority === "normal") return this.#normal;
+    if (priority === "watch") return this.#watch;
     return priority === "bulk" ? this.#bulk : this.#liveness;
   }
 

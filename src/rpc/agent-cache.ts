@@ -150,7 +150,7 @@ export class AgentCache implements Disposable {
     }
     signal.throwIfAborted();
     // One change can end thousands of waits.
-    await this.#options.scheduler.wait("normal", clientOfToken(args.Token), signal);
+    await this.#options.scheduler.wait("watch", clientOfToken(args.Token), signal);
     const next = await this.read(method, args, control);
     return indexOf(next.reply) === indexOf(first.reply) ? next : { ...next, ageMs: undefined };
   }
@@ -347,7 +347,7 @@ export class AgentCache implements Disposable {
       refilledAt = Math.max(refilledAt, clock.now()) + intervalMs;
       const delayMs = refilledAt - fetchMaxBurst * intervalMs - clock.now();
       if (delayMs > 0) await pause(clock, delayMs, signal);
-      await this.#options.scheduler.wait("normal", clientOfToken(entry.args.Token ?? ""), signal);
+      await this.#options.scheduler.wait("watch", clientOfToken(entry.args.Token ?? ""), signal);
       if (this.#isIdle(entry)) this.#delete(entry);
       signal.throwIfAborted();
       const answer = await this.#call(entry, { ...wait, MaxStaleMs: undefined }, signal);

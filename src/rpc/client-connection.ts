@@ -1,7 +1,7 @@
 /** A client's connection to one server. Each call has a stream of its own; idle streams are reused. */
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { MsgpackWriter } from "../msgpack/index.ts";
+import { MsgpackWriter, type MsgpackReader } from "../msgpack/index.ts";
 import type { Clock, Logger } from "../platform/index.ts";
 import { isUnknownMethod, notSent, outcomeOf, TimedOut } from "./call-failure.ts";
 import { ClientStream } from "./client-stream.ts";
@@ -9,6 +9,7 @@ import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
 import type { GrpcCalls } from "./grpc-call.ts";
 import type { IncompleteReplies } from "./incomplete-replies.ts";
 import { decodeReply, wireNameOf, type Encoding, type Method } from "./methods/method.ts";
+import { isWatch } from "./methods/query.ts";
 import { isMovable, METHODS, type RemoteMethodName, type RemoteMethods } from "./methods/table.ts";
 import { rpcMessageArena, writeRpcRequestHeader } from "./wire/index.ts";
 import { YamuxSession } from "./yamux-session.ts";
@@ -248,9 +249,9 @@ export class ClientConnection implements Disposable {
         : this.#options.clock.after(waitMs, () => stream.interrupt(new TimedOut()));
     if (limits.isMovable) this.#movable.add(stream);
     try {
-      const reply = await stream.call(this.#seq, writer.finish(rpcMessageArena), signal, (from) =>
-        decodeReply(encoding, from, args),
-      );
+      const request = writer.finish(rpcMessageArena);
+      const read = (from: MsgpackReader): R => decodeReply(encoding, from, args);
+      const reply = await stream.call(this.#seq, request, signal, read, isWatch(args));
       this.#hasReply = true;
       // The peer may have ended the stream right after its reply.
       if (stream.isUsable) this.#idle.put(stream);

@@ -16,6 +16,7 @@ const isSmall = ({ elementCount }: RpcMessage<unknown>, sizeBytes: number): bool
 
 interface PendingCall {
   readonly seq: bigint;
+  readonly isWatch: boolean;
   readonly onReply: (message: RpcMessage<RpcResponseHeader>) => void;
   readonly onError: (error: unknown) => void;
 }
@@ -49,6 +50,7 @@ export class ClientStream implements StreamEvents {
    * Sends a request, and returns the decoded reply. After an error the stream is closed.
    *
    * @param request must not be changed afterwards
+   * @param isWatch whether a large reply is decoded with the priority `watch`
    * @throws {RollcallError} the server's error; `CallFailure`; the signal's reason
    */
   call<T>(
@@ -56,6 +58,7 @@ export class ClientStream implements StreamEvents {
     request: Uint8Array,
     signal: AbortSignal | undefined,
     read: (from: MsgpackReader) => T,
+    isWatch = false,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       const settle = (): void => {
@@ -83,7 +86,7 @@ export class ClientStream implements StreamEvents {
         }
       };
       signal?.addEventListener("abort", abort);
-      this.#pending = { seq, onReply, onError };
+      this.#pending = { seq, isWatch, onReply, onError };
       this.#stream.write(request);
     });
   }
@@ -133,7 +136,7 @@ export class ClientStream implements StreamEvents {
       });
       if (this.#incomplete.add(reply, bytes.length) && message !== undefined) {
         this.#isReplyComplete = true;
-        this.#incomplete.complete(reply, () => this.#decode(message, 0));
+        this.#incomplete.complete(reply, () => this.#decode(message, 0), this.#pending?.isWatch);
       }
     } catch (error) {
       this.#fail(error);

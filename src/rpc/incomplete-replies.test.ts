@@ -117,3 +117,19 @@ test("in a full pool, the call of the largest reply fails, but not that of the o
   ]);
   expect(failed).toEqual(["second: memory_replies", "third: memory_replies"]);
 });
+
+test("decodes the reply to a blocking query before other large replies", async () => {
+  const { clock, scheduler, replies, reply } = setup();
+  let order = "";
+  for (const name of "abcw") {
+    const one = reply(name);
+    const decode = (): void => {
+      order += name;
+      scheduler.spend(50);
+    };
+    replies.add(one, MIB);
+    replies.complete(one, decode, name === "w");
+  }
+  await clock.run(1);
+  expect(order).toBe("awbc");
+});

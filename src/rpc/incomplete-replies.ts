@@ -65,9 +65,9 @@ export class IncompleteReplies {
   }
 
   /** Calls `decode` for a reply that is now complete, in a job, unless the reply is removed before. */
-  complete(reply: IncompleteReply, decode: () => void): void {
+  complete(reply: IncompleteReply, decode: () => void, isWatch = false): void {
     const job: Job = {
-      priority: "bulk",
+      priority: isWatch ? "watch" : "bulk",
       kind: "large replies",
       run: () => (this.#isPaused ? this.#continueAfter(RETRY_MS) : decode()),
     };

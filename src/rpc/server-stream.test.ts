@@ -92,12 +92,12 @@ function startStream(
 }
 
 let seq = 0n;
-function request(Key: string, method = "KVS.Get"): Uint8Array {
+function request(Key: string, method = "KVS.Get", wait = {}): Uint8Array {
   seq += 1n;
   const writer = new MsgpackWriter();
   writeRpcRequestHeader(writer, { Seq: seq, ServiceMethod: method });
   const { args } = METHODS["KVS.Get"];
-  args.codec.write(writer, args.toWire({ ...DEFAULT_QUERY, Key }, "dc1"));
+  args.codec.write(writer, args.toWire({ ...DEFAULT_QUERY, Key, ...wait }, "dc1"));
   return writer.finish();
 }
 function requests(...keys: readonly string[]): Buffer {

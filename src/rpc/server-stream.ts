@@ -3,6 +3,7 @@
  * the last reply was sent, so that a stream buffers at most one reply.
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
+import { MILLISECOND } from "../go/index.ts";
 import {
   LIMITS,
   replyTooLarge,
@@ -11,11 +12,18 @@ import {
   type MemoryBudget,
   type StreamMemory,
 } from "../limits/index.ts";
-import { malformed, MsgpackWriter } from "../msgpack/index.ts";
-import { clientMessageOf, type Job, type Logger, type Scheduler } from "../platform/index.ts";
+import { codecOf, duration, int64, malformed, MsgpackWriter, struct } from "../msgpack/index.ts";
+import {
+  clientMessageOf,
+  NEW_WATCHES,
+  type Job,
+  type Logger,
+  type Scheduler,
+} from "../platform/index.ts";
 import { subjectOfArgs, type CallRecorder } from "../top/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import { NO_REPLY } from "./methods/method.ts";
+import { isWatch } from "./methods/query.ts";
 import {
   decodeCall,
   findServerCodec,
@@ -38,6 +46,8 @@ import {
 const UNIDENTIFIED_BYTES_MAX = 65_536;
 /** Reading a header of this size takes no noticeable time. */
 const USUAL_HEADER_BYTES = 256;
+/** Includes the arguments of a usual query. */
+const PEEKED_BYTES = 2048;
 /** Memory of a decoded element at most: an empty map. */
 const ELEMENT_BYTES = 256;
 /** An idle stream. The server adds this to the account of the connection, and the stream removes it when it closes. */
@@ -50,6 +60,9 @@ const USUAL_CALL_ELEMENTS = 64;
 const SMALL_ARGUMENT_BYTES = 16_384;
 /** The keys of caches repeat the texts of a query. Larger arguments are usually those of writes. */
 const TEXT_COPIES = 3;
+
+/** Skips the other arguments of a query. */
+const waitCodec = codecOf(struct({ MinQueryIndex: int64, MaxQueryTime: duration }));
 
 /** An empty error text means success. */
 const NO_TEXT = "unknown error";
@@ -182,9 +195,25 @@ export class ServerStream implements StreamEvents {
     };
     const { scheduler, from } = this.#options;
     const method = this.#nextHeader()?.ServiceMethod ?? "";
-    const priority = findServerCodec(method)?.priority ?? "normal";
-    this.#startJob = { priority, kind: method, client: from, run };
+    const { priority = "normal", kind } = findServerCodec(method) ?? {};
+    this.#startJob =
+      priority === "normal" && kind === "query" && this.#isWatchNext()
+        ? { priority: "watch", kind: NEW_WATCHES, client: `${from} ${method}`, run }
+        : { priority, kind: method, client: from, run };
     scheduler.add(this.#startJob);
+  }
+
+  /** Returns false for a request that is large, incomplete or invalid. */
+  #isWatchNext(): boolean {
+    try {
+      const wait = this.#reader.peek(PEEKED_BYTES, (_, body) => waitCodec.read(body));
+      if (wait === undefined) return false;
+      const { MinQueryIndex, MaxQueryTime } = wait;
+      return isWatch({ MinQueryIndex, MaxQueryTimeMs: MaxQueryTime / MILLISECOND });
+    } catch {
+      // `#start` reports the error.
+      return false;
+    }
   }
 
   /** Returns undefined for an unknown method, and for a header that is incomplete or invalid. */
@@ -413,9 +442,9 @@ export class ServerStream implements StreamEvents {
   #abort(): void {
     const aborting = this.#aborting;
     if (aborting === undefined || this.#abortJob !== undefined) return;
-    const { priority = "normal", kind = "" } = this.#startJob ?? {};
+    const { priority = "normal", kind = "", client = this.#options.from } = this.#startJob ?? {};
     const run = (): void => aborting.abort(new RollcallError("request/aborted"));
-    this.#abortJob = { priority, kind, client: this.#options.from, run };
+    this.#abortJob = { priority, kind, client, run };
     this.#options.scheduler.add(this.#abortJob);
   }
 

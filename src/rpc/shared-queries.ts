@@ -16,7 +16,7 @@ import {
   type Random,
   type Scheduler,
 } from "../platform/index.ts";
-import type { Answer, QueryOptions } from "./methods/query.ts";
+import { WATCH_CHECK, type Answer, type QueryOptions } from "./methods/query.ts";
 import { METHODS, type Delegate } from "./methods/table.ts";
 
 /** Consul's default for queries without a timeout. */
@@ -113,6 +113,7 @@ class SharedQuery {
         else resolve(caller.answer);
       };
       const caller: Caller = {
+        priority: "watch",
         kind: "blocking queries",
         client,
         queue: undefined,
@@ -215,10 +216,7 @@ class SharedQuery {
   async #checkOnce(callers: ReadonlySet<Caller>): Promise<void> {
     const remaining = (): Caller[] => [...callers].filter((caller) => this.#callers.has(caller));
     try {
-      const answer = await this.#send(
-        { MinQueryIndex: 0, MaxQueryTimeMs: 0 },
-        this.#aborting.signal,
-      );
+      const answer = await this.#send(WATCH_CHECK, this.#aborting.signal);
       const isNewer = answer.meta.Index > this.#index;
       for (const caller of remaining()) {
         if (isNewer || caller.isDue) this.#finish(caller, answer);

@@ -66,7 +66,7 @@ peering.healthy gauge 1 if the stream of a peering is connected and has no faile
 peering.exported_services gauge Number of services that are exported to a peer, with the same labels. Leader only.
 replication.kv.lag gauge Time since the replicated keys were last known to be up to date, in ms.
 runtime.loop_delay_ms gauge Longest recent delay of the event loop, in ms. The agent answers no requests during a delay.
-scheduler.queued gauge Jobs that wait for processor time, by \`priority\`: \`liveness\`, \`normal\` or \`bulk\`.
+scheduler.queued gauge Jobs that wait for processor time, by \`priority\`: \`liveness\`, \`watch\`, \`normal\` or \`bulk\`.
 scheduler.wait sample Longest wait of a job in each time slice, in ms, by \`priority\`. It rises when the agent needs more than one core.
 process_* gauge Memory and start time of the process. Prometheus format only.
 process_cpu_seconds_total counter CPU time of the process, in seconds. Prometheus format only.

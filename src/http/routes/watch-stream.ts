@@ -216,7 +216,7 @@ export class SharedWatch {
       if (this.#ending.signal.aborted) subscriber.disconnect();
       else subscriber.send(first);
     };
-    this.#options.scheduler.add({ kind: "watch events", client: this.#options.client, run });
+    this.#addJob(run);
   }
 
   /** Calls `send` in the order of the calls of this method, unless the subscriber has left. */
@@ -224,7 +224,12 @@ export class SharedWatch {
     const run = (): void => {
       if (this.#subscribers.has(subscriber) && !this.#ending.signal.aborted) send();
     };
-    this.#options.scheduler.add({ kind: "watch events", client: this.#options.client, run });
+    this.#addJob(run);
+  }
+
+  #addJob(run: () => void): void {
+    const { scheduler, client } = this.#options;
+    scheduler.add({ priority: "watch", kind: "watch events", client, run });
   }
 
   #stateEvent(): WatchEvent {
@@ -253,7 +258,7 @@ export class SharedWatch {
     const { signal } = this.#ending;
     for (let failureCount = 0; !signal.aborted;) {
       try {
-        await scheduler.wait("normal", client, signal);
+        await scheduler.wait("watch", client, signal);
         const next = await read(this.#last.index, signal);
         signal.throwIfAborted();
         this.#hold(next);

@@ -39,6 +39,15 @@ export const DEFAULT_QUERY: QueryOptions = {
   Filter: "",
 };
 
+/** Does not block, but has the priority of a blocking query: it checks the index on behalf of some. */
+export const WATCH_CHECK = { MinQueryIndex: 0, MaxQueryTimeMs: 1 };
+
+/** Reports whether the arguments of a call are those of a blocking query, or of `WATCH_CHECK`. */
+export function isWatch(args: unknown): boolean {
+  const { MinQueryIndex = 0, MaxQueryTimeMs } = (args ?? {}) as Partial<QueryOptions>;
+  return MinQueryIndex > 0 || MaxQueryTimeMs === WATCH_CHECK.MaxQueryTimeMs;
+}
+
 /** Arguments of a query of the catalog. */
 export interface PeerQuery extends QueryOptions {
   /** Selects the records that were imported from this peer, instead of the local ones. Never empty. */

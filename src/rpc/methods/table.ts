@@ -20,6 +20,7 @@ import { NEW_CLIENT } from "./new-client.ts";
 import { OPERATOR } from "./operator.ts";
 import { PEERING } from "./peering.ts";
 import { PREPARED_QUERY } from "./prepared-query.ts";
+import { isWatch } from "./query.ts";
 import type { ServerHooks } from "./server-hooks.ts";
 import { SESSION } from "./session.ts";
 import { REPLICA, STATUS } from "./status.ts";
@@ -150,4 +151,5 @@ export interface ServerCodec<A = unknown, R = unknown> extends CallTraits {
 }
 
 /** Returns the priority of a call that must wait. */
-export const priorityOf = (method: MethodName): Priority => METHODS[method].priority ?? "normal";
+export const priorityOf = (method: MethodName, args: unknown): Priority =>
+  METHODS[method].priority ?? (isWatch(args) ? "watch" : "normal");

@@ -155,9 +155,15 @@ export class RpcMessageReader<Header> {
 
   /** Returns the header of the next message, if it was received and ends within `maxBytes`. The rest may be incomplete. */
   peekHeader(maxBytes = Infinity): Header | undefined {
+    return this.peek(maxBytes, (header) => header);
+  }
+
+  /** As `peekHeader`, but `read` can continue with the body. */
+  peek<T>(maxBytes: number, read: (header: Header, body: MsgpackReader) => T): T | undefined {
     try {
       const end = Math.min(this.#end, this.#start + maxBytes);
-      return this.#header.read(new MsgpackReader(viewOf(this.#buffer, this.#start, end)));
+      const from = new MsgpackReader(viewOf(this.#buffer, this.#start, end));
+      return read(this.#header.read(from), from);
     } catch (error) {
       if (error instanceof TruncatedError) return undefined;
       throw error;

@@ -171,6 +171,10 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     this.#current = first;
   }
 
+  get priority(): "watch" {
+    return "watch";
+  }
+
   start(): void {
     const { options, signal } = this.#request;
     if (signal?.aborted === true) {

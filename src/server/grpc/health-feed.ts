@@ -69,7 +69,7 @@ export class HealthFeed {
           leave(error);
         }
       };
-      const subscriber: Job = { kind: "subscriptions", client, run };
+      const subscriber: Job = { priority: "watch", kind: "subscriptions", client, run };
       signal.addEventListener("abort", () => leave(signal.reason));
       this.#subscribers.add(subscriber);
       scheduler.add(subscriber);

@@ -199,3 +199,18 @@ test("replaces text that is not UTF-8, which would make Consul's agents refuse a
   await run();
   expect(Buffer.concat(sent).includes("\x03\ufffd")).toBe(true);
 });
+
+test("sends a change while jobs of many other kinds wait", async () => {
+  const server = endpointsUnderTest();
+  const { scheduler, clock } = server.platform;
+  const { run, register, subscribe } = subscriptionsOf(server);
+  const subscriber = subscribe();
+  await run();
+  for (let i = 0; i < 100; i += 1)
+    scheduler.add({ kind: String(i), run: () => scheduler.spend(1) });
+  register("n1");
+  await clock.settle();
+  expect(subscriber.sent).toHaveLength(2);
+  expect(scheduler.countWaiting("normal")).toBeGreaterThan(50);
+  await run();
+});

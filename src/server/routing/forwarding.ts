@@ -11,7 +11,6 @@ import {
   isLeaderRateLimited,
   isNoLeader,
   isSilence,
-  METHODS,
   outcomeOf,
   priorityOf,
   returningEarly,
@@ -108,7 +107,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
           options,
         );
       // All reads of one read index continue together.
-      const turn = scheduler.yield(priorityOf(method), clientOfToken(Token), options.signal);
+      const turn = scheduler.yield(priorityOf(method, args), clientOfToken(Token), options.signal);
       return turn === undefined ? call() : turn.then(call);
     });
   };
@@ -190,7 +189,7 @@ function waitForTurn(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { Token = "" } = args as Partial<QueryOptions>;
-  return scheduler.wait(priorityOf(method), clientOfToken(Token), signal);
+  return scheduler.wait(priorityOf(method, args), clientOfToken(Token), signal);
 }
 
 /** Followers may have applied the committed entries already. A default read on the leader must not return an older state than theirs. */

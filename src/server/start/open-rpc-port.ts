@@ -123,5 +123,5 @@ const VITAL_OPERATIONS = /^(?:delete|destroy|unlock)/;
 function isVital(method: MethodName, args: unknown): boolean {
   const { Op } = (args ?? {}) as { readonly Op?: unknown };
   const isDelete = typeof Op === "string" && VITAL_OPERATIONS.test(Op);
-  return isDelete || METHODS[method].isVital === true || priorityOf(method) === "liveness";
+  return isDelete || METHODS[method].isVital === true || priorityOf(method, args) === "liveness";
 }

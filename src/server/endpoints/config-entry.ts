@@ -154,10 +154,9 @@ async function requireValidChange(
 function asStored({ gates }: WriteContext, entry: ConfigEntry): ConfigEntry {
   const fault = faultBesideConsul(gates, entry);
   if (fault !== undefined) throw refused(fault);
-  return {
-    ...entry,
-    Hash: gates.isOpen("config entries of Consul 1.16") ? configEntryHash(entry) : 0n,
-  };
+  // While the second gate is closed, a server of Consul 1.8 can return.
+  const hasHash = gates.isOpen("config entries of Consul 1.16") && gates.isOpen("system metadata");
+  return { ...entry, Hash: hasHash ? configEntryHash(entry) : 0n };
 }
 
 /** @throws {RollcallError} `request/forbidden`, also without ACLs */

@@ -31,7 +31,7 @@ export function canSeeAnyChange({ authorizer }: ResolvedToken, kind: ChangeKind)
 }
 
 /** A cut name stands for all names that start with it. */
-export const canReadRecordedName = (
+const canReadRecordedName = (
   { authorizer }: ResolvedToken,
   resource: "node" | "service" | "session",
   name: string,

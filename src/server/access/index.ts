@@ -37,7 +37,7 @@ export {
   readablePart,
 } from "./catalog.ts";
 export { canReadEntry, canWriteEntry } from "./config-entry.ts";
-export { canReadRecordedName, canSeeAnyChange, canSeeChange } from "./history.ts";
+export { canSeeAnyChange, canSeeChange } from "./history.ts";
 export { canReadIntention, requireIntentionWrite } from "./intention.ts";
 export { PendingOwners } from "./pending-owners.ts";
 export { hasName } from "./prepared-query.ts";

@@ -16,12 +16,7 @@ import {
   type StateChange,
   type TSchema,
 } from "../../model/index.ts";
-import {
-  canReadRecordedName,
-  canSeeAnyChange,
-  canSeeChange,
-  canWriteEntry,
-} from "../access/index.ts";
+import { canSeeAnyChange, canSeeChange, canWriteEntry } from "../access/index.ts";
 import type { ChangeAuthor, Journal, JournalEntry } from "../history/index.ts";
 import { commonLengthOf, decodeEntryBytes, type RecordedChange } from "../state/index.ts";
 import type { HandlerContext } from "./handler.ts";
@@ -265,8 +260,8 @@ class PageReader {
     const { caller } = this.#request;
     if (author === undefined || caller?.authorizer.allows("acl", "", "read") === false) return null;
     const { accessorId: AccessorID, description: Description, address, node } = author;
-    const isHidden =
-      node !== "" && caller !== undefined && !canReadRecordedName(caller, "node", node);
+    // Whether it is a name or an address depends on all nodes.
+    const isHidden = caller?.authorizer.allowsAll("node", "read") === false;
     return { AccessorID, Description, Source: isHidden ? "" : node || address };
   }
 }

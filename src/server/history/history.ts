@@ -140,6 +140,8 @@ export class History implements StoreObserver, AsyncDisposable {
       const described = describeChanges(tables, index, changes, this);
       if (described.length === 0) return isElected;
       const wallMs = stamp?.wallMs ?? (log.isLive() ? Math.floor(platform.clock.wallMs()) : 0);
+      // Otherwise an author would depend on whether it has made an earlier change, which a reader may not see.
+      if (described.some(({ Kind }) => Kind === "node" || Kind === "acl")) this.#authors.clear();
       const author = stamp && this.#authorOf(stamp, tables, changes);
       for (const journal of this.journals) {
         const own = described.filter(({ Kind }) => journal.kinds.includes(Kind));

@@ -208,6 +208,12 @@ function describeCheck(
   index: number,
   { before, after }: Versions<HealthCheck>,
 ): readonly RecordedChange[] {
+  // The readers of the new service must not get the status that it had for the old one.
+  if (before !== undefined && after !== undefined && before.ServiceName !== after.ServiceName)
+    return [
+      ...describeCheck(tables, index, { before, after: undefined }),
+      ...describeCheck(tables, index, { before: undefined, after }),
+    ];
   if ((before?.Status ?? "passing") === (after?.Status ?? "passing")) return [];
   const { Node: node, Name, CheckID, ServiceID, ServiceName } = (after ?? before) as HealthCheck;
   const owner =

@@ -15,7 +15,8 @@ const POOL_SHARES = { requests: 0.3, replies: 0.22, mesh: 0.2, local: 0.08, raft
 const CACHE_SHARES = {
   results: 0.04,
   filtered: 0.01,
-  encodings: 0.04,
+  encodings: 0.03,
+  versions: 0.01,
   agent: 0.04,
   acl: 0.03,
   dns: 0.02,

@@ -96,6 +96,8 @@ export * from "./fail-open.ts";
 export { followQuery } from "./follow-query.ts";
 export { LastReply } from "./last-reply.ts";
 export { filterByStatus } from "./methods/health.ts";
+export { receivingDifferences } from "./received-instances.ts";
+export { SentInstances } from "./sent-instances.ts";
 export { RpcPool } from "./rpc-pool.ts";
 export { RpcServer } from "./rpc-server.ts";
 export { sharingDelegate } from "./shared-queries.ts";

@@ -2,7 +2,7 @@
  * Health: checks, and the healthy instances of services.
  *
  * Health.ServiceNodes extends Consul's method by `Status` and `Excluded`. Consul's servers return all instances, and the
- * caller filters them by status.
+ * caller filters them by status. With `Base`, the reply can be a difference from an earlier one (../sent-instances.ts).
  */
 import {
   extension,
@@ -11,6 +11,7 @@ import {
   int,
   list,
   msgpackCodec,
+  pointer,
   struct,
   text,
 } from "../../model/index.ts";
@@ -27,6 +28,7 @@ import {
   type NodeMetaQuery,
   type ServiceQuery,
 } from "./catalog.ts";
+import { applyRuns, type Runs } from "./list-difference.ts";
 import { answer, convertedQueryArgs, query } from "./method.ts";
 import { type NodeQuery, type Values, type WireQuery } from "./query.ts";
 import { CATALOG_READ } from "./traits.ts";
@@ -34,6 +36,13 @@ import { CATALOG_READ } from "./traits.ts";
 export interface HealthServiceQuery extends ServiceQuery {
   /** "any" returns all instances; "not-critical" is the rule of DNS; "passing" is `?passing`. */
   readonly Status: "any" | "not-critical" | "passing";
+  /** Allows a difference on the wire. Only ../received-instances.ts sets it. */
+  readonly Base?: Base;
+}
+/** An earlier result, and the name that its server gave it. */
+export interface Base {
+  readonly version: string;
+  readonly value: Instances;
 }
 /** A reason why an instance is not in the result. An instance may have several. */
 export type Reason =
@@ -58,6 +67,13 @@ export interface Instances {
   /** Whether `Nodes` has failing instances, because none is healthy. Only agents set it (../fail-open.ts). */
   readonly FailOpen?: boolean;
 }
+/** The reply to a query with `Base`. */
+export interface WireInstances extends Instances {
+  /** The name of the whole result; absent if the server keeps no version of it. */
+  readonly Version?: string;
+  /** If present, the two lists have only the added items. Decoding applies the runs. */
+  readonly Runs?: { readonly Nodes: Runs; readonly Excluded: Runs };
+}
 export interface Checks {
   readonly HealthChecks: readonly HealthCheck[];
 }
@@ -65,6 +81,7 @@ export interface Checks {
 const INSTANCE_QUERY = {
   ...SERVICE_QUERY,
   Status: extension(text<HealthServiceQuery["Status"] | "">()),
+  Base: extension(text()),
 };
 type WireInstanceQuery = WireQuery & Values<typeof INSTANCE_QUERY>;
 
@@ -75,6 +92,7 @@ const instanceArgs = (kind: "service" | "connect" | "ingress") =>
       Connect: kind === "connect",
       Ingress: kind === "ingress",
       Status: args.Status === "any" ? "" : args.Status,
+      Base: args.Base?.version ?? "",
     }),
     fromWire: (wire) => ({
       ...toServiceQuery(wire),
@@ -104,11 +122,15 @@ const INSTANCES = answer(
     Excluded: extension(
       list(struct("ExcludedInstance", { Node: text(), ServiceID: text(), Reasons: list(REASON) })),
     ),
+    Version: extension(text()),
+    Runs: extension(pointer(struct("Runs", { Nodes: list(int()), Excluded: list(int()) }))),
   },
   {
-    toWire: ({ Nodes, Excluded }: Instances) => {
+    toWire: ({ Nodes, Excluded, Version = "", Runs }: WireInstances) => {
       return {
         Nodes,
+        Version,
+        Runs: Runs ?? null,
         StatusKept: 1,
         Excluded: Excluded.map((instance) => ({
           ...instance,
@@ -116,7 +138,7 @@ const INSTANCES = answer(
         })),
       };
     },
-    fromWire: (wire, { Status, PeerName }: HealthServiceQuery) => {
+    fromWire: (wire, { Status, PeerName, Base }: HealthServiceQuery): WireInstances => {
       const Nodes = wire.Nodes ?? [];
       if (PeerName && wire.StatusKept !== 1) {
         // Servers without peering ignore the name, and return local instances.
@@ -129,7 +151,13 @@ const INSTANCES = answer(
         ServiceID,
         Reasons: (Reasons ?? []) as unknown as readonly Reason[],
       }));
-      return { Nodes, Excluded };
+      const { Version, Runs } = wire;
+      if (Runs === null) return Version === "" ? { Nodes, Excluded } : { Nodes, Excluded, Version };
+      return {
+        Nodes: applyRuns(Base?.value.Nodes ?? [], Runs.Nodes ?? [], Nodes),
+        Excluded: applyRuns(Base?.value.Excluded ?? [], Runs.Excluded ?? [], Excluded),
+        Version,
+      };
     },
   },
 );
@@ -170,29 +198,27 @@ export function filterByStatus(
 }
 
 const CHECKS = recordsAnswer("HealthChecks", HealthCheck);
+const INSTANCES_READ = { ...CATALOG_READ, isCachedForDns: true, hasDifferences: true } as const;
 
 export const HEALTH = {
   "Health.ServiceNodes": query<HealthServiceQuery, Instances>({
-    ...CATALOG_READ,
-    isCachedForDns: true,
+    ...INSTANCES_READ,
     args: instanceArgs("service"),
     reply: INSTANCES,
     targetFor: methodOf,
-    // Only Rollcall sends `Status`. Most fields of an instance have zero values.
-    omitsZerosFor: ({ Status }: WireInstanceQuery) => Status !== "",
+    // Only Rollcall sends `Status` or `Base`. Most fields of an instance have zero values.
+    omitsZerosFor: ({ Status, Base }: WireInstanceQuery) => Status !== "" || Base !== "",
   }),
   /** The instances through which the service is reached over the mesh. */
   "Health.ConnectNodes": query<HealthServiceQuery, Instances>({
-    ...CATALOG_READ,
-    isCachedForDns: true,
+    ...INSTANCES_READ,
     wireName: "Health.ServiceNodes",
     args: instanceArgs("connect"),
     reply: INSTANCES,
   }),
   /** The ingress gateways that lead to the service. */
   "Health.IngressNodes": query<HealthServiceQuery, Instances>({
-    ...CATALOG_READ,
-    isCachedForDns: true,
+    ...INSTANCES_READ,
     wireName: "Health.ServiceNodes",
     args: instanceArgs("ingress"),
     reply: INSTANCES,

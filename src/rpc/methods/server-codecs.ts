@@ -5,9 +5,11 @@ import { isScopeField, requireLocalScope } from "../../model/index.ts";
 import { MsgpackReader, type MsgpackWriter } from "../../msgpack/index.ts";
 import { CONFIG_ENTRY_ALIASES } from "./config-entry.ts";
 import { DERIVED_METHODS } from "./derived.ts";
+import type { Instances } from "./health.ts";
 import type { Encoding, Method, MethodAlias, ServerMethod } from "./method.ts";
 import { isForNewClients } from "./new-client.ts";
 import { OPERATOR_ALIASES } from "./operator.ts";
+import type { Answer } from "./query.ts";
 import { METHODS, type MethodName, type RpcHandlers, type ServerCodec } from "./table.ts";
 import { UNSUPPORTED_METHODS } from "./unsupported.ts";
 
@@ -24,6 +26,7 @@ function serverCodec(name: string, definition: Definition): ServerCodec {
     reply: reply.codec,
     toWire: reply.toWire?.bind(reply),
     omitsZerosFor: definition.omitsZerosFor?.bind(definition),
+    hasDifferences: definition.hasDifferences,
     kind: definition.isQuery && !definition.hasLargeArgs ? "query" : "write",
     respond: (server, wire, signal, origin) => {
       const given = args.fromWire(wire);
@@ -102,13 +105,21 @@ export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall
     // Converts only when it writes, so that waiting replies share a cached result.
     const write: WriteReply = (into) => {
       into.omitsZeros = codec.omitsZerosFor?.(args) === true;
-      codec.reply.write(into, codec.toWire === undefined ? reply : codec.toWire(reply, args));
+      const sent = codec.hasDifferences ? asDifference(server, reply, args) : reply;
+      codec.reply.write(into, codec.toWire === undefined ? sent : codec.toWire(sent, args));
     };
     write.reply = reply;
     return write;
   };
   call.args = args;
   return call;
+}
+
+function asDifference({ differenceOf }: RpcHandlers, reply: unknown, args: unknown): unknown {
+  const { Base } = args as { readonly Base: string };
+  if (Base === "" || differenceOf === undefined) return reply;
+  const { value, meta } = reply as Answer<Instances>;
+  return { value: differenceOf(value, Base), meta };
 }
 
 export const findServerCodec = (name: string): ServerCodec | undefined => SERVER_CODECS.get(name);

@@ -10,7 +10,7 @@ import { CONFIG_ENTRY } from "./config-entry.ts";
 import { CONNECT_CA } from "./connect-ca.ts";
 import { COORDINATE } from "./coordinate.ts";
 import { FEDERATION_STATE } from "./federation-state.ts";
-import { HEALTH } from "./health.ts";
+import { HEALTH, type Instances, type WireInstances } from "./health.ts";
 import { INTENTION } from "./intention.ts";
 import { INTERNAL } from "./internal.ts";
 import { KV } from "./kv.ts";
@@ -135,6 +135,8 @@ export interface RpcHandlers {
   /** Returns whether an IP address is that of a server of this datacenter. Only these can name the origin of a call. */
   readonly isServerAddress?: (host: string) => boolean;
   readonly recorder?: CallRecorder;
+  /** Returns a result as the difference from the version with this name, if it can. */
+  readonly differenceOf?: (value: Instances, baseName: string) => WireInstances;
 }
 
 /** Decodes a request, and encodes the response. `A` and `R` are Consul's structs. */
@@ -148,6 +150,8 @@ export interface ServerCodec<A = unknown, R = unknown> extends CallTraits {
   readonly toWire?: ((result: unknown, args: unknown) => R) | undefined;
   /** See `Method`. */
   readonly omitsZerosFor?: ((args: unknown) => boolean) | undefined;
+  /** See `MethodTraits`. */
+  readonly hasDifferences?: true | undefined;
 }
 
 /** Returns the priority of a call that must wait. */

@@ -30,7 +30,6 @@ import {
   readableFilter,
   sortByDistance,
   withNonNullServiceTags,
-  withNonNullTags,
 } from "./list-options.ts";
 import { cacheKeyOf, catalogQueryHandler, type Query } from "./blocking-query.ts";
 
@@ -118,18 +117,18 @@ function instancesQuery(
     evaluate: (view) => {
       const Nodes: CheckServiceNode[] = [];
       const Excluded: ExcludedInstance[] = [];
-      const join = new InstanceJoin(view, withNonNullServiceTags);
+      // The records are not copied: differences for client agents compare them by identity.
+      const join = new InstanceJoin(view);
       for (const record of withCentralConfig(view, args, caller, instances(view))) {
         if (!nodes.has(record.Node)) continue;
-        const found = join.get(record);
-        if (found === undefined) continue;
-        const instance = { ...found, Service: withNonNullTags(found.Service) };
+        const instance = join.get(record);
+        if (instance === undefined) continue;
         const Reasons = reasonsAgainst(instance);
         if (Reasons.length === 0) Nodes.push(instance);
         else {
           const { ID: ServiceID, Service } = record.Service;
           const otherName = Service === args.ServiceName ? {} : { Service };
-          Excluded.push({ Node: found.Node.Node, ServiceID, Reasons, ...otherName });
+          Excluded.push({ Node: instance.Node.Node, ServiceID, Reasons, ...otherName });
         }
       }
       return {

@@ -8,18 +8,13 @@ import type { ReadView, ServiceRecord } from "../state/index.ts";
 
 export class InstanceJoin {
   readonly #view: ReadView;
-  readonly #prepare: (check: HealthCheck) => HealthCheck;
   readonly #checksOfNodes = new Map<string, readonly HealthCheck[]>();
   /** Each instance repeats the checks of its node. */
   #checkCount = 0;
 
-  /**
-   * @param view must have recorded the dependencies of the instances; the join records none
-   * @param prepare changes each check for the result
-   */
-  constructor(view: ReadView, prepare: (check: HealthCheck) => HealthCheck = (check) => check) {
+  /** @param view must have recorded the dependencies of the instances; the join records none */
+  constructor(view: ReadView) {
     this.#view = view;
-    this.#prepare = prepare;
   }
 
   /** Returns an instance with the checks of its node and its own, each sorted by ID; undefined without a node. */
@@ -29,14 +24,14 @@ export class InstanceJoin {
     const ofNode = this.#checksOfNode(record.Node);
     requireReplyFits((this.#checkCount += ofNode.length));
     const own = this.#view.checksOf(record.Node, record.Service.ID);
-    const Checks = own.length === 0 ? ofNode : [...ofNode, ...own.map(this.#prepare)];
+    const Checks = own.length === 0 ? ofNode : [...ofNode, ...own];
     return { Node, Service: record.Service, Checks };
   }
 
   #checksOfNode(name: string): readonly HealthCheck[] {
     let checks = this.#checksOfNodes.get(name);
     if (checks === undefined) {
-      checks = this.#view.checksOf(name, "").map(this.#prepare);
+      checks = this.#view.checksOf(name, "");
       this.#checksOfNodes.set(name, checks);
     }
     return checks;

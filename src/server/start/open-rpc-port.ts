@@ -4,6 +4,7 @@ import { heapFull } from "../../limits/index.ts";
 import {
   METHODS,
   priorityOf,
+  SentInstances,
   type Delegate,
   type MethodName,
   type RpcHandlers,
@@ -66,10 +67,12 @@ export function openRpcPort(
   }: PortOptions,
 ): Promise<RpcPort> {
   const isServerAddress = (host: string): boolean => lookup.hasAddress(undefined, host);
+  const sent = new SentInstances(memory, platform.random.fork("versions"));
   const handlers: RpcHandlers = {
     refusalOf: (name, rate, caller) => requestLimits.refusalOf(name, rate, caller),
     isServerAddress,
     recorder,
+    differenceOf: (value, baseName) => sent.differenceOf(value, baseName),
     call: metrics.countRequests((method, args, options) =>
       memory.isHeapFull && !isVital(method, args)
         ? Promise.reject(heapFull())

@@ -50,7 +50,7 @@ async function setUp(config: Partial<AclConfig> = {}) {
     }
   };
   const remove = (): Promise<string> => acl.call("ACL.TokenDelete", { TokenID: token.AccessorID });
-  return { acl, clock, scheduler, client, servers, token, allows, remove };
+  return { acl, clock, scheduler, client, servers, token, policy, allows, remove };
 }
 
 test("resolves the policies of roles, and shares the calls of concurrent requests", async () => {
@@ -83,6 +83,15 @@ test("a token keeps its authorizer until its permissions change", async () => {
   await clock.run(TTL_MS);
   expect((await client.resolve(token.SecretID)).authorizer).toBe(authorizer);
   await acl.call("ACL.TokenSet", { ACLToken: { ...token, Roles: null }, Create: false });
+  await clock.run(TTL_MS);
+  expect((await client.resolve(token.SecretID)).authorizer).not.toBe(authorizer);
+});
+
+test("a token gets another authorizer if its policy was changed and changed back", async () => {
+  const { acl, clock, client, token, policy } = await setUp();
+  const { authorizer } = await client.resolve(token.SecretID);
+  await acl.call("ACL.PolicySet", { Policy: { ...policy, Rules: 'operator = "read"' } });
+  await acl.call("ACL.PolicySet", { Policy: policy });
   await clock.run(TTL_MS);
   expect((await client.resolve(token.SecretID)).authorizer).not.toBe(authorizer);
 });

@@ -67,6 +67,8 @@ const isForbidden = (error: unknown): boolean =>
 interface FoundToken {
   readonly token: AclToken;
   readonly policies: readonly NamedPolicy[];
+  /** Of its roles and policies. They reveal a change that was undone: the agent cache can have results from the time in between. */
+  readonly modifyIndexes: readonly number[];
   readonly defaultPolicy: AclConfig["defaultPolicy"];
   readonly resolved: ResolvedToken;
   readonly ruleBytes: number;
@@ -77,7 +79,7 @@ const RULE_BYTES = 128;
 
 function resolveWith(
   defaultPolicy: AclConfig["defaultPolicy"],
-  { token, policies }: Pick<FoundToken, "token" | "policies">,
+  { token, policies, modifyIndexes }: Pick<FoundToken, "token" | "policies" | "modifyIndexes">,
 ): FoundToken {
   const authorizer = createAuthorizer(policies, defaultPolicy);
   const text = JSON.stringify([defaultPolicy, policies.map(({ rules }) => rules.rules)]);
@@ -87,7 +89,7 @@ function resolveWith(
   const ruleBytes = policies
     .flatMap(({ rules }) => rules.rules)
     .reduce((sum, rule) => sum + RULE_BYTES + ("name" in rule ? rule.name.length : 0), 0);
-  return { token, policies, defaultPolicy, resolved, ruleBytes };
+  return { token, policies, modifyIndexes, defaultPolicy, resolved, ruleBytes };
 }
 
 interface CachedToken {
@@ -190,7 +192,7 @@ export class AclClient implements PermissionSource {
       known !== undefined &&
       found !== undefined &&
       sameRecord(known, { ...found, resolved: known.resolved });
-    // Tokens keep their authorizer while their permissions are the same: it identifies them.
+    // Tokens keep their authorizer while their records are the same: it identifies them.
     const current = isUnchanged ? known : found;
     const cached = { found: current, refreshAt: (clock.now() + ttlMs) as Instant };
     this.#remove(id);
@@ -260,7 +262,8 @@ export class AclClient implements PermissionSource {
       policy: (policyId: string) => policies.get(policyId),
       role: (roleId: string) => roles.get(roleId),
     };
-    const found = { token, policies: policiesOfToken(records, token, datacenter) };
+    const modifyIndexes = [...roles.values(), ...policies.values()].map((one) => one.ModifyIndex);
+    const found = { token, policies: policiesOfToken(records, token, datacenter), modifyIndexes };
     return resolveWith(acl.defaultPolicy, found);
   }
 }

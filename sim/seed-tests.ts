@@ -8,7 +8,7 @@ import { nodePlatform } from "../src/platform/node/index.ts";
 
 /** Small enough for exact integers after additions. */
 const SEED_MAX = 2 ** 40;
-/** A given range can have thousands of seeds. */
+/** For a given range, and for thousands of seeds. */
 const TIMEOUT_MS = 24 * 3_600_000;
 
 interface SeedRange {
@@ -24,7 +24,7 @@ export function testSeeds(
 ): void {
   const define = (kind: string, { from, count }: SeedRange): void => {
     const tags = kind === "random" ? ["long"] : [];
-    const options = kind === "given" ? { timeout: TIMEOUT_MS } : { tags };
+    const options = kind === "given" || count > 1000 ? { tags, timeout: TIMEOUT_MS } : { tags };
     test(`${title}: ${count} ${kind} seeds`, options, async () => {
       if (kind === "random") process.stdout.write(`${title}: SEED=${from} SEEDS=${count}\n`);
       await run({ from, count });

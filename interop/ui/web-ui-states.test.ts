@@ -304,13 +304,16 @@ describe("web UI", () => {
       await using opened = await openPage(browser, `http://${at}:8500`);
       const { page, faults } = opened;
       await page.goto(`http://${at}:8500/ui/dc1/changes`);
-      await page.getByText(/^Observed since .* the servers do not record changes/).waitFor();
+      await page.getByText(/^Observed since .* servers of Consul .* have no history/).waitFor();
       await page.getByRole("link", { name: /^Services/ }).click();
       await heading(page, "All 2 services are healthy");
       await send(at, "agent/check/fail/web", "PUT");
       await heading(page, "1 service needs attention");
       await page.getByRole("link", { name: "Changes" }).click();
       await page.getByText("HTTP: passing → critical").waitFor();
+      await page.getByRole("link", { name: "web", exact: true }).click();
+      await page.getByRole("link", { name: "Timeline" }).click();
+      await page.getByText("have no history, so there is no timeline").waitFor();
       await page.keyboard.press("/");
       await page.keyboard.type("HOST");
       await page.getByRole("option", { name: "app/db/host" }).click();

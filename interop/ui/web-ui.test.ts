@@ -124,7 +124,7 @@ describe("web UI", () => {
     await page.getByLabel("Reason").fill("upgrade");
     await page.getByRole("button", { name: "Start maintenance" }).click();
     await page.getByRole("heading", { name: "job: the only instance is in maintenance" }).waitFor();
-    await page.getByRole("button", { name: "Undo" }).click();
+    await page.getByRole("button", { name: "Undo", exact: true }).click();
     await page.getByRole("heading", { name: "job: the only instance is healthy" }).waitFor();
     await cluster.put("/v1/agent/service/deregister/job");
     expect(faults).toEqual([]);
@@ -137,7 +137,7 @@ describe("web UI", () => {
     await page.getByRole("button", { name: "Deregister checkout-3" }).click();
     await page.getByRole("heading", { name: "checkout: 2 of 5 instances are critical" }).waitFor();
     await page.getByText(/^Deregistered at/).waitFor();
-    await page.getByRole("button", { name: "Undo" }).click();
+    await page.getByRole("button", { name: "Undo", exact: true }).click();
     await page.getByRole("heading", { name: "checkout: 2 of 6 instances are critical" }).waitFor();
   });
 
@@ -158,7 +158,7 @@ describe("web UI", () => {
     const message = page.getByText("Saved color", { exact: true });
     await message.waitFor();
     expect(await cluster.read("kv/color?raw")).toBe("green");
-    await page.locator(".message").getByRole("button", { name: "Undo" }).click();
+    await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();
     await page.getByText("Undone: Saved color").waitFor();
     expect(await cluster.read("kv/color?raw")).toBe("blue");
     expect(faults).toEqual([]);
@@ -172,7 +172,7 @@ describe("web UI", () => {
     await page.getByText("Deleted test/ with 1 key", { exact: true }).waitFor();
     expect(JSON.parse(await cluster.read("kv/?keys&separator=/"))).not.toContain("test/");
     expect(await cluster.read("kv/test2/b?raw")).toBe("2");
-    await page.locator(".message").getByRole("button", { name: "Undo" }).click();
+    await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();
     await page.getByRole("link", { name: "a", exact: true }).waitFor();
     expect(await cluster.read("kv/test/a?raw")).toBe("1");
     expect(faults).toEqual([]);
@@ -218,7 +218,7 @@ describe("web UI", () => {
     const message = "Moved 1 key from old/ to new/. 1 exists there, and was kept";
     await page.getByText(message, { exact: true }).waitFor();
     expect(await names()).toEqual(["new/a", "new/b/c", "old/a"]);
-    await page.locator(".message").getByRole("button", { name: "Undo" }).click();
+    await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();
     await page.getByText(/^Undone: Moved/).waitFor();
     expect(await names()).toEqual(["new/a", "old/a", "old/b/c"]);
     expect(faults).toEqual([]);
@@ -238,7 +238,11 @@ describe("web UI", () => {
     await answer("Yes, api may connect to search");
     await page.getByRole("button", { name: "Delete api → search" }).click();
     await page.getByText("No intention applies, and the default allows it.").waitFor();
-    await page.locator(".message").getByRole("button", { name: "Undo" }).last().click();
+    await page
+      .locator(".message")
+      .getByRole("button", { name: "Undo", exact: true })
+      .last()
+      .click();
     await page.getByText("The intention api → search: allow decides.").waitFor();
     await page.getByRole("button", { name: "Delete api → search" }).click();
     await page.getByText("No intention applies, and the default allows it.").waitFor();

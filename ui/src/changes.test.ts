@@ -1,6 +1,7 @@
 import type { StateChange } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { changeLines, changesTitle, observedChanges } from "./changes.ts";
+import { changeLines, changesTitle } from "./changes.ts";
+import { observedChanges } from "./observed-changes.ts";
 
 const change = (second: number, of: Partial<StateChange>): StateChange => ({
   Index: second,
@@ -15,8 +16,9 @@ const node = { Node: "n1" };
 const web = { ...node, Service: "web", ServiceID: "web-1", CheckID: "c" };
 
 const linesOf = (...changes: readonly StateChange[]): readonly string[] =>
-  changeLines(changes, "dc1").map(({ status = "-", subject, text, detail, count }) =>
-    [status, subject, text, ...(detail === "" ? [] : [detail]), `x${count}`].join(" | "),
+  changeLines({ changes: changes.toReversed() }, "dc1").map(
+    ({ status = "-", subject, text, detail, count }) =>
+      [status, subject, text, ...(detail === "" ? [] : [detail]), `x${count}`].join(" | "),
   );
 
 test("says what happened in words, latest first", () => {
@@ -30,11 +32,21 @@ test("says what happened in words, latest first", () => {
       change(5, { ...web, Kind: "service", Action: "deleted", Name: "web-1" }),
       change(6, { Kind: "key", Name: "app/x", Action: "deleted", Count: 80 }),
       change(7, { Kind: "leader", Action: "elected", Name: "s2" }),
+      change(8, {
+        ...node,
+        CheckID: "serfHealth",
+        Name: "Serf",
+        Action: "deleted",
+        Before: "critical",
+      }),
+      change(9, { Kind: "config-entry", Name: "service-router/web" }),
     ),
   ).toEqual([
+    "- | web | service-router changed | x1",
+    "- | n1 | Serf: removed while critical | x1",
     "- | s2 | elected as leader | x1",
     "- | app/x | 80 keys deleted | x1",
-    "- | web-1 | service deregistered | on n1 | x1",
+    "- | web-1 | service deregistered | x1",
     "passing | n1 | maintenance ended | x1",
     "maintenance | n1 | maintenance started | new disk | x1",
     "critical | n1 | node became unreachable | x1",
@@ -45,7 +57,7 @@ test("says what happened in words, latest first", () => {
 test("names the node of an instance's check, and begins with the result", () => {
   const Output = "HTTP GET http://a/: 503 Service Unavailable Output: full";
   const failed = change(1, { ...web, ...critical, Name: "Service 'web' check", Output });
-  expect(changeLines([failed], "dc1")).toMatchObject([
+  expect(changeLines({ changes: [failed] }, "dc1")).toMatchObject([
     {
       subject: "web-1",
       node: "n1",
@@ -73,8 +85,8 @@ test("folds equal changes of ten seconds, and all writes of the same key", () =>
 });
 
 test("the heading counts the changes", () => {
-  expect(changesTitle(0, "1h")).toBe("Nothing changed in the last hour");
-  expect(changesTitle(1200, "1d")).toBe("1,200 changes in the last 24 hours");
+  expect(changesTitle(0, "1h", true)).toBe("Nothing changed in the last hour");
+  expect(changesTitle(1200, "1d", false)).toBe("At least 1,200 changes in the last 24 hours");
 });
 
 test("finds the changes between two states of the catalog", () => {

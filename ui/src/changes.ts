@@ -1,54 +1,84 @@
 /** The recent changes of the cluster as lines of a list, latest first. */
-import type { CatalogSummary, FailingCheck, StateChange } from "@rollcall/client";
+import type { HistoryGap, StateChange } from "@rollcall/client";
 import { parseTimeMs } from "./browser.ts";
 import type { Page } from "./routes.ts";
 import { isMaintenanceCheck, isUnreachable, outputLine, type Status } from "./status.ts";
+import { momentOf } from "./time.ts";
 
 /** The changes that the agent recorded, or that this tab has observed. */
 export interface RecordedChanges {
   /** The server that recorded them; "" for this tab. */
   readonly server: string;
+  /** Start of the history, or of the time that was requested. */
   readonly sinceMs: number;
-  /** Oldest first. */
+  /** Latest first. */
   readonly changes: readonly StateChange[];
+  readonly gaps: readonly HistoryGap[];
+  /** The cursor for older changes; "" if all are loaded. */
+  readonly next: string;
 }
 
 export interface ChangeLine {
   readonly key: string;
   readonly index: number;
+  /** NaN if the time is unknown. */
   readonly atMs: number;
-  readonly group: ChangeGroup;
+  readonly group: ChangeGroup | "gap";
   /** undefined for changes that are neither good nor bad. */
   readonly status: Status | undefined;
   readonly subject: string;
-  /** The node of a subject that is the instance of a check. */
+  /** The node of a subject that is an instance. */
   readonly node?: string;
   readonly text: string;
   readonly detail: string;
   readonly page: Page | undefined;
   /** Number of equal changes that the line stands for. */
   readonly count: number;
+  readonly author: string;
+  readonly canUndo: boolean;
 }
 
+/** The label of each group, and its kinds in the API. */
 export const CHANGE_GROUPS = {
-  health: "Health",
-  catalog: "Registrations",
-  keys: "Keys",
-  sessions: "Sessions",
-  servers: "Servers",
+  health: ["Health", "check"],
+  catalog: ["Registrations", "service,node"],
+  keys: ["Keys", "key"],
+  config: ["Mesh", "config-entry,intention"],
+  access: ["Access", "acl"],
+  sessions: ["Sessions", "session"],
+  servers: ["Servers", "leader,snapshot"],
 } as const;
 export type ChangeGroup = keyof typeof CHANGE_GROUPS;
+export const kindsOf = (group: string): string => CHANGE_GROUPS[group as ChangeGroup]?.[1] ?? "";
+
+const UNDO_KINDS: readonly string[] = ["key", "config-entry", "intention"];
+/** Changes that people make, as opposed to those that agents report. */
+export const EDIT_KINDS: readonly string[] = [...UNDO_KINDS, "acl"];
+
+/** Returns `by deploy from app-12`, or the part of it that is known. */
+export function authorOf({ Author }: StateChange): string {
+  const token =
+    Author?.Description || (Author?.AccessorID && `token ${Author.AccessorID.slice(0, 8)}`);
+  return [token && `by ${token}`, Author?.Source && `from ${Author.Source}`]
+    .filter(Boolean)
+    .join(" ");
+}
 
 /** Equal changes within this time are one line. Writes of the same key always are: some programs write one every second. */
 const FOLD_MS = 10_000;
 
-export function changeLines(changes: readonly StateChange[], dc: string): readonly ChangeLine[] {
+export function changeLines(
+  { changes, gaps = [], next = "" }: Pick<RecordedChanges, "changes"> & Partial<RecordedChanges>,
+  dc: string,
+): readonly ChangeLine[] {
   const lines: ChangeLine[] = [];
   /** Place in `lines` of the last line for equal changes. */
   const places = new Map<string, number>();
-  for (const change of changes.toReversed()) {
-    const { Kind, Action, Name, Node = "", ServiceID = "", Status = "" } = change;
-    const equal = [Kind, Action, Name, Node, ServiceID, Status].join("\0");
+  for (const change of changes) {
+    const { Kind, Action, Name, Node = "", ServiceID = "", Status = "", Output } = change;
+    const author = authorOf(change);
+    const edit = Kind === "intention" ? Output : "";
+    const equal = [Kind, Action, Name, Node, ServiceID, Status, author, edit].join("\0");
     const atMs = parseTimeMs(change.Time ?? "");
     const place = places.get(equal) ?? lines.length;
     const later = lines[place];
@@ -58,17 +88,79 @@ export function changeLines(changes: readonly StateChange[], dc: string): readon
     }
     places.set(equal, lines.length);
     const key = `${change.Index} ${equal}`;
-    lines.push({ key, index: change.Index, atMs, count: 1, ...describe(change, dc) });
+    const canUndo = UNDO_KINDS.includes(Kind);
+    lines.push({
+      key,
+      index: change.Index,
+      atMs,
+      count: 1,
+      author,
+      canUndo,
+      ...describe(change, dc),
+    });
   }
-  return lines;
+  const firstIndex = next === "" ? 0 : (changes.at(-1)?.Index ?? Infinity);
+  // Each journal of a server reports its own gaps.
+  const merged = new Map<string, HistoryGap>();
+  for (const gap of gaps.filter(({ ToIndex }) => ToIndex >= firstIndex)) {
+    const key = `${gap.FromIndex} ${gap.ToIndex} ${gap.Reason}`;
+    merged.set(key, { ...gap, Kinds: [...(merged.get(key)?.Kinds ?? []), ...(gap.Kinds ?? [])] });
+  }
+  return [...[...merged].map(gapLine), ...lines].toSorted((a, b) => b.index - a.index);
 }
 
-type Description = Omit<ChangeLine, "key" | "index" | "atMs" | "count">;
+function gapLine([key, gap]: readonly [string, HistoryGap]): ChangeLine {
+  const { FromIndex, ToIndex, From, To, Kinds, Reason } = gap;
+  const groups = Object.values(CHANGE_GROUPS).filter(([, kinds]) =>
+    kinds.split(",").some((kind) => Kinds?.includes(kind)),
+  );
+  const isPart = groups.length > 0 && groups.length < Object.keys(CHANGE_GROUPS).length;
+  const when =
+    From === null || FromIndex === 0
+      ? "earlier changes"
+      : `changes since ${momentOf(parseTimeMs(From))}`;
+  return {
+    key,
+    index: ToIndex,
+    atMs: parseTimeMs(To ?? ""),
+    group: "gap",
+    status: "none",
+    subject: FromIndex === 0 && To !== null ? "Start of the history" : "Gap in the history",
+    text: `${when} are missing`,
+    detail: isPart ? `${Reason} (${groups.map(([label]) => label).join(", ")})` : Reason,
+    page: undefined,
+    count: 1,
+    author: "",
+    canUndo: false,
+  };
+}
+
+type Description = Pick<
+  ChangeLine,
+  "group" | "status" | "subject" | "node" | "text" | "detail" | "page"
+>;
 
 function describe(change: StateChange, dc: string): Description {
   const { Kind, Action, Name, Node = "", Service = "", ServiceID = "", Count = 0 } = change;
   const plain = { status: undefined, subject: Name, text: Action, detail: "", page: undefined };
+  const [, type = "", subject = Name] = /^(.*?)\/(.*)$/s.exec(Name) ?? [];
   switch (Kind) {
+    case "config-entry": {
+      const page = { name: "config-entry", dc, kind: type, entry: subject } as const;
+      return { ...plain, group: "config", subject, text: `${type} ${Action}`, page };
+    }
+    case "intention": {
+      const page = { name: "intentions", dc, service: Name === "*" ? "" : Name } as const;
+      return {
+        ...plain,
+        group: "config",
+        text: `intentions ${Action}`,
+        detail: change.Output ?? "",
+        page,
+      };
+    }
+    case "acl":
+      return { ...plain, group: "access", subject, text: `ACL ${type} ${Action}` };
     case "check":
       return describeCheck(change, dc);
     case "service": {
@@ -80,7 +172,7 @@ function describe(change: StateChange, dc: string): Description {
         ...plain,
         group: "catalog",
         text,
-        detail: Node === "" ? "" : `on ${Node}`,
+        ...(Node !== "" && { node: Node }),
         page: { ...page, ...instance },
       };
     }
@@ -154,7 +246,7 @@ function describeCheck(change: StateChange, dc: string): Description {
       ? { ...common, status: "passing", text: "maintenance ended", detail: "" }
       : { ...common, status: "maintenance", text: "maintenance started", detail };
   }
-  if (CheckID === "serfHealth") {
+  if (CheckID === "serfHealth" && !isEnd) {
     const isDown = isUnreachable({ CheckID, Status });
     const text = isDown ? "node became unreachable" : "node is reachable again";
     return { ...common, status: isDown ? "critical" : "passing", text, detail: "" };
@@ -175,70 +267,9 @@ export const WINDOWS = {
 } as const;
 export type ChangeWindow = keyof typeof WINDOWS;
 
-export function changesTitle(count: number, window: ChangeWindow): string {
+/** @param isComplete whether all changes of that time are loaded */
+export function changesTitle(count: number, window: ChangeWindow, isComplete: boolean): string {
   const when = `in the last ${WINDOWS[window][0]}`;
-  if (count === 0) return `Nothing changed ${when}`;
-  return `${count.toLocaleString("en")} ${count === 1 ? "change" : "changes"} ${when}`;
-}
-
-/** Returns the differences between two states of the catalog, for servers that record no changes. */
-export function observedChanges(
-  before: CatalogSummary,
-  after: CatalogSummary,
-  at: Pick<StateChange, "Index" | "Time">,
-): readonly StateChange[] {
-  const keyOf = ({ Node, CheckID }: FailingCheck): string => `${Node}\0${CheckID}`;
-  const checks = diffOf(
-    before.FailingChecks ?? [],
-    after.FailingChecks ?? [],
-    keyOf,
-    ({ Status }) => Status,
-  );
-  const services = diffOf(
-    before.Services ?? [],
-    after.Services ?? [],
-    ({ Name }) => Name,
-    () => "",
-  );
-  return [
-    ...checks.map(([old, current]) => {
-      const check = (current ?? old) as FailingCheck;
-      const { Node, Name, ServiceID = "", ServiceName = "", CheckID } = check;
-      return {
-        ...at,
-        Kind: "check",
-        Action: isMaintenanceCheck({ CheckID }) && current === undefined ? "deleted" : "changed",
-        Name,
-        Node,
-        Service: ServiceName,
-        ServiceID,
-        CheckID,
-        Before: old?.Status ?? "passing",
-        Status: current?.Status ?? "passing",
-        Output: current?.Output ?? "",
-      };
-    }),
-    ...services.map(([old, current]) => {
-      const { Name } = (current ?? old) as NonNullable<typeof old>;
-      const Action = current === undefined ? "deleted" : "created";
-      return { ...at, Kind: "service", Action, Name, Service: Name };
-    }),
-  ];
-}
-
-/** Returns the items that are new, gone or have another value, as pairs. */
-function diffOf<T>(
-  before: readonly T[],
-  after: readonly T[],
-  keyOf: (item: T) => string,
-  valueOf: (item: T) => string,
-): readonly (readonly [T | undefined, T | undefined])[] {
-  const old = new Map(before.map((item) => [keyOf(item), item]));
-  const found: (readonly [T | undefined, T | undefined])[] = [];
-  for (const item of after) {
-    const known = old.get(keyOf(item));
-    if (known === undefined || valueOf(known) !== valueOf(item)) found.push([known, item]);
-    old.delete(keyOf(item));
-  }
-  return [...found, ...[...old.values()].map((item) => [item, undefined] as const)];
+  if (count === 0) return isComplete ? `Nothing changed ${when}` : "No match in the latest changes";
+  return `${isComplete ? "" : "At least "}${count.toLocaleString("en")} ${count === 1 ? "change" : "changes"} ${when}`;
 }

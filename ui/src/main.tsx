@@ -7,7 +7,6 @@ import { catalog, loadDatacenters, startCatalog } from "./catalog.ts";
 import { connection, observeConnection } from "./connection.ts";
 import { keepDrafts } from "./drafts.ts";
 import { hrefOf, observeLocation, page } from "./location.ts";
-import { ChangesPage } from "./pages/changes.tsx";
 import { CreateKeyPage } from "./pages/create-key.tsx";
 import { KvPage } from "./pages/kv.tsx";
 import { LookupPage } from "./pages/lookup.tsx";
@@ -19,6 +18,7 @@ import { SettingsPage } from "./pages/settings.tsx";
 import { Frame } from "./parts/frame.tsx";
 import { lazy } from "./parts/lazy.tsx";
 import { Notice } from "./parts/states.tsx";
+import { OpenUndo } from "./parts/undo-button.tsx";
 import { applyPreferences } from "./preferences.ts";
 import { observeChanges } from "./recent-changes.ts";
 import type { Page } from "./routes.ts";
@@ -28,6 +28,7 @@ import { shareToken } from "./token.ts";
 import "./styles.css";
 
 const AccessPage = lazy("Access", async () => (await import("./pages/access.tsx")).AccessPage);
+const ChangesPage = lazy("Changes", async () => (await import("./pages/changes.tsx")).ChangesPage);
 const IntentionsPage = lazy(
   "Intentions",
   async () => (await import("./pages/intentions.tsx")).IntentionsPage,
@@ -56,7 +57,12 @@ function App() {
     // Screen readers and the title of the tab follow the page.
     document.title = `${titleOf(current)} - Rollcall`;
   }, [current]);
-  return <Frame>{contentOf(current)}</Frame>;
+  return (
+    <Frame>
+      {contentOf(current)}
+      <OpenUndo />
+    </Frame>
+  );
 }
 
 function contentOf(current: Page) {
@@ -80,7 +86,7 @@ function contentOf(current: Page) {
     case "create-key":
       return <CreateKeyPage page={current} />;
     case "changes":
-      return <ChangesPage dc={current.dc} />;
+      return <ChangesPage key={current.dc} dc={current.dc} />;
     case "access":
     case "access-record":
       return <AccessPage page={current} />;

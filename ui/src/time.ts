@@ -1,4 +1,5 @@
 /** Times and durations as text. */
+import { wallMs } from "./browser.ts";
 
 /** Returns `14:02`, in the time zone of the browser. Logs have 24 hours too. */
 export const timeOfDay = (atMs: number): string => secondOfDay(atMs).slice(0, 5);
@@ -8,8 +9,14 @@ export const secondOfDay = (atMs: number): string => CLOCK.format(atMs);
 const CLOCK = new Intl.DateTimeFormat("en", { timeStyle: "medium", hourCycle: "h23" });
 
 /** Returns `Dec 22`. */
-export const dayOf = (atMs: number): string =>
-  new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric" }).format(atMs);
+export const dayOf = (atMs: number): string => CALENDAR.format(atMs);
+const CALENDAR = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric" });
+
+/** Returns `14:02:11` for today, else `Dec 22 14:02`. Some recorded changes have no time: NaN. */
+export function momentOf(atMs: number): string {
+  if (Number.isNaN(atMs)) return "no time";
+  return dayOf(atMs) === dayOf(wallMs()) ? secondOfDay(atMs) : `${dayOf(atMs)} ${timeOfDay(atMs)}`;
+}
 
 const UNITS = [
   [86_400_000, "day"],

@@ -1,15 +1,17 @@
 /** The page of recent changes, latest first. */
 import { useMemo, useRef, useState } from "preact/hooks";
-import { wallMs } from "../browser.ts";
+import { parseTimeMs, wallMs } from "../browser.ts";
 import {
   CHANGE_GROUPS,
   changeLines,
   changesTitle,
+  kindsOf,
   WINDOWS,
   type ChangeLine,
   type ChangeWindow,
   type RecordedChanges,
 } from "../changes.ts";
+import { reloadQueries } from "../live-query.ts";
 import { hrefOf, queryValue, setQueryValue, urlOf } from "../location.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { useHold } from "../parts/held-order.ts";
@@ -17,12 +19,35 @@ import { copy } from "../parts/messages.tsx";
 import { Rows } from "../parts/rows.tsx";
 import { Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
-import { useRecentChanges } from "../recent-changes.ts";
-import { dayOf, secondOfDay, timeOfDay } from "../time.ts";
+import { UndoButton } from "../parts/undo-button.tsx";
+import { useRecentChanges } from "../read-history.ts";
+import { momentOf } from "../time.ts";
+
+/** A link to an old change loads at most this many pages. */
+const LINKED_PAGES_MAX = 10;
 
 export function ChangesPage({ dc }: { readonly dc: string }) {
-  const { value, error } = useRecentChanges(dc);
-  if (value !== undefined) return <ChangeList key={dc} dc={dc} recorded={value} />;
+  const wantedPages = useRef(1);
+  const { value, error } = useRecentChanges(
+    kindsOf(queryValue("kind")),
+    ({ changes, pageCount }) => {
+      const isLinkOlder = Number(queryValue("at", "Infinity")) < (changes.at(-1)?.Index ?? 0);
+      return pageCount < Math.max(wantedPages.current, isLinkOlder ? LINKED_PAGES_MAX : 0);
+    },
+  );
+  const loadOlder = (): void => {
+    wantedPages.current = (value?.pageCount ?? 0) + 1;
+    reloadQueries();
+  };
+  // The filters keep the focus while another kind loads.
+  const last = useRef(value);
+  last.current =
+    value ??
+    (error === undefined && last.current
+      ? { ...last.current, changes: [], next: "loading" }
+      : undefined);
+  if (last.current !== undefined)
+    return <ChangeList {...{ dc, loadOlder }} recorded={last.current} />;
   if (error === undefined) return <Loading title="Changes" />;
   return <Failure title="The changes cannot be shown" error={error} needs="`node:read`" />;
 }
@@ -30,9 +55,10 @@ export function ChangesPage({ dc }: { readonly dc: string }) {
 interface ChangeListProps {
   readonly dc: string;
   readonly recorded: RecordedChanges;
+  readonly loadOlder: () => void;
 }
 
-function ChangeList({ dc, recorded }: ChangeListProps) {
+function ChangeList({ dc, recorded, loadOlder }: ChangeListProps) {
   const { isHeld, handlers } = useHold();
   const shown = useRef(recorded);
   const [, repaint] = useState(0);
@@ -42,23 +68,26 @@ function ChangeList({ dc, recorded }: ChangeListProps) {
   };
   // New lines would move the others under the pointer.
   if (!isHeld) shown.current = recorded;
-  const lastShown = shown.current.changes.at(-1)?.Index ?? 0;
+  const lastShown = shown.current.changes[0]?.Index ?? 0;
   const waiting = recorded.changes.filter(({ Index }) => Index > lastShown).length;
   const filter = queryValue("filter").trim().toLowerCase();
   const kind = queryValue("kind");
   const at = queryValue("at");
   const window = windowOf(queryValue("since", "1h"));
   const startMs = startOf(window);
-  const { changes } = shown.current;
-  const matching = useMemo(() => changeLines(changes, dc), [changes, dc]).filter(
-    ({ group, subject, node = "", text, detail }) =>
-      (kind === "" || kind === group) &&
-      `${subject} ${node} ${text} ${detail}`.toLowerCase().includes(filter),
+  const { changes, next } = shown.current;
+  const matching = useMemo(() => changeLines(shown.current, dc), [shown.current, dc]).filter(
+    ({ group, subject, node = "", text, detail, author }) =>
+      group === "gap" ||
+      ((kind === "" || kind === group) &&
+        `${subject} ${node} ${text} ${detail} ${author}`.toLowerCase().includes(filter)),
   );
-  const lines = matching.filter(({ atMs, index }) => atMs >= startMs || at === String(index));
+  // A change without a time may belong to any time.
+  const lines = matching.filter(({ atMs, index }) => !(atMs < startMs) || at === String(index));
   const earlierCount =
-    matching.filter(({ atMs }) => atMs >= startOf(LONGEST)).length - lines.length;
-  const title = changesTitle(lines.length, window);
+    countOf(matching.filter(({ atMs }) => !(atMs < startOf(LONGEST)))) - countOf(lines);
+  const isComplete = next === "" || parseTimeMs(changes.at(-1)?.Time ?? "") < startMs;
+  const title = changesTitle(countOf(lines), window, isComplete);
   const text = (): string => textOf(lines, `${title} in ${dc}`);
   return (
     <>
@@ -67,7 +96,7 @@ function ChangeList({ dc, recorded }: ChangeListProps) {
         <CopyButton label="Copy as text" what="List" text={text} />
       </div>
       <p class="detail">{originOf(recorded)}</p>
-      <Filters window={window} kind={kind} />
+      <Filters window={window} />
       <div class="table" {...handlers}>
         {waiting > 0 && (
           <button type="button" class="moved" onClick={showNew}>
@@ -80,31 +109,36 @@ function ChangeList({ dc, recorded }: ChangeListProps) {
           </Rows>
         )}
       </div>
-      {earlierCount > 0 && (
-        <p class="actions">
+      <p class="actions">
+        {next !== "" && (
+          <button type="button" onClick={loadOlder}>
+            Load older changes
+          </button>
+        )}
+        {earlierCount > 0 && (
           <button type="button" onClick={() => setQueryValue("since", LONGEST)}>
             Show {earlierCount === 1 ? "1 earlier change" : `${earlierCount} earlier changes`}
           </button>
-        </p>
-      )}
+        )}
+      </p>
     </>
   );
 }
 
+const countOf = (lines: readonly ChangeLine[]): number =>
+  lines.filter(({ group }) => group !== "gap").length;
 const LONGEST: ChangeWindow = "30d";
 const startOf = (window: ChangeWindow): number => wallMs() - WINDOWS[window][1] * 60_000;
 const windowOf = (text: string): ChangeWindow => (text in WINDOWS ? (text as ChangeWindow) : "1h");
 
 function originOf({ server, sinceMs }: RecordedChanges): string {
-  const since = `${isToday(sinceMs) ? "" : `${dayOf(sinceMs)}, `}${timeOfDay(sinceMs)}`;
+  const since = momentOf(sinceMs);
   return server === ""
-    ? `Observed since ${since}, when this tab was opened: the servers do not record changes.`
+    ? `Observed since ${since}, when this tab was opened: servers of Consul and of Rollcall 1.0.0 have no history, no authors and no undo.`
     : `Recorded since ${since} by server ${server}.`;
 }
 
-const isToday = (atMs: number): boolean => dayOf(atMs) === dayOf(wallMs());
-
-function Filters({ window, kind }: { readonly window: ChangeWindow; readonly kind: string }) {
+function Filters({ window }: { readonly window: ChangeWindow }) {
   return (
     <div class="filters" role="search">
       <input
@@ -125,23 +159,38 @@ function Filters({ window, kind }: { readonly window: ChangeWindow; readonly kin
           </option>
         ))}
       </select>
-      <select
-        aria-label="Kind"
-        onChange={(event) => setQueryValue("kind", event.currentTarget.value)}
-      >
-        <option value="">Kind: all</option>
-        {Object.entries(CHANGE_GROUPS).map(([value, label]) => (
-          <option key={value} value={value} selected={value === kind}>
-            {label}
-          </option>
-        ))}
-      </select>
+      <KindSelect />
     </div>
   );
 }
 
+export function KindSelect() {
+  return (
+    <select
+      aria-label="Kind"
+      onChange={(event) => setQueryValue("kind", event.currentTarget.value)}
+    >
+      <option value="">Kind: all</option>
+      {Object.entries(CHANGE_GROUPS).map(([value, [label]]) => (
+        <option key={value} value={value} selected={value === queryValue("kind")}>
+          {label}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+export function Subject({ line: { page, subject, node } }: { readonly line: ChangeLine }) {
+  return (
+    <>
+      {page === undefined ? <b>{subject}</b> : <a href={hrefOf(page)}>{subject}</a>}
+      {node !== undefined && <small> on {node}</small>}
+    </>
+  );
+}
+
 function Cells({ line, isMarked }: { readonly line: ChangeLine; readonly isMarked: boolean }) {
-  const { index, atMs, status, subject, node, text, detail, page, count } = line;
+  const { index, atMs, status, subject, text, detail, count, author, canUndo } = line;
   const share = (): void => {
     setQueryValue("at", String(index));
     void copy(urlOf(location.href), "Link");
@@ -150,21 +199,31 @@ function Cells({ line, isMarked }: { readonly line: ChangeLine; readonly isMarke
     <>
       <span role="cell" class={isMarked ? "time marked" : "time"}>
         <button type="button" class="plain" title="Copy a link to this change" onClick={share}>
-          {isToday(atMs) ? secondOfDay(atMs) : `${dayOf(atMs)} ${timeOfDay(atMs)}`}
+          {momentOf(atMs)}
         </button>
       </span>
       {status === undefined ? <span /> : <StatusIcon status={status} label="" />}
       <span role="cell" class="name">
-        {page === undefined ? subject : <a href={hrefOf(page)}>{subject}</a>}
-        {node !== undefined && <small> on {node}</small>}
+        <Subject line={line} />
       </span>
       <span role="cell" class="text">
         {text}
         {count > 1 && <small> {count.toLocaleString("en")} times</small>}
       </span>
-      <span role="cell" class="reason" title={detail}>
+      <span role="cell" class="reason" title={`${detail}\n${author}`.trim()}>
         {detail}
       </span>
+      {/* The output of a check needs the space, and its author is nearly always the agent. */}
+      {(status === undefined || detail === "") && (
+        <>
+          <span role="cell" class="author" title={author}>
+            {author}
+          </span>
+          <span role="cell" class="undo">
+            {canUndo && <UndoButton index={index} subject={subject} />}
+          </span>
+        </>
+      )}
     </>
   );
 }
@@ -172,8 +231,9 @@ function Cells({ line, isMarked }: { readonly line: ChangeLine; readonly isMarke
 function textOf(lines: readonly ChangeLine[], title: string): string {
   return [
     title,
-    ...lines.map(({ atMs, subject, node, text, detail }) =>
-      `- ${secondOfDay(atMs)} ${subject}${node === undefined ? "" : ` on ${node}`}: ${text} ${detail}`.trimEnd(),
+    ...lines.map(
+      ({ atMs, subject, node, text, detail, author }) =>
+        `- ${momentOf(atMs)} ${subject}${node === undefined ? "" : ` on ${node}`}: ${[text, detail, author].filter(Boolean).join(" ")}`,
     ),
     urlOf(location.href),
   ].join("\n");

@@ -5,11 +5,16 @@ import { polled, useLive, type Read } from "../live-query.ts";
 import { hrefOf, page as openPage, queryValue, setQueryValue } from "../location.ts";
 import { FolderHeading } from "../parts/folder-heading.tsx";
 import { KeyView } from "../parts/key-view.tsx";
+import { lazy } from "../parts/lazy.tsx";
 import { Rows } from "../parts/rows.tsx";
 import { Command, Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
 import type { Page } from "../routes.ts";
 
 type KvPageType = Extract<Page, { name: "kv" }>;
+
+const LastDelete = lazy("Undo", async () => (await import("../parts/last-delete.tsx")).LastDelete, {
+  isTab: true,
+});
 
 export function KvPage({ page }: { readonly page: KvPageType }) {
   const { dc, path } = page;
@@ -104,6 +109,7 @@ function KeyList({ dc, folder, opened, keys, isPartial }: KeyListProps) {
           />
         </div>
       )}
+      {isOnly && keys.length === 0 && <LastDelete folder={folder} />}
       {keys.length === 0 ? (
         <NoKeys folder={folder} />
       ) : shown.length === 0 ? (

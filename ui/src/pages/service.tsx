@@ -44,6 +44,7 @@ const tabOf = (tab: ServiceTab, title: string, load: () => Promise<TabContent>) 
 });
 /** The tabs after that of the instances. */
 const TABS = [
+  tabOf("timeline", "Timeline", async () => (await import("./timeline.tsx")).Timeline),
   tabOf("topology", "Topology", async () => (await import("./topology.tsx")).Topology),
   tabOf(
     "routing",
@@ -129,9 +130,6 @@ function Instances({ service, dc, records, proxies, opened, tab }: InstancesProp
         <h1>{serviceTitle(service, instances, reported)}</h1>
         <a class="button" data-key="w" href={hrefOf({ name: "lookup", dc, service })}>
           Why is one missing? <kbd>w</kbd>
-        </a>
-        <a class="button" href={hrefOf({ name: "changes", dc }, { filter: service })}>
-          Changes
         </a>
         <a class="button" href={hrefOf({ name: "intentions", dc, service })}>
           Who may connect?

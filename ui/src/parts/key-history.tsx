@@ -1,4 +1,4 @@
-/** The earlier versions of a key, which the servers keep in memory: what changed when, and how to return to it. */
+/** The earlier versions of a key, which the servers keep: what changed when, and how to return to it. */
 import type { KvEntry, KvVersion } from "@rollcall/client";
 import { useEffect, useState } from "preact/hooks";
 import { parseTimeMs, wallMs } from "../browser.ts";
@@ -8,7 +8,7 @@ import { dayOf, duration, timeOfDay } from "../time.ts";
 import { DiffView } from "./diff-view.tsx";
 
 /**
- * Returns the versions, latest first; none if the servers keep none.
+ * Returns the versions, latest first; none if the servers keep none, or the token may not write the key.
  * @param index of the current version: another one loads them again
  */
 export function useVersions(name: string, index: number): readonly KvVersion[] {

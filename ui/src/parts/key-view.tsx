@@ -48,6 +48,7 @@ export function KeyView({ dc, name }: KeyProps) {
 function NoKey({ dc, name }: KeyProps) {
   const folder = name.slice(0, name.lastIndexOf("/") + 1);
   const versions = useVersions(name, 0);
+  const isWritable = useAllowed("key", name, "write");
   const deletedAt = versions[0]?.time;
   const restore = async (entry: KvEntry): Promise<void> => {
     const api = client.peek();
@@ -66,6 +67,7 @@ function NoKey({ dc, name }: KeyProps) {
           ? `The key ${name} does not exist`
           : `The key ${name} was deleted ${agoText(deletedAt)}`}
       </h1>
+      {!isWritable && <HiddenVersions dc={dc} name={name} />}
       {versions.length > 0 && (
         <KeyHistory versions={versions} restore={(entry) => void restore(entry)} />
       )}
@@ -78,6 +80,17 @@ function NoKey({ dc, name }: KeyProps) {
         </a>
       </p>
     </section>
+  );
+}
+
+function HiddenVersions({ dc, name }: KeyProps) {
+  return (
+    <p class="empty detail">
+      Earlier values are shown only to tokens that may write this key.
+      <a href={hrefOf({ name: "changes", dc }, { kind: "keys", filter: name, since: "30d" })}>
+        When did it change?
+      </a>
+    </p>
   );
 }
 
@@ -163,6 +176,7 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
       ) : (
         <TextEditor id={id} noun="key" name={name} draft={draft} current={current} write={write} />
       )}
+      {!isWritable && <HiddenVersions dc={dc} name={name} />}
       {isHistoryOpen && versions.length > 1 && (
         <KeyHistory versions={versions} restore={canChange && obstacle === "" ? edit : undefined} />
       )}

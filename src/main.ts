@@ -54,6 +54,8 @@ const host: CliHost = {
     : fileURLToPath(new URL("../../bin/rollcall", import.meta.url)),
   readLicenses: async () => Buffer.from(await readBundled("licenses.txt")).toString("utf8"),
   readWebUi: () => readBundled("web-ui.json").catch(() => undefined),
+  connectHistory: async (send, clock) =>
+    (await import("./embed/index.ts")).connectHistory(send, clock),
   stdout: (output) => print("stdout", output),
   stderr: (text) => print("stderr", text),
   readStdin: async () => {

@@ -135,6 +135,7 @@ function runRollcall(run: Invocation, output: Output): Promise<number> {
     isCalledAsConsul: true,
     readLicenses: () => Promise.resolve(""),
     readWebUi: () => Promise.resolve(undefined),
+    connectHistory: () => Promise.reject(new Error("Consul has no undo")),
     readStdin: () => Promise.resolve(input),
     readLine: () => Promise.resolve(""),
     onSignal: (name, fire) => {

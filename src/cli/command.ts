@@ -4,7 +4,7 @@
  */
 import type { CommandFlag, CommandFlags } from "./flags.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Disk, Platform } from "../platform/index.ts";
+import type { Clock, Disk, Platform } from "../platform/index.ts";
 
 /** The process that runs the command line. */
 export interface CliHost {
@@ -17,6 +17,11 @@ export interface CliHost {
   readonly readLicenses: () => Promise<string>;
   /** Returns the built web UI (scripts/build-ui.mjs); undefined if it was not built. */
   readonly readWebUi: () => Promise<Uint8Array | undefined>;
+  /** Loads `client.history` of `@rollcall/client`, which this module may not import. */
+  readonly connectHistory: (
+    send: (url: string, init: RequestInit) => Promise<Response>,
+    clock: Clock,
+  ) => Promise<ClientHistory>;
   readonly stdout: (output: string | Uint8Array) => void;
   readonly stderr: (text: string) => void;
   readonly readStdin: () => Promise<Uint8Array>;
@@ -38,6 +43,15 @@ export interface CliHost {
    * @returns whether the message came from this process, and not from `systemd-notify`
    */
   readonly notifySystemd?: (address: string) => Promise<boolean>;
+}
+interface ClientHistory {
+  planUndo(index: number, options: { prefix: string; skipChanged: boolean }): Promise<UndoPlan>;
+  undo(plan: UndoPlan): Promise<void>;
+}
+interface UndoPlan extends Record<"warnings" | "skipped", readonly string[]> {
+  readonly steps: readonly (Record<"kind" | "name", string> &
+    Record<"current" | "restored", Uint8Array | undefined> &
+    Record<"currentFlags" | "restoredFlags", bigint>)[];
 }
 export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1";
 

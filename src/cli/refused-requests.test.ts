@@ -23,6 +23,8 @@ test.each([
   "event -name=a",
   "exec a",
   "force-leave a",
+  "history",
+  "history purge",
   "info",
   "intention check a b",
   `intention get ${ID}`,
@@ -36,6 +38,8 @@ test.each([
   "kv get -keys a",
   "kv get -recurse a",
   "kv put a",
+  "kv restore a",
+  "kv restore -recurse a",
   "kv tree",
   "leave",
   "lock a b",
@@ -52,6 +56,7 @@ test.each([
   "snapshot save a",
   "top",
   "troubleshoot a b",
+  "undo 1",
   "watch -type=nodes",
 ])("%s prints the reason", async (command) => {
   const responses = Array.from({ length: 5 }, () => ({ status: 403, body: "ACL not found" }));

@@ -233,6 +233,14 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Forces a failed member into the left state",
     load: async () => (await import("./force-leave.ts")).forceLeave,
   },
+  history: {
+    synopsis: "Prints who changed what, and when",
+    load: async () => (await import("./history/history.ts")).history,
+  },
+  "history purge": {
+    synopsis: "Deletes the history on all servers",
+    load: async () => (await import("./history/history.ts")).historyPurge,
+  },
   info: {
     synopsis: "Prints runtime statistics of the agent",
     load: async () => (await import("./info.ts")).info,
@@ -303,7 +311,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
   "kv put": { synopsis: "Writes a value", load: async () => (await import("./kv/put.ts")).kvPut },
   "kv restore": {
-    synopsis: "Writes an earlier version of a key again",
+    synopsis: "Restores a key, or the keys of a recursive delete",
     load: async () => (await import("./kv/restore.ts")).kvRestore,
   },
   "kv tree": {
@@ -497,6 +505,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   "troubleshoot upstreams": {
     synopsis: "Lists the upstreams of an Envoy",
     load: async () => (await import("./troubleshoot/upstreams.ts")).troubleshootUpstreams,
+  },
+  undo: {
+    synopsis: "Reverts the changes of one request",
+    load: async () => (await import("./history/undo.ts")).undo,
   },
   validate: {
     synopsis: "Validates configuration files and directories",

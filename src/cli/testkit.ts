@@ -1,6 +1,7 @@
 /** Runs the command line in-process, against an agent with scripted responses, on a simulated platform. */
 import { createServer, type Server } from "node:http";
 import { startTestServer, type Handlers } from "../http/testkit.ts";
+import { connectHistory } from "../embed/connect-history.ts";
 import { RollcallError } from "../errors/index.ts";
 import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter, pause } from "../platform/index.ts";
@@ -28,6 +29,7 @@ export function createTestHost(
     program: "rollcall",
     readLicenses: () => Promise.resolve("MPL-2.0\n"),
     readWebUi: () => Promise.resolve(undefined),
+    connectHistory: (send, clock) => Promise.resolve(connectHistory(send, clock)),
     readStdin: () => Promise.resolve(new Uint8Array()),
     readLine: () => Promise.resolve(""),
     onSignal: () => ({ [Symbol.dispose]: () => {} }),
@@ -174,19 +176,23 @@ export interface CommandFixture extends AsyncDisposable {
   waitFor(condition: () => boolean): Promise<void>;
 }
 
-export async function startCommandFixture(): Promise<CommandFixture> {
+/** Only a server with the mesh stores intentions as config entries. */
+export async function startCommandFixture({ hasMesh = false } = {}): Promise<CommandFixture> {
   const platform = simPlatform({ seed: "scene" });
   const { clock } = platform;
   const startedAt = clock.now();
   const nowMs = (): number => clock.now() - startedAt;
+  const members = singleServerPool
+    .members()
+    .map((one) => ({ ...one, tags: { ...one.tags, ft_si: "1" } }));
   const server = await startServer({
     memory: testMemory(),
     meter: noMeter,
     platform,
     logger: noLogger,
-    config: testConfig,
+    config: { ...testConfig, connect: { ...testConfig.connect, isEnabled: hasMesh } },
     nodeId: NODE_ID,
-    pool: singleServerPool,
+    pool: hasMesh ? { ...singleServerPool, members: () => members } : singleServerPool,
     onFailure: (message) => {
       throw new Error(message);
     },

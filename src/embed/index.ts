@@ -1,3 +1,4 @@
+export { connectHistory } from "./connect-history.ts";
 export {
   startEmbedded,
   type AgentOptions,

@@ -1,10 +1,18 @@
-/** `rollcall kv restore`: writes an earlier version of a key again. */
+/** `rollcall kv restore`: writes an earlier version of a key again, or reverts a recursive delete. */
 import { formatTime } from "../../go/index.ts";
 import type { KeyVersion } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
-import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
+import {
+  checkArgumentCount,
+  Failure,
+  prefixErrors,
+  type Command,
+  type CommandContext,
+} from "../command.ts";
 import { flag } from "../flags.ts";
+import { readHistory } from "../history/history.ts";
+import { runUndo, undoFlags } from "../history/undo.ts";
 import { alignTabs } from "../table.ts";
 import { putKey, readKey, readVersions, withoutLeadingSlash } from "./kv-api.ts";
 
@@ -15,23 +23,31 @@ Usage: rollcall kv restore [options] KEY
 
   Writes the value that a key had before its last change, or before it was
   deleted. The servers keep the last versions of each key in memory.
+  Reading them needs the permission to write the key.
 
       $ rollcall kv restore config/app
 
   Print the known versions, and restore one of them:
 
       $ rollcall kv restore -list config/app
-      $ rollcall kv restore -index=844 config/app`,
+      $ rollcall kv restore -index=844 config/app
+
+  Revert the last recursive delete under a prefix, like "rollcall undo":
+
+      $ rollcall kv restore -recurse config/`,
   flags: [
     ...clientFlags,
     ...serverFlags,
     flag("uint", "index", "Index of the version to restore. Default: the previous version."),
     flag("bool", "list", "Print the known versions, the latest first, and write nothing."),
+    flag("bool", "recurse", "KEY is a prefix: restore its keys of the last recursive delete."),
+    ...undoFlags,
   ],
   async run(context) {
     const { args, flags, stdout } = context;
     checkArgumentCount(args, 1);
     const key = withoutLeadingSlash(args[0] ?? "");
+    if (flags.bool("recurse")) return restoreTree(context, key);
     if (key === "") throw new Failure("Error! Missing KEY argument");
     using api = await createApiClient(context);
     const errorPrefix = "Error querying Consul agent";
@@ -61,6 +77,26 @@ Usage: rollcall kv restore [options] KEY
     return 0;
   },
 };
+
+async function restoreTree(context: CommandContext, prefix: string): Promise<number> {
+  if (context.args.length === 0) throw new Failure("Error! Missing KEY argument");
+  if (["index", "list", "stale"].some((name) => context.flags.has(name))) {
+    throw new Failure("Error! -recurse cannot have -index, -list or -stale");
+  }
+  using api = await createApiClient(context);
+  const query = Object.entries({ kind: "key", prefix });
+  const { Server, Changes } = await readHistory(api, query, {
+    limit: 1,
+    isWanted: (row) => row.IsRecursive,
+  });
+  const [last] = Changes ?? [];
+  if (last === undefined) {
+    throw new Failure(
+      `Error! The history of ${Server} has no recursive delete under ${prefix} that the token may read`,
+    );
+  }
+  return await runUndo(context, api, last.Index, prefix);
+}
 
 function formatVersion({ Index, Time, IsDeleted, Value }: KeyVersion): string {
   const time = Time === null ? "-" : formatTime(Time);

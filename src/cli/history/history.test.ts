@@ -1,0 +1,210 @@
+/** `rollcall history`, `undo` and `kv restore -recurse`, against a real server in virtual time. */
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { kvs } from "../../server/endpoints/testkit.ts";
+import { runCli } from "../run-cli.ts";
+import { createTestHost, runScripted, startCommandFixture } from "../testkit.ts";
+import { formatDifference } from "./difference.ts";
+
+async function start({ hasMesh = false } = {}) {
+  const fixture = await startCommandFixture({ hasMesh });
+  const { platform } = fixture;
+  /** @param input standard input, for a value or the confirmation */
+  const run = async (line: string, input: string | Buffer = "") => {
+    const { host, output } = createTestHost(platform, {
+      readLine: () => Promise.resolve(input.toString()),
+      readStdin: () => Promise.resolve(Buffer.from(input)),
+    });
+    const exitCode = await runCli(line.split(" "), host);
+    return { exitCode, output: output.stdout + output.stderr };
+  };
+  const lastIndex = async (): Promise<string> =>
+    /^\d+/m.exec((await run("history -limit=1")).output)?.[0] ?? "";
+  return { fixture, run, lastIndex, [Symbol.asyncDispose]: () => fixture[Symbol.asyncDispose]() };
+}
+
+test("history prints each difference, also of values that were replaced since", async () => {
+  await using lab = await start();
+  await lab.run("kv put app/a -", "one\ntwo");
+  await lab.run("kv put -flags=18446744073709551615 app/a -", "one\n\u001b[2J\u009b");
+  const index = await lab.lastIndex();
+  await lab.run("kv put app/a -", Buffer.from([0xff, 0x1b]));
+  for (const verb of ["set", "delete"] as const) {
+    const { body } = kvs(verb, "app/\u001b[2J", { Value: Buffer.from("x") });
+    await lab.fixture.delegate.call("KVS.Apply", body);
+  }
+  await lab.run("kv put other x");
+  const { output } = await lab.run("history -diff app/");
+  expect(output.replaceAll(/\d{4}-\S+Z/g, "TIME")).toMatchInlineSnapshot(`
+    "Index  Time                  Kind  Action   Name           Author   Details
+    7      TIME  key   deleted  app/\\u{1b}[2J  from n1
+      - x
+    6      TIME  key   created  app/\\u{1b}[2J  from n1
+      + x
+    5      TIME  key   changed  app/a          from n1
+      - (flags 18446744073709551615)
+      - one
+      - \\u{1b}[2J\\u{9b}
+      + (2 bytes of binary data)
+      + ff1b
+    4      TIME  key   changed  app/a          from n1
+      + (flags 18446744073709551615)
+        one
+      - two
+      + \\u{1b}[2J\\u{9b}
+    3      TIME  key   created  app/a          from n1
+      + one
+      + two
+
+    History of n1, since TIME
+    "
+  `);
+  expect((await lab.run(`history -diff -request=${index}`)).output).toContain(
+    "  - two\n  + \\u{1b}",
+  );
+  const json = await lab.run("history -diff -format=json -limit=3 app/");
+  expect(json.output).toContain('"Flags": 18446744073709551615');
+  expect(JSON.parse(json.output)).toMatchObject({ Changes: { length: 3 } });
+});
+
+test("history and undo print the difference of an intention", async () => {
+  await using lab = await start({ hasMesh: true });
+  const entry = (action: string): string =>
+    JSON.stringify({
+      Kind: "service-intentions",
+      Name: "db",
+      Sources: [{ Name: "web", Action: action }],
+    });
+  for (const action of ["allow", "deny"]) await lab.run("config write -", entry(action));
+  const history = await lab.run("history -diff -limit=1 -service=db");
+  expect(history.output).toMatch(
+    /web: allow → deny\n[^]*- +"Action": "allow",\n +\+ +"Action": "deny",\n/,
+  );
+  const { output } = await lab.run(`undo -yes ${await lab.lastIndex()}`);
+  expect(output.replaceAll(/request \d+/g, "request N")).toMatchInlineSnapshot(`
+    "Restore intention db
+            {
+              "Name": "web",
+      -       "Action": "deny",
+      +       "Action": "allow",
+              "Type": "consul"
+            }
+        ...
+
+    This reverts 1 change of the request N.
+    Success! Reverted 1 change of the request N
+    "
+  `);
+});
+
+const page = (changes: object): { status: number; body: string } => ({
+  status: 200,
+  body: JSON.stringify({ Server: "s1", Since: "2026-01-01T00:00:00Z", ...changes }),
+});
+
+test("history passes its filters, follows empty pages, and prints the gaps of all pages", async () => {
+  const gap = { FromIndex: 5, ToIndex: 7, Kinds: ["key"], Reason: "disk full" };
+  const row = { Index: 3, Kind: "key", Action: "deleted", Name: "a/", Count: 70 };
+  const { stdout, requests } = await runScripted({
+    args: "history -since=2h -until=1h -kind=key -service=web -author=x -limit=2 -stale a/".split(
+      " ",
+    ),
+    responses: [page({ Gaps: [gap], Next: "c1" }), page({ Server: "s2", Changes: [row] })],
+  });
+  expect(requests[1]?.request).toBe(
+    "GET /v1/history?author=x&before=c1&kind=key&limit=2&prefix=a%2F&service=web&since=2h&stale=&until=1h",
+  );
+  expect(stdout).toMatchInlineSnapshot(`
+    "Index  Time  Kind  Action   Name           Author  Details
+    3      -     key   deleted  a/* (70 keys)  -
+
+    History of s1, s2, since 2026-01-01T00:00:00Z
+    Gap from index 5 (-) to 7 (-), key: disk full
+    "
+  `);
+});
+
+test.each([
+  ["history", page({ Server: "" }), "has no history"],
+  ["history purge", page({ Purged: ["s1"], Missing: ["s2"] }), "Not purged: s2."],
+  ["undo 5", page({ Server: "" }), "has no history"],
+  ["undo 5x", page({}), "INDEX must be a number"],
+  ["kv restore -recurse a/", page({}), "no recursive delete under a/"],
+])("%s fails", async (line, response, expected) => {
+  const { exitCode, stderr } = await runScripted({ args: line.split(" "), responses: [response] });
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining(expected)]);
+});
+
+test("undo writes only after the confirmation", async () => {
+  await using lab = await start();
+  await lab.run("kv put -flags=7 a old");
+  await lab.run("kv put a new");
+  const index = await lab.lastIndex();
+  const declined = await lab.run(`undo ${index}`, "y");
+  expect(declined).toMatchInlineSnapshot(`
+    {
+      "exitCode": 1,
+      "output": "Restore key a
+      - new
+      + (flags 7)
+      + old
+
+    This reverts 1 change of the request 4.
+    Keys that the token may not read, or that the history does not record, stay as they are.
+    Type "yes" to continue: 
+    Nothing was changed.
+    ",
+    }
+  `);
+  expect((await lab.run("kv get a")).output).toBe("new\n");
+  expect((await lab.run(`undo ${index}`, "yes")).exitCode).toBe(0);
+  expect((await lab.run("kv get a")).output).toBe("old\n");
+  expect(await lab.run(`undo ${index}`)).toEqual({
+    exitCode: 0,
+    output: `Nothing of the request ${index} is left to undo.\n`,
+  });
+});
+
+test("undo refuses a key that JSON cannot name", async () => {
+  await using lab = await start();
+  for (const verb of ["set", "delete"] as const) {
+    await lab.fixture.delegate.call("KVS.Apply", kvs(verb, "a\udcff").body);
+  }
+  expect((await lab.run(`undo -yes ${await lab.lastIndex()}`)).output).toContain("not valid UTF-8");
+});
+
+test("kv restore -recurse reverts the last recursive delete, and nothing else", async () => {
+  await using lab = await start();
+  const names = Array.from({ length: 100 }, (_, at) => `shop/${at}`);
+  for (const key of [...names, "shop/gone", "shopping"]) {
+    await lab.fixture.delegate.call("KVS.Apply", kvs("set", key, { Value: Buffer.from(key) }).body);
+  }
+  await lab.run("kv delete shop/gone");
+  await lab.run("kv delete -recurse shop");
+  for (const line of ["kv put shop/7 later", "kv put shop/new x", "kv delete shop/new"])
+    await lab.run(line);
+  expect(await lab.run("kv restore -recurse -yes shop/")).toEqual({
+    exitCode: 1,
+    output: expect.stringMatching(
+      /key shop\/7 was changed later\. Nothing .* -skip-changed/,
+    ) as string,
+  });
+  expect((await lab.run("kv restore -recurse -skip-changed -yes shop/")).output).toMatch(
+    /^Skip shop\/7: [^]*Reverted 99 changes/m,
+  );
+  const expected = names.toSorted().map((key) => `${key}:${key === "shop/7" ? "later" : key}\n`);
+  expect((await lab.run("kv get -recurse shop")).output).toBe(expected.join(""));
+});
+
+test("a difference removes and adds the lines that make one text of the other", () => {
+  const lines = fc.array(fc.constantFrom("a", "b", "c", ""), { maxLength: 20 });
+  fc.assert(
+    fc.property(lines, lines, (before, after) => {
+      const printed = formatDifference(before, after).split("\n");
+      const marked = (mark: string): string[] =>
+        printed.filter((line) => line[2] === mark).map((line) => line.slice(4));
+      expect([...before, ...marked("+")].toSorted()).toEqual([...after, ...marked("-")].toSorted());
+      expect(printed.length > 1).toBe(JSON.stringify(before) !== JSON.stringify(after));
+    }),
+  );
+});

@@ -1,0 +1,243 @@
+/** `rollcall history` and `rollcall history purge`: who changed what, and when. */
+import { formatTime } from "../../go/index.ts";
+import {
+  HistoryPage,
+  HISTORY_PAGE_ROWS_MAX,
+  type HistoryGap,
+  jsonDecoder,
+  jsonEncoder,
+  prettyJson,
+  HistoryPurge,
+  type StateChange,
+} from "../../model/index.ts";
+import { createApiClient, type ApiClient } from "../api-client.ts";
+import { clientFlags, serverFlags } from "../client-flags.ts";
+import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
+import { flag } from "../flags.ts";
+import type { Query } from "../go-url.ts";
+import { readKey } from "../kv/kv-api.ts";
+import { formatTable } from "../table.ts";
+import { formatDifference, linesOf, printable } from "./difference.ts";
+
+const DEFAULT_ROWS = 100;
+const decodePage = jsonDecoder(HistoryPage, { unknown: "ignore" });
+const decodePurged = jsonDecoder(HistoryPurge, { unknown: "ignore" });
+
+/** They have the names of the parameters. */
+const FILTERS = [
+  flag("text", "author", "Only changes by the token with this accessor ID. Needs acl:read."),
+  flag(
+    "text",
+    "kind",
+    "Only these kinds, with commas: key, config-entry, intention, service, check, node, acl.",
+  ),
+  flag("text", "request", "Only the changes of the request with this index, each key in a row."),
+  flag("text", "service", "Only changes of this service, and of nodes."),
+  flag("text", "since", "Only changes since this time: a duration ago (2h), or as in RFC 3339."),
+  flag("text", "until", "Only changes until this time, in the format of -since."),
+];
+
+export const history: Command = {
+  name: "history",
+  usage: `
+Usage: rollcall history [options] [PREFIX]
+
+  Prints who changed what, the latest change first. With PREFIX, only names
+  that start with it. Authors need acl:read, and -diff needs the permission to
+  write the record. "rollcall history purge" deletes the history.
+
+      $ rollcall history -since=2h -service=web
+      $ rollcall history -kind=key -diff app/`,
+  flags: [
+    ...clientFlags,
+    ...serverFlags,
+    ...FILTERS,
+    flag("bool", "diff", "Print how each value has changed. With JSON: add the previous values."),
+    flag("text", "format", "Output format: pretty (default) or json."),
+    flag("uint", "limit", "Maximum number of rows; 0 for all. Default: 100."),
+  ],
+  async run(context) {
+    const { args, flags, stdout } = context;
+    checkArgumentCount(args, 1);
+    const format = flags.text("format") || "pretty";
+    if (format !== "pretty" && format !== "json")
+      throw new Failure("-format must be pretty or json");
+    const query: Query = [
+      ...FILTERS.filter(({ name }) => flags.has(name)).map(
+        ({ name }) => [name, flags.text(name)] as const,
+      ),
+      ...args.map((prefix) => ["prefix", prefix] as const),
+      ...(flags.bool("diff") ? [["values", ""] as const] : []),
+    ];
+    using api = await createApiClient(context);
+    const limit = flags.has("limit") ? Number(flags.uint("limit")) || Infinity : DEFAULT_ROWS;
+    const found = await readHistory(api, query, { limit });
+    if (format === "json") {
+      stdout(`${jsonEncoder(HistoryPage, "pretty")(found)}\n`);
+      return 0;
+    }
+    const rows = found.Changes ?? [];
+    const differences = flags.bool("diff") ? await readDifferences(api, rows, args[0] ?? "") : [];
+    const table = formatTable([
+      ["Index", "Time", "Kind", "Action", "Name", "Author", "Details"],
+      ...rows.map(cellsOf),
+    ]);
+    for (const [at, line] of table.split("\n").entries())
+      stdout(`${line.trimEnd()}\n${differences[at - 1] ?? ""}`);
+    stdout(`\n${[...describeSource(found)].map(printable).join("\n")}\n`);
+    return 0;
+  },
+};
+
+export const historyPurge: Command = {
+  name: "history purge",
+  usage: `
+Usage: rollcall history purge [options]
+
+  Deletes the history and all earlier versions of keys on all servers, for
+  example after a secret was written by mistake. Needs acl:write. The exit code
+  is 1 if a server has not responded.`,
+  flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale")],
+  async run(context) {
+    checkArgumentCount(context.args, 0);
+    using api = await createApiClient(context);
+    const request = api.fetch("DELETE", "/v1/history").then(decodePurged);
+    const { Purged, Missing } = await prefixErrors("Error purging the history", request);
+    if (Purged?.length) context.stdout(`Purged the history of ${Purged.join(", ")}\n`);
+    if (!Missing?.length) return 0;
+    throw new Failure(
+      `Error! Not purged: ${Missing.join(", ")}. Repeat the command when these servers respond.`,
+    );
+  },
+};
+
+/** Follows the cursors until it has `limit` rows that `isWanted` accepts, and joins the pages. */
+export async function readHistory(
+  api: ApiClient,
+  query: Query,
+  {
+    limit = Infinity,
+    isWanted,
+  }: Readonly<{ limit?: number; isWanted?: (row: StateChange) => boolean }>,
+): Promise<HistoryPage> {
+  const [servers, gaps] = [new Set<string>(), new Map<string, HistoryGap>()];
+  const Changes: StateChange[] = [];
+  for (let cursor: Query = []; ;) {
+    const size = Math.min(isWanted ? Infinity : limit - Changes.length, HISTORY_PAGE_ROWS_MAX);
+    const request = api.fetch("GET", "/v1/history", {
+      query: [...query, ...cursor, ["limit", String(size)]],
+    });
+    const page = await prefixErrors("Error reading the history", request.then(decodePage));
+    if (page.Server === "")
+      throw new Failure("Error! The server that has responded runs Consul, which has no history");
+    servers.add(page.Server);
+    for (const gap of page.Gaps ?? []) gaps.set(JSON.stringify(gap), gap);
+    Changes.push(...(page.Changes ?? []).filter(isWanted ?? (() => true)));
+    if (page.Next === "" || Changes.length >= limit) {
+      return { ...page, Server: [...servers].join(", "), Gaps: [...gaps.values()], Changes };
+    }
+    cursor = [["before", page.Next]];
+  }
+}
+
+const formatSeconds = (time: StateChange["Time"]): string =>
+  time === null ? "-" : formatTime({ ...time, nanoseconds: 0 });
+
+function cellsOf(row: StateChange): readonly string[] {
+  const { Index, Kind, Action, Name, Count, Author, Before, Status } = row;
+  const author = [
+    Author?.Description || Author?.AccessorID,
+    Author?.Source && `from ${Author.Source}`,
+  ];
+  const details = [
+    row.IsRecursive && "recursive",
+    Kind !== "node" && row.Node && `node ${row.Node}`,
+    Kind === "check" && row.ServiceID && `service ${row.ServiceID}`,
+    [Before, Status].filter(Boolean).join(" → "),
+    row.Output.replaceAll(/\s+/g, " "),
+  ];
+  return [
+    String(Index),
+    formatSeconds(row.Time),
+    Kind,
+    Action,
+    Count > 0 ? `${Name}* (${Count} keys)` : Name,
+    author.filter(Boolean).join(" ") || "-",
+    details.filter(Boolean).join(", "),
+  ].map(printable);
+}
+
+function* describeSource({ Server, Since, Gaps, Next }: HistoryPage): Generator<string> {
+  yield `History of ${Server}, since ${formatSeconds(Since)}`;
+  for (const { FromIndex, ToIndex, From, To, Kinds, Reason } of Gaps ?? []) {
+    // The history of this server is complete.
+    if (ToIndex === 0) continue;
+    const range = `${FromIndex} (${formatSeconds(From)}) to ${ToIndex} (${formatSeconds(To)})`;
+    yield `Gap from index ${range}, ${Kinds?.join(", ") || "all kinds"}: ${Reason}`;
+  }
+  if (Next !== "") yield "There can be older changes: raise -limit, or set -until.";
+}
+
+/** Returns the difference of each row. A new value is the `Previous` of a later change, or the current record. */
+async function readDifferences(
+  api: ApiClient,
+  rows: readonly StateChange[],
+  prefix: string,
+): Promise<readonly string[]> {
+  const idOf = ({ Kind, Name }: StateChange, index = 0): string => `${index} ${Kind} ${Name}`;
+  const hasValue = ({ Kind }: StateChange): boolean => VALUE_KINDS.includes(Kind);
+  const wanted = new Set(rows.filter(hasValue).map((row) => idOf(row, row.Index)));
+  const query = Object.entries({
+    prefix,
+    kind: VALUE_KINDS.join(),
+    values: "",
+    after: String(rows.at(-1)?.Index),
+  });
+  const isWanted = (row: StateChange): boolean => wanted.has(idOf(row, row.Previous?.Index));
+  const later = wanted.size === 0 ? [] : (await readHistory(api, query, { isWanted })).Changes;
+  const replaced = new Map(later?.map((row) => [idOf(row, row.Previous?.Index), row.Previous]));
+  const differences: string[] = [];
+  for (const row of rows)
+    differences.push(
+      hasValue(row) ? await formatRow(api, row, replaced.get(idOf(row, row.Index)) ?? null) : "",
+    );
+  return differences;
+}
+
+const VALUE_KINDS: readonly string[] = ["key", "config-entry", "intention"];
+type Version = StateChange["Previous"];
+
+async function formatRow(api: ApiClient, row: StateChange, replaced: Version): Promise<string> {
+  if (row.Withheld === "permission")
+    return "  (the previous value needs the permission to write)\n";
+  if (row.Withheld) return "  (the previous value was not kept)\n";
+  const next = row.Action === "deleted" ? null : (replaced ?? (await readCurrent(api, row)));
+  if (next !== null && next?.Index !== row.Index) return "  (the new value is not known)\n";
+  const lines = (version: Version): readonly string[] => {
+    if (!version) return [];
+    const value = Buffer.from(version.Value ?? []);
+    if (row.Kind === "key") return linesOf(value, version.Flags);
+    return prettyJson(value.toString())
+      .split("\n")
+      .filter((line) => !/^ {4}"(Hash|\w+Index)"/.test(line));
+  };
+  return formatDifference(lines(row.Previous), lines(next));
+}
+
+async function readCurrent(
+  api: ApiClient,
+  { Kind, Name }: StateChange,
+): Promise<Version | undefined> {
+  if (Kind === "key") {
+    const { entry } = await readKey(api, Name);
+    return entry && { ...entry, Index: entry.ModifyIndex };
+  }
+  const json = await api.fetchIfFound(
+    `/v1/config/${Kind === "intention" ? "service-intentions/" : ""}${Name}`,
+  );
+  if (json === undefined) return undefined;
+  const { ModifyIndex } = JSON.parse(json) as { readonly ModifyIndex: number };
+  // A development agent indents its responses.
+  const compact = json.replaceAll(/\n\s*|("[^"\\]*(?:\\.[^"\\]*)*")| /g, "$1");
+  return { Index: ModifyIndex, Flags: 0n, Value: Buffer.from(compact) };
+}

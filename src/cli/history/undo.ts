@@ -1,0 +1,104 @@
+/** `rollcall undo`: reverts one request. The rules are in client/src/undo.ts. */
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { createApiClient, type ApiClient, type ApiRequest } from "../api-client.ts";
+import { clientFlags, serverFlags } from "../client-flags.ts";
+import { checkArgumentCount, Failure, type Command, type CommandContext } from "../command.ts";
+import { flag } from "../flags.ts";
+import { formatDifference, linesOf, printable } from "./difference.ts";
+
+export const undoFlags = [
+  flag(
+    "bool",
+    "skip-changed",
+    "Leave out what is locked or has changed since, and revert the rest.",
+  ),
+  flag("bool", "yes", "Skip the confirmation."),
+];
+
+export const undo: Command = {
+  name: "undo",
+  usage: `
+Usage: rollcall undo [options] INDEX
+
+  Reverts the changes of keys, config entries or intentions that one request
+  has made. "rollcall history" prints its index. Prints the differences, asks
+  for a confirmation, and never overwrites a later write.
+
+      $ rollcall undo 844`,
+  flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale"), ...undoFlags],
+  async run(context) {
+    checkArgumentCount(context.args, 1);
+    const [index = ""] = context.args;
+    if (!/^[1-9]\d{0,14}$/.test(index)) {
+      throw new Failure('Error! INDEX must be a number that "rollcall history" prints');
+    }
+    using api = await createApiClient(context);
+    return await runUndo(context, api, Number(index));
+  },
+};
+
+/** Prints the plan, and runs it after a confirmation. @returns the exit code */
+export async function runUndo(
+  context: CommandContext,
+  api: ApiClient,
+  index: number,
+  prefix = "",
+): Promise<number> {
+  const { flags, stdout } = context;
+  const history = await context.connectHistory(
+    (url, init) => send(api, url, init),
+    context.platform.clock,
+  );
+  const plan = await history
+    .planUndo(index, { prefix, skipChanged: flags.bool("skip-changed") })
+    .catch((error: unknown) => {
+      const isChanged = (error as { readonly reason?: string }).reason === "changed";
+      const advice = isChanged ? " -skip-changed reverts the rest, if there is any." : "";
+      throw new Failure(
+        `Error! Cannot undo ${index}: ${describe(error)}. Nothing was changed.${advice}`,
+      );
+    });
+  for (const { kind, name, current, restored, currentFlags, restoredFlags } of plan.steps) {
+    stdout(`${restored === undefined ? "Delete" : "Restore"} ${kind} ${printable(name)}\n`);
+    stdout(formatDifference(linesOf(current, currentFlags), linesOf(restored, restoredFlags)));
+  }
+  for (const name of plan.skipped) stdout(`Skip ${printable(name)}: it is locked or has changed\n`);
+  if (plan.steps.length === 0) {
+    stdout(`Nothing of the request ${index} is left to undo.\n`);
+    return 0;
+  }
+  const count = plan.steps.length === 1 ? "1 change" : `${plan.steps.length} changes`;
+  stdout(`\n${[`This reverts ${count} of the request ${index}.`, ...plan.warnings].join("\n")}\n`);
+  if (!flags.bool("yes")) {
+    stdout('Type "yes" to continue: ');
+    if ((await context.readLine()).trim() !== "yes") throw new Failure("\nNothing was changed.");
+  }
+  await history.undo(plan).catch((error: unknown) => {
+    throw new Failure(
+      `Error! The undo has stopped: ${describe(error)}. Repeat the command to see what is left.`,
+    );
+  });
+  stdout(`Success! Reverted ${count} of the request ${index}\n`);
+  return 0;
+}
+
+/** The client wraps the errors of `send`, which name the real address. */
+const describe = (error: unknown): string =>
+  printable(
+    messageOf(error instanceof Error && error.cause instanceof RollcallError ? error.cause : error),
+  );
+
+/** Sends a request of the client with the settings of the command. */
+async function send(api: ApiClient, url: string, init: RequestInit): Promise<Response> {
+  const { pathname, searchParams } = new URL(url);
+  const { method, body, signal } = init as Required<ApiRequest>;
+  const response = await api.send({
+    method,
+    body,
+    signal,
+    path: decodeURIComponent(pathname),
+    query: [...searchParams],
+  });
+  const headers = { "Content-Type": "application/json" };
+  return new Response(response.body, { status: response.status, headers });
+}

@@ -168,7 +168,7 @@ test("a flood of values gets a gap, and displaces neither smaller changes nor th
 
 test.each([
   ["a working disk", 129, 1],
-  ["a hung disk", 0, 18],
+  ["a hung disk", 0, 34],
 ])("limits files and memory with %s", { tags: "slow" }, async (disk, filesMiB, memoryMiB) => {
   const { platform, store, history, ...server } = await start();
   using _hang = platform.disk.hang(() => disk === "a hung disk");
@@ -187,6 +187,20 @@ test.each([
   );
   expect(sumMiB(segments.map(({ bytes }) => bytes?.length ?? 0))).toBeLessThan(memoryMiB + 0.1);
   expect(await server.read()).toMatch(/,279,280$/);
+});
+
+test("a burst within the limit has no gap on a slow disk", { tags: "slow" }, async () => {
+  const { platform, store, ...server } = await start();
+  using _hang = platform.disk.hang();
+  for (let index = 1; index <= 60; index += 1)
+    store.apply(
+      index,
+      kvs("set", "large", { Value: new Uint8Array(512 * 1024), Flags: BigInt(index) }),
+    );
+  await server.flush();
+  server.apply(61);
+  await server.flush();
+  expect((await server.read()).split(",")).toHaveLength(61);
 });
 
 test("a new leader gets an index without a command", async () => {

@@ -16,8 +16,7 @@ import {
 
 /** A reader decodes a segment in one step. */
 const SEGMENT_BYTES = 256 * 1024;
-/** Parts of a journal's size: the segments in memory, the changes at once, and the changes in a minute. */
-const MEMORY_SHARE = 1 / 8;
+/** Parts of a journal's size: the changes at once, which must fit into memory until they are written, and those in a minute. */
 const BURST_SHARE = 1 / 4;
 const MINUTE_SHARE = 1 / 2;
 /** The part of the retention after which a segment gets no further entries. */
@@ -175,7 +174,7 @@ export class Journal {
       if (sizeBytes > maxBytes || segment.startMs < oldestMs) return false;
       if (at === 0 || segment.bytes === undefined) return true;
       memoryBytes += segment.sizeBytes;
-      return memoryBytes <= maxBytes * MEMORY_SHARE;
+      return memoryBytes <= maxBytes * BURST_SHARE;
     });
     this.retain(newestFirst.toReversed());
   }

@@ -139,10 +139,16 @@ const FILES: readonly (readonly [
   ],
   [`expected/checks/${nameOf("node memory")}`, /memory/, LOGGED, { loss: "unchanged" }],
   [`services/configs/${FILE_FORMATS["1.8"].nameOf("rollcall-check-lists")}`, /roll/, "unchanged"],
+  // A reader of the history gets a gap.
+  ...["keys", "catalog", "configuration"].map(
+    (journal) => [`history/${journal}`, /(?<=^.{8})./s, "unchanged"] as const,
+  ),
 ];
 
+const withoutPosition = (path: string): string => path.replace(/-[\d-]+\.journal$/, "");
+
 test("the table has each kind of file, and a start without damage changes nothing", async () => {
-  const kindOf = (path: string): string => path.replace(/\w{64}$/, "");
+  const kindOf = (path: string): string => withoutPosition(path).replace(/\w{64}$/, "");
   const listed = new Set(FILES.map(([name]) => kindOf(`/data/${name}`)));
   const others = [...original.disk.filesBelow("/data")].filter(
     ([path, sizeBytes]) => sizeBytes > 0 && !listed.has(kindOf(path)) && !path.includes("/raft/"),
@@ -155,7 +161,8 @@ test.each(
   FILES.flatMap((row) => DAMAGE_KINDS.map((kind) => [row[0].slice(0, 28), kind, row] as const)),
 )("%s: %s", async (_, kind, [name, flipped, usual, exceptions]) => {
   const platform = await copyOfOriginal();
-  const path = `/data/${name}`;
+  const paths = [...platform.disk.filesBelow("/data").keys()];
+  const path = paths.find((one) => withoutPosition(one) === `/data/${name}`) ?? name;
   platform.disk.damage(path, damageOf(kind, platform.disk.peek(path), flipped));
   const expected = exceptions?.[kind] ?? usual;
   const outcome = await outcomeOf(platform);

@@ -146,6 +146,7 @@ export function localAgentUnderTest(options: LocalAgentOptions = {}) {
       runners[Symbol.dispose]();
       antiEntropy[Symbol.dispose]();
       proxySettings[Symbol.dispose]();
+      void server.history[Symbol.asyncDispose]();
     },
   };
 }

@@ -22,7 +22,7 @@ export const kvRestore: Command = {
 Usage: rollcall kv restore [options] KEY
 
   Writes the value that a key had before its last change, or before it was
-  deleted. The servers keep the last versions of each key in memory.
+  deleted. The servers have the last versions of each key in their history.
   Reading them needs the permission to write the key.
 
       $ rollcall kv restore config/app

@@ -38,6 +38,7 @@ export const ALL_CHANGES = zeroValue(struct("HistoryFilter", HISTORY_FILTER));
 
 export interface EndpointsUnderTest {
   readonly store: Store;
+  readonly history: History;
   readonly delegate: Delegate;
   readonly platform: ReturnType<typeof simPlatform>;
   apply(command: Command): ApplyResult;
@@ -159,7 +160,7 @@ export function endpointsUnderTest(
     peering,
     autoConfig,
   });
-  return { store, delegate, platform, apply, others, gates };
+  return { store, history, delegate, platform, apply, others, gates };
 }
 
 /** Evaluates every query again, even if two queries have the same cache key by mistake. */

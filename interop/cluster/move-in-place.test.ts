@@ -17,6 +17,7 @@ import {
   type AgentProcess,
 } from "../harness/index.ts";
 import { readEveryList, RECORD_SETTINGS, writeEveryRecord, type Lists } from "./every-record.ts";
+import { deleteSecrets, expectNoSecrets } from "./history-after-move.ts";
 import { findLostKeys, KeyLoad } from "./key-load.ts";
 import { runOrThrow } from "./previous-release.ts";
 import { expectLeafOf, readRoot, readWhenAvailable } from "./release-records.ts";
@@ -68,6 +69,7 @@ class InPlaceCluster extends Cluster {
     }
     const leader = await waitUntilHealthy(this);
     await writeEveryRecord(leader);
+    await deleteSecrets(leader);
     this.#lists = await readEveryList(leader);
   }
 
@@ -119,6 +121,7 @@ async function moveOneServer(source: Source): Promise<void> {
   await load.waitForProgress();
   await load[Symbol.asyncDispose]();
   await cluster.expectAllData(load);
+  await expectNoSecrets(server);
 
   const file = join(createDirectory(), "back.snap");
   await snapshot(server, "save", file);

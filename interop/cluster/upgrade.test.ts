@@ -3,7 +3,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { VERSION } from "../../src/model/index.ts";
-import { send, TOKEN } from "../consul-1.16/move-workload.ts";
+import { request, send, TOKEN } from "../consul-1.16/move-workload.ts";
 import { eventually, ROLLCALL, run } from "../harness/index.ts";
 import { findLostKeys, KeyLoad } from "./key-load.ts";
 import { buildPreviousRelease, PREVIOUS_RELEASE, runOrThrow } from "./previous-release.ts";
@@ -29,6 +29,22 @@ async function acquireLock(): Promise<string> {
 async function waitForSidecars(name: string): Promise<void> {
   const read = () => send<unknown[]>(CLIENT, "GET", `/v1/catalog/connect/${name}-app`);
   await eventually(`the sidecars of ${name}`, read, ({ length }) => length === AGENTS.length);
+}
+
+/** An agent of 1.0.0 gets the changes from new servers in its own form: oldest first, with times, and only the kinds that it knows. */
+async function expectChangesAtPreviousRelease(address: string): Promise<void> {
+  for (const value of [1, 2]) await send(address, "PUT", "/v1/kv/changed", value);
+  const [entry] = await send<{ CreateIndex: number }[]>(address, "GET", "/v1/kv/changed");
+  await send(address, "PUT", "/v1/config", { Kind: "service-defaults", Name: "changed" });
+  const path = `/v1/internal/ui/changes?after=${(entry?.CreateIndex ?? 0) - 1}`;
+  const { Changes } = await send<{ Changes: { Name: string }[] }>(address, "GET", path);
+  const Time = expect.stringMatching(/^2/) as unknown;
+  expect(Changes.filter(({ Name }) => Name.endsWith("changed"))).toMatchObject([
+    { Kind: "key", Action: "created", Time },
+    { Kind: "key", Action: "changed", Time },
+  ]);
+  const versions = await send<unknown[]>(address, "GET", "/v1/kv/changed?versions");
+  expect(versions).toMatchObject([{ Value: btoa("2") }, { Value: btoa("1") }]);
 }
 
 test(
@@ -105,6 +121,7 @@ test(
     await replace([last], ROLLCALL);
     await expectRecords();
     await writeRecords("client");
+    await expectChangesAtPreviousRelease(CLIENT);
     await replace([CLIENT], ROLLCALL);
     await waitForSidecars("trial");
     const shared = await cluster.replaceSharedToken();
@@ -132,6 +149,11 @@ test(
     await cluster.waitUntilHealthy();
     await runOrThrow([previous, "snapshot", "restore", ...CONNECTION, backup]);
     expect(await findLostKeys(keysOfBackup, CLIENT)).toEqual([]);
+    // These servers would ignore the filter.
+    expect(await request(CLIENT, "GET", "/v1/history?prefix=first")).toMatchObject({
+      status: 500,
+      body: expect.stringContaining("upgrade all servers"),
+    });
     await cluster.replace(CLIENT, previous);
     await first.expectAt(CLIENT);
     expect(await send(CLIENT, "GET", "/v1/agent/services")).toHaveProperty(["final-app"]);

@@ -81,6 +81,21 @@ test.each<[Partial<CommandStamp>, Partial<CommandStamp>]>([
   expect(stampOf(encoded)).toEqual({ ...STAMP, ...read });
 });
 
+test("successive stamps that differ in one part keep their own", () => {
+  const changes = [
+    {},
+    { wallMs: 7 },
+    { source: "10.0.0.10" },
+    {},
+    { source: "10.0.0.2" },
+    {},
+    { accessorId: "" },
+  ];
+  const stamps = changes.map((change) => ({ ...STAMP, ...change }));
+  const commands = stamps.map((stamp) => encodeStamped(kvs("set", "k"), stamp).encoded);
+  expect(commands.map((command) => stampOf(command))).toEqual(stamps);
+});
+
 test("ignores a stamp that is short, long or of another version", () => {
   const command = encodeCommand(kvs("set", "k"));
   expect(stampOf(command, BYTES)).toEqual(STAMP);

@@ -33,20 +33,30 @@ const SOURCE = /^[\d.:a-f]*$/;
 /** The end of the year 9999. RFC 3339 has no later times. */
 const WALL_MS_MAX = 253_402_300_799_999;
 const NO_ACCESSOR = "0".repeat(32);
+const BYTES_MAX = SOURCE_AT + SOURCE_CHARS_MAX;
 
-const scratch = Buffer.alloc(SOURCE_AT + SOURCE_CHARS_MAX);
+/** The last encoded and the last decoded stamp. Successive commands often have the same author, whose conversion takes most of the time. */
+let encoded = { accessorId: "", source: "", bytes: encodeAuthor("", "") };
+let decoded = encoded;
 
-/** Omits an accessor that is no UUID, and a source that is no address. The result is valid until the next use of this file. */
+/** Omits an accessor that is no UUID, and a source that is no address. The result is valid until the next call. */
 export function encodeStamp({ wallMs, accessorId, source }: CommandStamp): Uint8Array {
-  scratch[0] = MARK;
-  scratch[1] = VERSION;
-  scratch.writeUIntBE(Math.max(0, Math.min(Math.floor(wallMs), WALL_MS_MAX)), TIME_AT, 6);
+  if (accessorId !== encoded.accessorId || source !== encoded.source)
+    encoded = { accessorId, source, bytes: encodeAuthor(accessorId, source) };
+  encoded.bytes.writeUIntBE(Math.max(0, Math.min(Math.floor(wallMs), WALL_MS_MAX)), TIME_AT, 6);
+  return encoded.bytes;
+}
+
+function encodeAuthor(accessorId: string, source: string): Buffer {
+  const address = source.length <= SOURCE_CHARS_MAX && SOURCE.test(source) ? source : "";
+  const bytes = Buffer.allocUnsafe(SOURCE_AT + address.length);
+  bytes[0] = MARK;
+  bytes[1] = VERSION;
   const digits = accessorId.replaceAll("-", "");
-  if (digits.length !== 32 || scratch.write(digits, ACCESSOR_AT, "hex") !== 16)
-    scratch.fill(0, ACCESSOR_AT, SOURCE_AT);
-  const isAddress = source.length <= SOURCE_CHARS_MAX && SOURCE.test(source);
-  const length = SOURCE_AT + (isAddress ? scratch.write(source, SOURCE_AT, "latin1") : 0);
-  return new Uint8Array(scratch.buffer, scratch.byteOffset, length);
+  if (digits.length !== 32 || bytes.write(digits, ACCESSOR_AT, "hex") !== 16)
+    bytes.fill(0, ACCESSOR_AT, SOURCE_AT);
+  bytes.write(address, SOURCE_AT, "latin1");
+  return bytes;
 }
 
 /**
@@ -55,17 +65,23 @@ export function encodeStamp({ wallMs, accessorId, source }: CommandStamp): Uint8
  */
 export function decodeStamp(command: Uint8Array, start: number): CommandStamp | undefined {
   const length = command.length - start;
-  if (length < SOURCE_AT || length > scratch.length) return undefined;
+  if (length < SOURCE_AT || length > BYTES_MAX) return undefined;
   if (command[start] !== MARK || command[start + 1] !== VERSION) return undefined;
-  scratch.set(command.subarray(start));
-  const wallMs = scratch.readUIntBE(TIME_AT, 6);
-  const source = scratch.toString("latin1", SOURCE_AT, length);
-  if (wallMs > WALL_MS_MAX || !SOURCE.test(source)) return undefined;
-  return {
-    wallMs,
-    accessorId: accessorOf(scratch.toString("hex", ACCESSOR_AT, SOURCE_AT)),
-    source,
-  };
+  let [wallMs, at] = [0, TIME_AT];
+  for (; at < ACCESSOR_AT; at += 1) wallMs = wallMs * 256 + (command[start + at] ?? 0);
+  if (wallMs > WALL_MS_MAX) return undefined;
+  while (at < length && command[start + at] === decoded.bytes[at]) at += 1;
+  if (at < length || length !== decoded.bytes.length) {
+    const bytes = Buffer.from(command.subarray(start));
+    const source = bytes.toString("latin1", SOURCE_AT);
+    if (!SOURCE.test(source)) return undefined;
+    decoded = {
+      accessorId: accessorOf(bytes.toString("hex", ACCESSOR_AT, SOURCE_AT)),
+      source,
+      bytes,
+    };
+  }
+  return { wallMs, accessorId: decoded.accessorId, source: decoded.source };
 }
 
 const accessorOf = (hex: string): string =>

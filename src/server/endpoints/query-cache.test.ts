@@ -24,7 +24,7 @@ import { endpointsUnderTest, query, registration, uncachedDelegate } from "./tes
 type ReadName = {
   [M in MethodName]: Methods[M]["reply"] extends Answer<object> ? M : never;
 }[MethodName];
-/** The queries of the state store. acl.test.ts, change-log.test.ts, config-entry.test.ts, intention.test.ts, key-versions.test.ts and connect-ca.test.ts test the others. */
+/** The queries of the state store. acl.test.ts, config-entry.test.ts, history.test.ts, intention.test.ts and connect-ca.test.ts test the others. */
 type CachedQuery = Exclude<
   ReadName,
   | "PreparedQuery.Execute"

@@ -47,11 +47,9 @@ export const ACCESS_CONTROL: Rows = {
     rollcall: "are kept for 7 days from the move on, and can be read with `key:write`",
     reason: "[The history](history.md) restores them",
     difference: [
-      "After the move, servers keep replaced and deleted values on disk for 7 days, and a token that may write a key can read them. For secrets, set history.exclude_prefixes or limits.kv_versions = 0. DELETE /v1/history purges them.",
-      ofConfig(({ server, acl, limits }, { snapshot }) =>
-        server && acl.enabled && limits.kvVersions > 0
-          ? counted(snapshot.state.keyCount(), "key")
-          : [],
+      "After the move, servers keep replaced and deleted values on disk for 7 days, and a token that may write a key can read them. For secrets, set history.exclude_prefixes or limits.kv_versions = 0. rollcall history purge deletes them.",
+      ofConfig(({ server, limits }, { snapshot }) =>
+        server && limits.kvVersions > 0 ? counted(snapshot.state.keyCount(), "key") : [],
       ),
     ],
   },

@@ -54,7 +54,8 @@ export const API = {
   },
   "query-headers": {
     text: "`X-Consul-Query-Backend` is always `blocking-query`. More responses have the headers of blocking queries",
-    reason: "Agents share their blocking queries. Rollcall servers reply with differences, and Consul servers with whole lists",
+    reason:
+      "Agents share their blocking queries. Rollcall servers reply with differences, and Consul servers with whole lists",
     noDetector: BY_REQUESTS,
   },
   "agent-self": {

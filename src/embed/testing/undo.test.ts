@@ -15,7 +15,9 @@ const nextName = (): string => `n${(nameCount += 1)}-`;
 /** @param around runs instead of each request */
 function connect(around = (send: () => Promise<Response>) => send()): Client {
   const runtime = simRuntime(fixture.platform, "127.0.0.1");
-  const fetch = (url: string, init: RequestInit) => around(() => runtime.fetch(url, init));
+  // Time passes only during requests: the client loads its undo in real time.
+  const fetch = (url: string, init: RequestInit) =>
+    around(() => fixture.platform.clock.until(runtime.fetch(url, init)));
   return new Client({ attempts: 1, runtime: { ...runtime, fetch } });
 }
 
@@ -95,9 +97,12 @@ const scenario = fc.record({
   /** Happen at the HTTP requests of the undo, in their order. */
   events: fc.array(
     fc.record({
-      write: fc.option(fc.record({ name: fc.constantFrom("0", "99"), isDelete: fc.boolean() }), {
-        freq: 2,
-      }),
+      write: fc.option(
+        fc.record({ name: fc.constantFrom("0", "0", "99"), isDelete: fc.boolean() }),
+        {
+          freq: 2,
+        },
+      ),
       lost: fc.constantFrom("nothing", "nothing", "nothing", "request", "response"),
     }),
     { maxLength: 14, size: "max" },
@@ -116,6 +121,7 @@ async function makeRequest({ kind, existing, bulk, request }: Scenario, prefix: 
     return before;
   }
   await writeAll([
+    ...(bulk + request.length > 2 ? [set(`${prefix}0`, "old")] : []),
     ...Array.from({ length: bulk }, (_, at) => set(`${prefix}${at}`, "bulk")),
     ...Object.entries(existing).map(([name, one]) => set(prefix + name, one.value, one.flags)),
   ]);
@@ -125,8 +131,8 @@ async function makeRequest({ kind, existing, bulk, request }: Scenario, prefix: 
     ...request.map(({ Verb, name, content: { value, flags } }) => ({
       KV: { Verb, Key: prefix + name, Value: value, Flags: flags },
     })),
-    // The request always changes something.
-    set(`${prefix}new`, "new"),
+    // The other writer prefers this key.
+    set(`${prefix}0`, "new"),
   ]);
   return before;
 }
@@ -154,11 +160,13 @@ async function checkRandomRequests(numRuns: number): Promise<void> {
       await response.text();
       throw new Error("lost");
     });
-    for (let skipChanged = false; ;) {
+    for (let skipChanged = false, failureCount = 0; ;) {
       const error = await undo(index, { skipChanged }, disturbed).catch(
         (thrown: unknown) => thrown,
       );
       if (error === undefined) break;
+      // Each failure needs an event.
+      expect((failureCount += 1)).toBeLessThanOrEqual(2 * given.events.length);
       if (error instanceof UndoError) {
         expect([error.reason, Object.keys(later).length > 0]).toEqual(["changed", true]);
         seen.add(error.message.includes("just changed") ? "stopped" : "refused");

@@ -83,6 +83,17 @@ test("records nothing that a new server applies before it has caught up, also af
   expect(contentOf(first.platform).match(/value \d/g)).toEqual(["value 3", "value 4"]);
 });
 
+test("writes its last segments again after another program has deleted the folder", async () => {
+  const first = await start();
+  first.apply(1, 2);
+  await first.flush();
+  for (const path of filesOf(first.platform)) await first.platform.disk.remove(path);
+  await first.platform.disk.removeDirectory("/data/history");
+  first.apply(3);
+  await first.stop();
+  expect(await (await start(first.platform)).read()).toBe("1,2,3");
+});
+
 test("a snapshot is a gap only if the journal ends before it", async () => {
   const first = await start();
   first.apply(1, 2);

@@ -129,7 +129,7 @@ export class JournalFiles implements Disposable {
     for (const segment of journal.segments) {
       const { bytes, writtenBytes } = segment;
       if (bytes === undefined || writtenBytes === bytes.length || this.#isClosed) continue;
-      if (writtenBytes === 0) await this.#disk.makeDirectory(this.#directory, { mode: 0o700 });
+      await this.#disk.makeDirectory(this.#directory, { mode: 0o700 });
       this.#names?.add(fileNameOf(journal.name, segment));
       await using file = await this.#disk.open(this.#pathOf(journal.name, segment));
       // Another program can have deleted or truncated the file.

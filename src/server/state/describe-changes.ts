@@ -1,7 +1,7 @@
 /** Describes the changes of a command for the history: only those that matter to an operator, and each record once. */
-import { isDeepStrictEqual } from "node:util";
 import {
   sameBytes,
+  sameRecord,
   SHOWN_OUTPUT_MAX_CHARS,
   type ChangeKind,
   type DirEntry,
@@ -241,7 +241,8 @@ function describeEntry(
   const record = (after ?? before) as OpaqueRecord;
   const [kind, name] = [getText(record, "Kind"), getText(record, "Name")];
   // The leader's controller writes these.
-  const isStatus = "Status" in record && isDeepStrictEqual(settingsOf(before), settingsOf(after));
+  const isStatus =
+    "Status" in record && before && after && sameRecord(settingsOf(before), settingsOf(after));
   if (kind === "bound-api-gateway" || isStatus) return [];
   const Action = actionOf({ before, after });
   const Service = kind.startsWith("service-") || kind.endsWith("-gateway") ? name : "";
@@ -263,8 +264,11 @@ function describeEntry(
   return [{ ...eventOf("intention", Action, "", { Service, Output }), Name: name, previous }];
 }
 
-const settingsOf = (record: OpaqueRecord | undefined): OpaqueRecord | undefined =>
-  record && { ...record, Status: null, Hash: null, ModifyIndex: null };
+const settingsOf = (record: OpaqueRecord): OpaqueRecord => ({
+  ...record,
+  Status: null,
+  Hash: null,
+});
 
 /** Returns the action by the name of the source. */
 function sourcesOf(record: OpaqueRecord | undefined): ReadonlyMap<string, string> {

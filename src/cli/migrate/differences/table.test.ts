@@ -523,6 +523,7 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
       records: [record(2, { Key: "a", Value: new Uint8Array(1e6) })],
     },
     "blocker storage: this configuration on this machine: 1.0 of 1.0 MB",
+    "difference key-versions: 1 key",
   ],
   [
     [service("db", { Tags: [LONG] }), record(2, { Key: LONG })],

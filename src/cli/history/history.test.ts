@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { kvs } from "../../server/endpoints/testkit.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost, runScripted, startCommandFixture } from "../testkit.ts";
-import { formatDifference } from "./difference.ts";
+import { formatDifference, linesOf } from "./difference.ts";
 
 async function start({ hasMesh = false } = {}) {
   const fixture = await startCommandFixture({ hasMesh });
@@ -104,12 +104,13 @@ const page = (changes: object): { status: number; body: string } => ({
 
 test("history passes its filters, follows empty pages, and prints the gaps of all pages", async () => {
   const gap = { FromIndex: 5, ToIndex: 7, Kinds: ["key"], Reason: "disk full" };
+  const first = { FromIndex: 0, ToIndex: 2, To: "2026-01-01T00:00:00.5Z", Reason: "start" };
   const row = { Index: 3, Kind: "key", Action: "deleted", Name: "a/", Count: 70 };
   const { stdout, requests } = await runScripted({
     args: "history -since=2h -until=1h -kind=key -service=web -author=x -limit=2 -stale a/".split(
       " ",
     ),
-    responses: [page({ Gaps: [gap], Next: "c1" }), page({ Server: "s2", Changes: [row] })],
+    responses: [page({ Gaps: [first, gap], Next: "c1" }), page({ Server: "s2", Changes: [row] })],
   });
   expect(requests[1]?.request).toBe(
     "GET /v1/history?author=x&before=c1&kind=key&limit=2&prefix=a%2F&service=web&since=2h&stale=&until=1h",
@@ -163,6 +164,35 @@ test("undo writes only after the confirmation", async () => {
     exitCode: 0,
     output: `Nothing of the request ${index} is left to undo.\n`,
   });
+});
+
+test("undo says what it has skipped, and kv restore goes further back", async () => {
+  await using lab = await start();
+  for (const value of ["good", "bad"]) await lab.run(`kv put a ${value}`);
+  const index = await lab.lastIndex();
+  await lab.run("kv put a worse");
+  expect((await lab.run(`undo -skip-changed ${index}`)).output).toBe(
+    "Skip a: it is locked or has changed\nNothing was changed.\n",
+  );
+  await lab.run(`kv restore -index=${Number(index) - 1} a`);
+  expect((await lab.run("kv get a")).output).toBe("good\n");
+});
+
+test("kv restore refuses a key whose URL is that of another key", async () => {
+  await using lab = await start();
+  for (const value of ["old", "new"]) await lab.run(`kv put a/b ${value}`);
+  expect(await lab.run("kv restore a//b")).toEqual({
+    exitCode: 1,
+    output: expect.stringContaining('Use "rollcall history"') as string,
+  });
+  expect((await lab.run("kv get -recurse a")).output).toBe("a/b:new\n");
+});
+
+test("a difference has only the size and a hash of large binary values", () => {
+  const [before, after] = [0xfe, 0xff].map((byte) => linesOf(Buffer.alloc(500_000, byte)));
+  expect(formatDifference(before ?? [], after ?? [])).toMatch(
+    /^ {2}- (\(500000 bytes of binary data, SHA-256 \w{64}\))\n {2}\+ (?!\1).*\n$/,
+  );
 });
 
 test("undo refuses a key that JSON cannot name", async () => {

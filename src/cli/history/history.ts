@@ -43,8 +43,9 @@ export const history: Command = {
 Usage: rollcall history [options] [PREFIX]
 
   Prints who changed what, the latest change first. With PREFIX, only names
-  that start with it. Authors need acl:read, and -diff needs the permission to
-  write the record. "rollcall history purge" deletes the history.
+  that start with it. Instances and checks also need node:read, authors need
+  acl:read, and -diff needs the permission to write the record.
+  "rollcall history purge" deletes the history.
 
       $ rollcall history -since=2h -service=web
       $ rollcall history -kind=key -diff app/`,
@@ -170,8 +171,8 @@ function cellsOf(row: StateChange): readonly string[] {
 function* describeSource({ Server, Since, Gaps, Next }: HistoryPage): Generator<string> {
   yield `History of ${Server}, since ${formatSeconds(Since)}`;
   for (const { FromIndex, ToIndex, From, To, Kinds, Reason } of Gaps ?? []) {
-    // The history of this server is complete.
-    if (ToIndex === 0) continue;
+    // The first line has the start of the history.
+    if (ToIndex === 0 || (FromIndex === 0 && formatSeconds(To) === formatSeconds(Since))) continue;
     const range = `${FromIndex} (${formatSeconds(From)}) to ${ToIndex} (${formatSeconds(To)})`;
     yield `Gap from index ${range}, ${Kinds?.join(", ") || "all kinds"}: ${Reason}`;
   }

@@ -64,7 +64,10 @@ export async function runUndo(
   }
   for (const name of plan.skipped) stdout(`Skip ${printable(name)}: it is locked or has changed\n`);
   if (plan.steps.length === 0) {
-    stdout(`Nothing of the request ${index} is left to undo.\n`);
+    const isDone = plan.skipped.length === 0;
+    stdout(
+      isDone ? `Nothing of the request ${index} is left to undo.\n` : "Nothing was changed.\n",
+    );
     return 0;
   }
   const count = plan.steps.length === 1 ? "1 change" : `${plan.steps.length} changes`;

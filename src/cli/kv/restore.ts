@@ -1,6 +1,6 @@
 /** `rollcall kv restore`: writes an earlier version of a key again, or reverts a recursive delete. */
 import { formatTime } from "../../go/index.ts";
-import type { KeyVersion } from "../../model/index.ts";
+import { isRedirectedKey, type KeyVersion } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
@@ -49,6 +49,11 @@ Usage: rollcall kv restore [options] KEY
     const key = withoutLeadingSlash(args[0] ?? "");
     if (flags.bool("recurse")) return restoreTree(context, key);
     if (key === "") throw new Failure("Error! Missing KEY argument");
+    if (isRedirectedKey(key)) {
+      throw new Failure(
+        'Error! The API has no versions of keys with "//", "." or "..". Use "rollcall history" and "rollcall undo".',
+      );
+    }
     using api = await createApiClient(context);
     const errorPrefix = "Error querying Consul agent";
     const { entry } = await prefixErrors(errorPrefix, readKey(api, key));

@@ -6,12 +6,19 @@ import { endpointsUnderTest, kvs, query, registration, session } from "./testkit
 const WAIT_MS = 10_000;
 const value = (text: string) => ({ Value: new TextEncoder().encode(text) });
 
+/** Stops the history, so that all timers are those of blocking queries. */
+function startEndpoints(...options: Parameters<typeof endpointsUnderTest>) {
+  const server = endpointsUnderTest(...options);
+  void server.history[Symbol.asyncDispose]();
+  return server;
+}
+
 function blockingQuery(Key: string, MinQueryIndex: number) {
   return query({ Key, MinQueryIndex, MaxQueryTimeMs: WAIT_MS });
 }
 
 test("returns at once for an old index", async () => {
-  const { delegate, apply } = endpointsUnderTest();
+  const { delegate, apply } = startEndpoints();
   apply(kvs("set", "a", value("1")));
   apply(kvs("set", "a", value("2")));
   const { meta } = await delegate.call("KVS.Get", blockingQuery("a", 1));
@@ -19,7 +26,7 @@ test("returns at once for an old index", async () => {
 });
 
 test("returns when its key changes, and not when another one does", async () => {
-  const { delegate, apply, platform } = endpointsUnderTest();
+  const { delegate, apply, platform } = startEndpoints();
   apply(kvs("set", "a", value("1")));
   const onReply = vi.fn();
   const reply = delegate.call("KVS.Get", blockingQuery("a", 1)).then(onReply);
@@ -38,7 +45,7 @@ test("returns when its key changes, and not when another one does", async () => 
 });
 
 test("returns when a missing key is created", async () => {
-  const { delegate, apply } = endpointsUnderTest();
+  const { delegate, apply } = startEndpoints();
   apply(kvs("set", "other", value("1")));
   const reply = delegate.call("KVS.Get", blockingQuery("new", 1));
   apply(kvs("set", "new", value("1")));
@@ -46,7 +53,7 @@ test("returns when a missing key is created", async () => {
 });
 
 test("returns when a key with the prefix is deleted", async () => {
-  const { delegate, apply } = endpointsUnderTest();
+  const { delegate, apply } = startEndpoints();
   apply(kvs("set", "p/1", value("1")));
   apply(kvs("set", "p/2", value("1")));
   const reply = delegate.call("KVS.List", blockingQuery("p/", 2));
@@ -57,7 +64,7 @@ test("returns when a key with the prefix is deleted", async () => {
 });
 
 test("returns after the timeout, extended by up to 1/16", async () => {
-  const { delegate, apply, platform } = endpointsUnderTest();
+  const { delegate, apply, platform } = startEndpoints();
   apply(kvs("set", "a", value("1")));
   const onReply = vi.fn();
   const reply = delegate.call("KVS.Get", blockingQuery("a", 1)).then(onReply);
@@ -74,7 +81,7 @@ test.each([
   ["uses the default timeout of 300 s for 0", 0, 300_000],
   ["limits the timeout to 600 s", 3_600_000, 600_000],
 ])("%s", async (_, MaxQueryTimeMs, expectedMs) => {
-  const { delegate, apply, platform } = endpointsUnderTest();
+  const { delegate, apply, platform } = startEndpoints();
   apply(kvs("set", "a", value("1")));
   const started = platform.clock.now();
   const args = query({ Key: "a", MinQueryIndex: 1, MaxQueryTimeMs });
@@ -85,7 +92,7 @@ test.each([
 });
 
 test("removes its timer when the caller aborts", async () => {
-  const { delegate, apply, platform } = endpointsUnderTest();
+  const { delegate, apply, platform } = startEndpoints();
   apply(kvs("set", "a", value("1")));
   const caller = new AbortController();
   const reply = delegate.call("KVS.Get", blockingQuery("a", 1), { signal: caller.signal });
@@ -97,7 +104,7 @@ test("removes its timer when the caller aborts", async () => {
 });
 
 test("shares a timer among long timeouts that pass in the same second", async () => {
-  const { delegate, apply, platform } = endpointsUnderTest();
+  const { delegate, apply, platform } = startEndpoints();
   apply(kvs("set", "a", value("1")));
   const args = query({ Key: "a", MinQueryIndex: 1, MaxQueryTimeMs: 600_000 });
   const replies = Array.from({ length: 500 }, () => delegate.call("KVS.Get", args));
@@ -113,7 +120,7 @@ test("shares a timer among long timeouts that pass in the same second", async ()
 
 describe("a write that ends a thousand blocking queries", () => {
   const underTest = () => {
-    const { delegate, apply, store, platform } = endpointsUnderTest();
+    const { delegate, apply, store, platform } = startEndpoints();
     apply(kvs("set", "a", value("1")));
     const callers = Array.from({ length: 1000 }, () => new AbortController());
     const indexes: number[] = [];
@@ -176,7 +183,7 @@ describe("a write that ends a thousand blocking queries", () => {
 });
 
 test("evaluates equal blocking queries once", async () => {
-  const { delegate, apply, store, platform } = endpointsUnderTest();
+  const { delegate, apply, store, platform } = startEndpoints();
   apply({ type: "Register", body: registration("n", { service: { ID: "w", Service: "web" } }) });
   const args = query({
     ServiceName: "web",
@@ -201,7 +208,7 @@ function evaluations(reads: { mock: { results: { value?: unknown }[] } }): numbe
 }
 
 test("returns index 1 when its node is deleted", async () => {
-  const { delegate, apply } = endpointsUnderTest();
+  const { delegate, apply } = startEndpoints();
   apply({ type: "Register", body: registration("other") });
   apply({ type: "Register", body: registration("n") });
   const args = query({ Node: "n", MinQueryIndex: 2, MaxQueryTimeMs: WAIT_MS });
@@ -217,7 +224,7 @@ test.each([
   ["a service", "w"],
   ["the whole node", ""],
 ])("returns when a check of %s is assigned to another service", async (_, from) => {
-  const { delegate, apply } = endpointsUnderTest();
+  const { delegate, apply } = startEndpoints();
   const check = (ServiceID: string) => [{ CheckID: "c", Status: "critical", ServiceID }];
   const api = { ID: "a", Service: "api" };
   apply({ type: "Register", body: registration("n", { service: api }) });
@@ -233,7 +240,7 @@ test.each([
 });
 
 test("returns when a lock is released because its session was invalidated", async () => {
-  const { delegate, apply } = endpointsUnderTest();
+  const { delegate, apply } = startEndpoints();
   const ID = "10000000-0000-4000-8000-000000000000";
   apply({
     type: "Register",
@@ -250,7 +257,7 @@ test("returns when a lock is released because its session was invalidated", asyn
 });
 
 test("limits the cached results", { tags: "slow" }, () => {
-  const { delegate, store } = endpointsUnderTest();
+  const { delegate, store } = startEndpoints();
   const get = (Key: string) => delegate.call("KVS.Get", query({ Key }));
   for (let i = 0; i < 150_000; i++) void get(`key-${i}`);
   expect(dependencyCount(store)).toBeLessThanOrEqual(2 * 64 * 1024);
@@ -258,7 +265,7 @@ test("limits the cached results", { tags: "slow" }, () => {
 const dependencyCount = (store: Store): number => store.watchedDependencyCount;
 
 test("the cache counts the long arguments that its results contain", { tags: "slow" }, async () => {
-  const { delegate, store } = endpointsUnderTest();
+  const { delegate, store } = startEndpoints();
   const list = (length: number) =>
     delegate.call("KVS.ListKeys", query({ Prefix: "x".repeat(length), Seperator: "" }));
   for (let i = 0; i < 1000; i++) await list(200_000 + i);

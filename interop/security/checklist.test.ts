@@ -168,6 +168,13 @@ const CHECKLIST: Readonly<Record<string, Verdict | Record<"init" | "chart", Verd
   "11. Keep [backups]": ({ servers }) => {
     for (const { backup, dataDir } of servers) expect(backup.path).toBe(`${dataDir}/backups`);
   },
+  "12. Servers keep replaced and deleted values": ({ servers }) => {
+    for (const { history } of servers) expect(history.retentionMs).toBe(7 * 24 * 3_600_000);
+  },
+  // Only the operator knows the prefixes of other secrets.
+  "12. [Exclude secrets": ({ servers }) => {
+    for (const { history } of servers) expect(history.excludePrefixes).toEqual(["vault/"]);
+  },
 };
 
 const verdictsOf = (name: "init" | "chart") =>

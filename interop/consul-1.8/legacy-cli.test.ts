@@ -21,8 +21,6 @@ const KNOWN_DIFFERENCES: Readonly<Record<string, string>> = {
   "members -wan -detailed": "as for members -detailed",
   "config write refused.hcl": "as in Consul 1.16, proxy-defaults has only the name global",
   "config read -kind=proxy-defaults -name=global": "as for config write refused.hcl",
-  "config write -cas defaults.hcl": "as in Consul 1.16, a write without a change succeeds",
-  "config write -cas -modify-index=1 defaults.hcl": "as for config write -cas",
   "acl auth-method create -name=m1 -type=nope": "the error lists the type oidc, too",
   "acl token read -id=22222222-aaaa-aaaa-aaaa-000000000001 -self":
     "Consul sends the secret of the agent's default token to requests without a token",

@@ -71,96 +71,102 @@ describe.for([
 ] as const)("%s", ([implementation, consul, tags]) => {
   let archive = "";
 
+  async function deleteAndRevert(): Promise<void> {
+    const directory = createDirectory();
+    const { cluster, connect, command } = await startTlsCluster(directory, implementation);
+    await using _cluster = cluster;
+    const [admin, team] = [connect(MANAGEMENT), connect(TEAM)];
+    await eventually("the client agent is registered", () => admin.catalog.node("c1"), Boolean);
+    for (const [SecretID, Name, policy] of [
+      [TEAM, "shop-team", "write"],
+      [READER, "reader", "read"],
+    ] as const) {
+      const Rules = `key_prefix "shop/" { policy = "${policy}" } service "db" { policy = "read" intentions = "${policy}" }`;
+      await admin.call("PUT /v1/acl/policy", { body: { Name, Rules } });
+      await admin.call("PUT /v1/acl/token", {
+        body: { SecretID, Description: Name, Policies: [{ Name }] },
+      });
+    }
+    for (let at = 0; at < KEYS.length; at += 64) {
+      await team.txn(
+        KEYS.slice(at, at + 64).map((Key) => ({
+          KV: { Verb: "set", Key, Value: Key, Flags: FLAGS },
+        })),
+      );
+    }
+    for (const line of [
+      "intention create -allow web db",
+      "intention delete web db",
+      "kv delete -recurse shop/",
+    ]) {
+      expect(await command(TEAM, line)).toMatchObject({ code: 0 });
+    }
+    const [keys, intention] =
+      (await admin.history.list({ kind: "key,intention", limit: 2 })).Changes ?? [];
+    for (const { name, dataDirectory } of cluster.servers) {
+      await eventually(
+        `${name} has a Raft snapshot after the deletions`,
+        async () => readdirSync(join(dataDirectory, "raft/snapshots")),
+        (names) =>
+          names.some(
+            (one) => Number(/^\d+-(\d+)-\d+$/.exec(one)?.[1]) >= (keys?.Index ?? Infinity),
+          ),
+      );
+    }
+    await Promise.all(cluster.servers.map((server) => server.kill("SIGTERM")));
+    for (const server of cluster.servers) server.start();
+    await eventually(
+      "a leader responds",
+      () => team.kv.keys("shop/", { consistency: "consistent" }),
+      Boolean,
+    );
+
+    const rows = (author: string): RegExp =>
+      new RegExp(
+        `^${keys?.Index} +20\\S+ +key +deleted +shop/1\\* \\(5000 keys\\) +${author} +recursive\n` +
+          `${intention?.Index} +20\\S+ +intention +\\w+ +db +${author} +web: allow[^]*^History of s\\d`,
+        "m",
+      );
+    const listing = "history -kind=key,intention -limit=2";
+    expect((await command(MANAGEMENT, listing)).stdout).toMatch(rows("shop-team from c1"));
+    expect((await command(TEAM, listing)).stdout).toMatch(rows("-"));
+    for (const [token, line, reason] of [
+      [READER, `undo -yes ${keys?.Index}`, "needs the permission to write it"],
+      [READER, `undo -yes ${intention?.Index}`, "the previous value of intention db"],
+      [READER, `kv restore ${KEYS[0]}`, "key:write"],
+      ["", `undo -yes ${keys?.Index}`, "no change that the token may read"],
+      [TEAM, "history purge", "acl:write"],
+    ] as const) {
+      const { code, stdout, stderr } = await command(token, line);
+      expect([code, stdout, stderr]).toEqual([1, "", expect.stringContaining(reason)]);
+    }
+
+    const reverted = await command(TEAM, `undo ${keys?.Index}`, "yes\n");
+    expect([reverted.stderr, reverted.code]).toEqual(["", 0]);
+    expect(reverted.stdout.slice(-500)).toMatch(/not atomic[^]*Reverted 5000 changes/);
+    const { code, stderr } = await command(TEAM, `undo -yes ${intention?.Index}`);
+    if (implementation === "rollcall") expect([code, stderr]).toEqual([0, ""]);
+    else {
+      // The intentions table of Consul 1.8 has no undo.
+      expect([code, stderr]).toEqual([1, expect.stringContaining("was not kept")]);
+      await command(TEAM, "intention create -allow web db");
+    }
+    await expectRecords(team);
+    archive = join(directory, "after.snap");
+    expect(await command(MANAGEMENT, `snapshot save ${archive}`)).toMatchObject({ code: 0 });
+  }
+
   test(
     "a team reverts its deletions after a restart of all servers",
     { tags: [...tags] },
     async () => {
-      const directory = createDirectory();
-      const { cluster, connect, command } = await startTlsCluster(directory, implementation);
-      await using _cluster = cluster;
-      const [admin, team] = [connect(MANAGEMENT), connect(TEAM)];
-      await eventually("the client agent is registered", () => admin.catalog.node("c1"), Boolean);
-      for (const [SecretID, Name, policy] of [
-        [TEAM, "shop-team", "write"],
-        [READER, "reader", "read"],
-      ] as const) {
-        const Rules = `key_prefix "shop/" { policy = "${policy}" } service "db" { policy = "read" intentions = "${policy}" }`;
-        await admin.call("PUT /v1/acl/policy", { body: { Name, Rules } });
-        await admin.call("PUT /v1/acl/token", {
-          body: { SecretID, Description: Name, Policies: [{ Name }] },
-        });
-      }
-      for (let at = 0; at < KEYS.length; at += 64) {
-        await team.txn(
-          KEYS.slice(at, at + 64).map((Key) => ({
-            KV: { Verb: "set", Key, Value: Key, Flags: FLAGS },
-          })),
-        );
-      }
-      for (const line of [
-        "intention create -allow web db",
-        "intention delete web db",
-        "kv delete -recurse shop/",
-      ]) {
-        expect(await command(TEAM, line)).toMatchObject({ code: 0 });
-      }
-      const [keys, intention] =
-        (await admin.history.list({ kind: "key,intention", limit: 2 })).Changes ?? [];
-      for (const { name, dataDirectory } of cluster.servers) {
-        await eventually(
-          `${name} has a Raft snapshot after the deletions`,
-          async () => readdirSync(join(dataDirectory, "raft/snapshots")),
-          (names) =>
-            names.some(
-              (one) => Number(/^\d+-(\d+)-\d+$/.exec(one)?.[1]) >= (keys?.Index ?? Infinity),
-            ),
-        );
-      }
-      await Promise.all(cluster.servers.map((server) => server.kill("SIGTERM")));
-      for (const server of cluster.servers) server.start();
-      await eventually(
-        "a leader responds",
-        () => team.kv.keys("shop/", { consistency: "consistent" }),
-        Boolean,
-      );
-
-      const rows = (author: string): RegExp =>
-        new RegExp(
-          `^${keys?.Index} +20\\S+ +key +deleted +shop/1\\* \\(5000 keys\\) +${author} +recursive\n` +
-            `${intention?.Index} +20\\S+ +intention +\\w+ +db +${author} +web: allow[^]*^History of s\\d`,
-          "m",
-        );
-      const listing = "history -kind=key,intention -limit=2";
-      expect((await command(MANAGEMENT, listing)).stdout).toMatch(rows("shop-team from c1"));
-      expect((await command(TEAM, listing)).stdout).toMatch(rows("-"));
-      for (const [token, line, reason] of [
-        [READER, `undo -yes ${keys?.Index}`, "needs the permission to write it"],
-        [READER, `undo -yes ${intention?.Index}`, "the previous value of intention db"],
-        [READER, `kv restore ${KEYS[0]}`, "key:write"],
-        ["", `undo -yes ${keys?.Index}`, "no change that the token may read"],
-        [TEAM, "history purge", "acl:write"],
-      ] as const) {
-        const { code, stdout, stderr } = await command(token, line);
-        expect([code, stdout, stderr]).toEqual([1, "", expect.stringContaining(reason)]);
-      }
-
-      const reverted = await command(TEAM, `undo ${keys?.Index}`, "yes\n");
-      expect([reverted.stderr, reverted.code]).toEqual(["", 0]);
-      expect(reverted.stdout.slice(-500)).toMatch(/not atomic[^]*Reverted 5000 changes/);
-      const { code, stderr } = await command(TEAM, `undo -yes ${intention?.Index}`);
-      if (implementation === "rollcall") expect([code, stderr]).toEqual([0, ""]);
-      else {
-        // The intentions table of Consul 1.8 has no undo.
-        expect([code, stderr]).toEqual([1, expect.stringContaining("was not kept")]);
-        await command(TEAM, "intention create -allow web db");
-      }
-      await expectRecords(team);
-      archive = join(directory, "after.snap");
-      expect(await command(MANAGEMENT, `snapshot save ${archive}`)).toMatchObject({ code: 0 });
+      await deleteAndRevert();
     },
   );
 
   test(`${consul} restores the snapshot`, { tags: [...tags, ...tagsOf(consul)] }, async () => {
+    // A filter can have skipped the first test.
+    if (archive === "") await deleteAndRevert();
     await using cluster = await startCluster({ servers: [consul], flags: [`-hcl=${ACL}`] });
     const address = `${cluster.agent("s1").address}:8500`;
     const client = new Client({ address, token: MANAGEMENT });

@@ -131,7 +131,9 @@ async function moveOneServer(source: Source): Promise<void> {
   moveFolder(server, "raft", "raft.rollcall");
   moveFolder(server, "raft.rollcall/consul-backup", "raft");
   server.start();
-  await waitUntilHealthy(cluster);
+  await waitUntilHealthy(cluster).catch((cause: unknown) => {
+    throw new Error(`Consul does not start with its own files:\n${server.output}`, { cause });
+  });
   await snapshot(server, "restore", file);
   await cluster.expectAllData(load);
 }

@@ -37,7 +37,7 @@ export const DirEntry = stored(
 export type DirEntry = Static<typeof DirEntry>;
 export const ZERO_KV_ENTRY = zeroValue(DirEntry);
 
-/** An earlier or the current value of a key, as servers keep them in memory. Consul keeps none. */
+/** An earlier or the current value of a key, from the history. Consul keeps none. */
 export const KeyVersion = struct("KeyVersion", {
   Index: int({ description: "Raft index of the write" }),
   Time: nullableTime({ description: "Time of the write; null if the server does not know it" }),

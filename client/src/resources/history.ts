@@ -1,4 +1,4 @@
-/** Who changed what, and when (`/v1/history`). Consul has no history. */
+/** The changes of a datacenter, with their times and authors (`/v1/history`). Consul has no history. */
 import type { HistoryPage, HistoryPurge } from "../endpoints.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";

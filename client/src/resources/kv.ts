@@ -110,7 +110,7 @@ export class Kv {
   }
 
   /**
-   * Returns the last versions of a key, latest first. The servers keep them in memory. Those of Consul keep none, and the list is
+   * Returns the last versions of a key, latest first. Needs the permission to write it. Servers of Consul keep none, and the list is
    * then empty.
    */
   async versions(key: string, options: ReadOptions = {}): Promise<readonly KvVersion[]> {

@@ -122,7 +122,7 @@ test("a value at the end of a command is not taken for a stamp", () => {
   expect(stampOf(forged, encodeStamp(own))).toEqual(own);
 });
 
-test("a protobuf body gets no stamp, and is not taken for one", () => {
+test("a protobuf body gets no stamp, and its end is not decoded as one", () => {
   const command: Command = { type: "PeeringDelete", body: { Key: "eu" } };
   expect(encodeStamped(command, STAMP).encoded).toEqual(encodeCommand(command));
   // The unknown field 24, with 8 bytes; then the field 1.

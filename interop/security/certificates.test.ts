@@ -63,7 +63,10 @@ test("certificates, files and output are the same as those of consul tls", async
       ...result,
       stderr: result.stderr.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, inDays),
     }));
-  expect(withoutTimes(rollcall)).toEqual(withoutTimes(consul));
+  const [ours, theirs] = [withoutTimes(rollcall), withoutTimes(consul)];
+  for (const [i, command] of COMMANDS.entries()) {
+    expect(ours[i], `${command}: ${JSON.stringify([ours[i], theirs[i]])}`).toEqual(theirs[i]);
+  }
   expect(Object.keys(consul.certificates)).toHaveLength(16);
   expect(rollcall.certificates).toEqual(consul.certificates);
 

@@ -75,6 +75,11 @@ test.each<[string, readonly string[], string]>([
     "x509: certificate has expired or is not yet valid: current time 2026-01-01T00:00:00Z is after 2025-12-31T00:00:00Z",
   ],
   [
+    "",
+    ["-client", "-days=0"],
+    "x509: certificate has expired or is not yet valid: current time 2026-01-01T00:00:00Z is after 2026-01-01T00:00:00Z",
+  ],
+  [
     "-name-constraint",
     ["-client", "-additional-dnsname=notconsul"],
     'x509: a root or intermediate certificate is not authorized to sign for this name: DNS name "notconsul" is not permitted by any constraint',

@@ -141,7 +141,8 @@ function checkAcceptance(
     if (!/^[!-~]+$/.test(name)) throw invalid(`x509: cannot parse dnsName ${JSON.stringify(name)}`);
   }
   for (const endMs of [notAfterMs, limits.notAfterMs]) {
-    if (nowMs > endMs) {
+    // The clock omits fractions of a millisecond, which are after the end in Go.
+    if (nowMs >= endMs) {
       const [now, end] = [nowMs, endMs].map((ms) =>
         formatTime(timeAt(Math.floor(ms / 1000) * 1000)),
       );

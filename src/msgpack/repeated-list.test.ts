@@ -36,7 +36,7 @@ test.each([
   expect(codec.decode(plain.encode(reply))).toEqual(reply);
 });
 
-test("encodes the same list once, and again for a caller that needs the zero values", () => {
+test("encodes the same list once, also between others, and again for a caller that needs the zero values", () => {
   const codec = newCodec();
   let readCount = 0;
   const counting = {
@@ -52,6 +52,7 @@ test("encodes the same list once, and again for a caller that needs the zero val
   codec.write(into, reply);
   expect(hex(codec.encode(reply))).toBe(expected);
   readCount = 0;
+  codec.encode({ ...reply, Items: itemsOf(20) });
   expect(hex(codec.encode(reply))).toBe(expected);
   expect(readCount).toBe(0);
 });

@@ -22,7 +22,11 @@ interface EncodedList {
 export function repeatedListCodec({ zero, read, write }: ValueCodec<List>): ValueCodec<List> {
   // Weak, so that the next full collection frees them.
   let lastRead: WeakRef<EncodedList> | undefined;
-  let lastWritten: WeakRef<EncodedList & { readonly omitsZeros: boolean }> | undefined;
+  /** Not only the last: the clients of a failed server ask another one for many lists in turn. */
+  const written = new WeakMap<
+    List,
+    WeakRef<Readonly<{ bytes: Uint8Array; omitsZeros: boolean }>>
+  >();
   return {
     zero,
     read: (from) => {
@@ -41,11 +45,11 @@ export function repeatedListCodec({ zero, read, write }: ValueCodec<List>): Valu
     },
     write: (into, list) => {
       const { lengthBytes: start, omitsZeros } = into;
-      const last = lastWritten?.deref();
-      if (last?.list === list && last.omitsZeros === omitsZeros) return into.bytes(last.bytes);
+      const last = written.get(list)?.deref();
+      if (last?.omitsZeros === omitsZeros) return into.bytes(last.bytes);
       write(into, list);
       if (isWorthKeeping(list, into.lengthBytes - start)) {
-        lastWritten = new WeakRef({ list, omitsZeros, bytes: into.copyFrom(start) });
+        written.set(list, new WeakRef({ omitsZeros, bytes: into.copyFrom(start) }));
       }
     },
   };

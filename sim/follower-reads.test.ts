@@ -115,6 +115,22 @@ test("a blocking query on a follower wakes one message after the leader's", SLOW
   expect(second.atMs - first.atMs).toBeLessThan(2 * LATENCY_MS);
 });
 
+test("a blocking query on a follower returns all writes from before its start", SLOW, async () => {
+  await using dc = await startDatacenter();
+  const { clock, follower } = dc;
+  // Beside another one, a query blocks without a read index of its own.
+  const other = dc.send(follower, "/v1/kv/other?index=999999&wait=10s");
+  await clock.run(2500);
+  const index = headerOf(await dc.call(follower, "/v1/kv/a"), "X-Consul-Index");
+  await dc.put("1");
+  await clock.run(100);
+  dc.stalled.add(follower);
+  await dc.put("2");
+  expect((await dc.call(follower, `/v1/kv/a?raw&index=${index}`)).body).toBe("2");
+  dc.stalled.clear();
+  expect((await clock.until(other)).status).toBe(404);
+});
+
 test("a blocking query on a follower continues under the next leader", SLOW, async () => {
   await using dc = await startDatacenter(3, 5);
   const watches = [await dc.watch(dc.follower), await dc.watch(dc.follower, "&consistent")];

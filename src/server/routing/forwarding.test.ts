@@ -10,6 +10,7 @@ import { SERVER_RULES } from "../server-rules.ts";
 
 const NO_LOCAL_READS = {
   prepare: () => undefined,
+  blockUnprepared: () => undefined,
   call: () => Promise.reject(new Error("not used")),
 };
 
@@ -213,6 +214,7 @@ test("a default read on the leader waits for the committed entries, and a stale 
 
 test("forwards a read if a repair empties the store after the read index", async () => {
   const { clock, state, delegate } = follower(undefined, {
+    blockUnprepared: () => undefined,
     prepare: () => Promise.resolve(true),
     call: () => Promise.reject(new Error("read from an empty store")),
   });

@@ -45,7 +45,7 @@ interface ForwardingOptions {
   readonly answersLocally: ServerRules["answersLocally"];
   /** Handles calls with this server's own store. */
   readonly local: Pick<ConditionGuard, "call">;
-  readonly localReads: Pick<LocalReads, "prepare" | "call">;
+  readonly localReads: Pick<LocalReads, "prepare" | "call" | "blockUnprepared">;
   /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
   readonly leader: () => RemoteServer | undefined;
   readonly callRemote: <M extends MethodName>(
@@ -94,7 +94,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     },
     forwarding,
   );
-  const callAsFollower: Delegate["call"] = (method, args, options = {}) => {
+  const callPrepared: Delegate["call"] = (method, args, options = {}) => {
     const { Consistency, Token = "" } = args as Partial<QueryOptions>;
     const preparing = localReads.prepare(method, Consistency);
     if (preparing === undefined) return callLeader.call(method, args, options);
@@ -111,6 +111,10 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       return turn === undefined ? call() : turn.then(call);
     });
   };
+  const callAsFollower: Delegate["call"] = (method, args, options = {}) =>
+    localReads.blockUnprepared(method, args, options, () =>
+      callPrepared(method, returningEarly(args), options),
+    ) ?? callPrepared(method, args, options);
   /**
    * Highest index that the leader returned for a stale query. Later answers from this server's store must not be older.
    */

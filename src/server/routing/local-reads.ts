@@ -1,10 +1,11 @@
 /**
  * Answers default and consistent reads on a server that does not lead: it applies the leader's read index, and reads its own store.
- * Blocking queries wait here too, also during an election.
+ * Blocking queries wait here too, also during an election. Most of them need no request of their own: see `blockUnprepared`.
  */
 import { every, type Clock } from "../../platform/index.ts";
 import {
   METHODS,
+  outcomeOf,
   unknownOutcome,
   type Answer,
   type CallOptions,
@@ -21,7 +22,7 @@ const READ_INDEX_MS = 1000;
 
 interface LocalReadsOptions {
   readonly clock: Clock;
-  readonly consensus: Pick<Consensus, "isLeader" | "condition" | "followerRead">;
+  readonly consensus: Pick<Consensus, "isLeader" | "condition" | "followerRead" | "appliedIndex">;
   readonly store: Pick<Store, "view">;
   /** Handles calls with this server's own store, and fails them after a change of its condition. */
   readonly local: Delegate;
@@ -35,6 +36,8 @@ export class LocalReads {
   readonly #options: LocalReadsOptions;
   #blockingCount = 0;
   #timer: Disposable | undefined;
+  /** The next periodic request, if the last one has succeeded. `index` is Infinity until the store has applied its read index. */
+  #nextRequest: { index: number } | undefined;
 
   constructor(options: LocalReadsOptions) {
     this.#options = options;
@@ -48,13 +51,43 @@ export class LocalReads {
     method: MethodName,
     consistency: QueryOptions["Consistency"] = "default",
   ): Promise<boolean> | undefined {
+    if (consistency === "stale" || !this.#mayAnswer(method)) return undefined;
+    return this.#options.consensus.followerRead(consistency === "consistent" ? "round" : "lease");
+  }
+
+  /**
+   * Lets a default read block without `prepare`. The next periodic request is sent after this call, so its read index covers all writes
+   * that were acknowledged before. A result with at least that index was evaluated after the store had applied them.
+   *
+   * @param instead replaces any other result, and any error that may follow from an old state
+   * @returns undefined if the call needs `prepare`
+   */
+  blockUnprepared<M extends MethodName>(
+    method: M,
+    args: Methods[M]["args"],
+    options: CallOptions,
+    instead: () => Promise<Methods[M]["reply"]>,
+  ): Promise<Methods[M]["reply"]> | undefined {
+    const { Consistency, MinQueryIndex = 0, MaxQueryTimeMs } = args as Partial<QueryOptions>;
+    const request = this.#nextRequest;
+    const mayOutlastRequest = MinQueryIndex > 0 && (MaxQueryTimeMs || Infinity) > READ_INDEX_MS;
+    if (request === undefined || !mayOutlastRequest) return undefined;
+    if (Consistency !== "default" || !this.#mayAnswer(method)) return undefined;
+    return this.#block(method, args, options).then(
+      (reply) => (indexOf(reply) >= request.index ? reply : instead()),
+      (error: unknown) =>
+        outcomeOf(error) !== undefined || options.signal?.aborted === true
+          ? Promise.reject(error)
+          : instead(),
+    );
+  }
+
+  #mayAnswer(method: MethodName): boolean {
     const { consensus, store, hasReadIndex, hasTokens } = this.#options;
     const { reads = "leader" } = METHODS[method];
-    if (consistency === "stale" || reads === "leader") return undefined;
-    if (consensus.condition.kind !== "current") return undefined;
-    if (!hasReadIndex() || !hasTokens()) return undefined;
-    if (reads === "ca" && store.view().ca.roots().length === 0) return undefined;
-    return consensus.followerRead(consistency === "consistent" ? "round" : "lease");
+    if (reads === "leader" || consensus.condition.kind !== "current") return false;
+    if (!hasReadIndex() || !hasTokens()) return false;
+    return reads !== "ca" || store.view().ca.roots().length > 0;
   }
 
   /**
@@ -78,7 +111,7 @@ export class LocalReads {
   ): Promise<Methods[M]["reply"]> {
     const { clock, consensus, local } = this.#options;
     this.#blockingCount += 1;
-    this.#timer ??= every(clock, READ_INDEX_MS, () => void this.#isCurrent("lease"));
+    this.#timer ??= every(clock, READ_INDEX_MS, () => void this.#requestPeriodically());
     try {
       const reply = await local.call(method, args, options);
       const isConsistent = (args as Partial<QueryOptions>).Consistency === "consistent";
@@ -89,8 +122,19 @@ export class LocalReads {
       if (this.#blockingCount === 0) {
         this.#timer?.[Symbol.dispose]();
         this.#timer = undefined;
+        this.#nextRequest = undefined;
       }
     }
+  }
+
+  async #requestPeriodically(): Promise<void> {
+    const { consensus } = this.#options;
+    const request = this.#nextRequest;
+    // A server that does not keep up must not keep new queries from the leader.
+    this.#nextRequest = undefined;
+    if (consensus.isLeader || !(await this.#isCurrent("lease"))) return;
+    if (request !== undefined) request.index = consensus.appliedIndex;
+    if (this.#timer !== undefined) this.#nextRequest ??= { index: Infinity };
   }
 
   /** This server can be elected while a query blocks. */
@@ -100,6 +144,9 @@ export class LocalReads {
     return hasReadIndex() && consensus.followerRead(safety);
   }
 }
+
+const indexOf = (reply: unknown): number =>
+  (reply as Partial<Answer<object>> | undefined)?.meta?.Index ?? 0;
 
 const notCurrent = (): Error => unknownOutcome("this server does not receive the leader's log");
 

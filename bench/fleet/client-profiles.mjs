@@ -12,6 +12,7 @@ export const CLIENT_PROFILES = {
     syncSeconds: (count) => 90 * syncScale(count),
     servicesMethod: "Catalog.NodeServices",
     sendsServiceWithCheck: false,
+    shufflesServers: false,
     /** The connections send the pings of src/rpc/yamux-session.ts. */
     pingSeconds: undefined,
   },
@@ -20,9 +21,12 @@ export const CLIENT_PROFILES = {
     syncSeconds: (count) => 60 + 30 * syncScale(count),
     servicesMethod: "Catalog.NodeServiceList",
     sendsServiceWithCheck: true,
+    /** Only for calls. Subscriptions stay on their server. */
+    shufflesServers: true,
     pingSeconds: 30,
   },
 };
 
 /** The same in both products. */
 export const coordinateSeconds = (count) => 1.5 * Math.max(15, count / 64);
+export const rebalanceSeconds = (count) => 1.25 * Math.max(120, count / 64);

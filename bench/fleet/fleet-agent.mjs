@@ -32,23 +32,16 @@ const PROBE = {
   SessionID: "00000000-0000-0000-0000-000000000000",
 };
 
-/** Omits the timers of Rollcall's pings, and keeps those that send data or close an idle connection. */
-const CLOCK_WITHOUT_PINGS = {
+/** Returns a clock without the timers between these two delays. */
+const clockWithout = (minMs, maxMs) => ({
   ...clock,
   after: (delayMs, fire) =>
-    delayMs > 1000 && delayMs < 60_000 ? { [Symbol.dispose]() {} } : clock.after(delayMs, fire),
-};
-
-/** Returns a clock whose first timer has partly passed. Otherwise all agents would change their server in the same minute. */
-function createStaggeredClock() {
-  let share = Math.random();
-  const after = (delayMs, fire) => {
-    const timer = clock.after(delayMs * share, fire);
-    share = 1;
-    return timer;
-  };
-  return { ...clock, after };
-}
+    delayMs > minMs && delayMs < maxMs ? { [Symbol.dispose]() {} } : clock.after(delayMs, fire),
+});
+/** Keeps the timers that send data or close an idle connection. */
+const CLOCK_WITHOUT_PINGS = clockWithout(1000, 60_000);
+/** The fleet rebalances its agents evenly. Their own timers would all end in the same minute. */
+const CLOCK_WITHOUT_REBALANCING = clockWithout(100_000, Infinity);
 
 /** Returns the records of an instance in the catalog. */
 export function recordsOf({ id, service, agent, status }) {
@@ -94,16 +87,20 @@ export class FleetAgent {
 
   /**
    * @param options.servers each with `name` and `address` (`host:port`)
+   * @param options.leader the address of one of them. The agent starts on the server that it would select after a few minutes
    * @param options.profile one of `CLIENT_PROFILES`
    * @param options.secureContext with the certificate of the clients
    * @param options.agentCount the size of the fleet
    * @param options.onHandshake called for each new connection
    */
-  start(options) {
+  async start(options) {
     this.#options = options;
     const common = { clock, random, logger: noLogger, datacenter: DATACENTER };
+    const memberCount = () => options.agentCount;
+    let isStarting = true;
     const pool = new RpcPool({
       ...common,
+      memberCount,
       ...(options.profile.pingSeconds !== undefined && { clock: CLOCK_WITHOUT_PINGS }),
       scheduler,
       memory,
@@ -111,21 +108,36 @@ export class FleetAgent {
       onUnavailable: (server) => servers.demote(server),
     });
     const servers = new ServerList({
-      clock: createStaggeredClock(),
+      clock: CLOCK_WITHOUT_REBALANCING,
       random,
-      memberCount: () => options.agentCount,
+      memberCount,
       holdTimeoutMs: HOLD_TIMEOUT_MS,
       isCurrent: (server) =>
         pool.call(server, "Session.Get", PROBE).then(
           ({ meta }) => !isOutdated(meta),
           () => false,
         ),
+      findLeader: async (server) =>
+        isStarting
+          ? options.leader
+          : pool.call(server, "Status.Leader", { Datacenter: "" }).catch(() => ""),
       interrupt: (server, reason) => pool.interrupt(server, reason),
     });
     for (const server of options.servers) servers.add(server);
     const retries = { holdTimeoutMs: HOLD_TIMEOUT_MS, isLeaving: () => false };
     this.#delegate = clientDelegate({ ...common, ...retries, servers, pool });
     [this.#pool, this.#servers] = [pool, servers];
+    if (!options.profile.shufflesServers) await servers.rebalance();
+    isStarting = false;
+  }
+
+  async rebalance() {
+    const servers = this.#servers;
+    if (!this.#options.profile.shufflesServers) return servers.rebalance();
+    const steps = Math.floor(Math.random() * servers.count);
+    for (let step = 0; step < steps; step += 1) servers.demote(servers.current);
+    // A connection that fails demotes its server.
+    await this.#pool.call(servers.current, "Status.Ping", {}).catch(() => {});
   }
 
   stop() {
@@ -223,7 +235,8 @@ export class FleetAgent {
       await once(plain, "connect", { signal });
       await new Promise((resolve) => plain.write(Uint8Array.of(CONNECTION_TYPE.tls), resolve));
       const { secureContext, onHandshake } = this.#options;
-      const socket = connectTls({ socket: plain, secureContext, servername: "server.dc1.consul" });
+      // Verifying the server would only slow down the generator.
+      const socket = connectTls({ socket: plain, secureContext, rejectUnauthorized: false });
       socket.on("error", () => {});
       await once(socket, "secureConnect", { signal });
       onHandshake();

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
 import { waitFor } from "../harness/requests.mjs";
 import { forEachConcurrently, retry, times } from "../mix/load.mjs";
-import { coordinateSeconds } from "./client-profiles.mjs";
+import { coordinateSeconds, rebalanceSeconds } from "./client-profiles.mjs";
 import { FleetAgent, recordsOf } from "./fleet-agent.mjs";
 import { SHAPE } from "./settings.mjs";
 import { WATCH_PROTOCOLS } from "./watch-protocols.mjs";
@@ -76,20 +76,21 @@ export class Fleet {
 
   /** Connects the agents, and waits until each watcher has its list. */
   async connect(cluster) {
-    const [ca, cert, key] = ["consul-agent-ca.pem", "client.pem", "client-key.pem"].map((name) =>
+    const [cert, key] = ["client.pem", "client-key.pem"].map((name) =>
       readFileSync(cluster.pathOf(name)),
     );
     const options = {
       servers: cluster.servers.map(({ name, address }) => ({ name, address: `${address}:8300` })),
+      leader: `${(await cluster.findLeader()).address}:8300`,
       profile: this.#profile,
-      secureContext: createSecureContext({ ca, cert, key, ecdhCurve: GROUPS }),
+      secureContext: createSecureContext({ ca: [], cert, key, ecdhCurve: GROUPS }),
       agentCount: this.#agents.length,
       onHandshake: () => (this.handshakeCount += 1),
     };
     const popular = this.#services.slice(0, SHAPE.popularSizes.length);
     const quiet = this.#services.slice(popular.length);
     await forEachConcurrently(this.#agents, async (agent, i) => {
-      agent.start(options);
+      await agent.start(options);
       await retry(this.#load.limitMs, async () => {
         const count = await agent.sync();
         if (count !== SHAPE.instancesPerAgent) throw new Error(`${agent.name}: ${count} instances`);
@@ -118,6 +119,7 @@ export class Fleet {
       );
     repeatForEach("sync", syncSeconds(length), (agent) => agent.sync());
     repeatForEach("coordinate", coordinateSeconds(length), (agent) => agent.sendCoordinate());
+    repeatForEach("rebalance", rebalanceSeconds(length), (agent) => agent.rebalance());
     if (pingSeconds !== undefined) repeatForEach("ping", pingSeconds, (agent) => agent.ping());
     if (changesPerSecond === 0) return;
     this.#load.repeat("check", changesPerSecond / 2, async (count) => {

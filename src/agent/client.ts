@@ -79,6 +79,7 @@ export function startClient(options: ClientOptions): Client {
       datacenter,
       dial: tls.connect,
       blocking: config,
+      memberCount,
       onUnavailable: (server) => servers.demote(server),
       onRefused: tls.refused,
       timeoutMs: () => currentConfig().limits.rpcClientTimeoutMs,
@@ -96,6 +97,10 @@ export function startClient(options: ClientOptions): Client {
           ({ meta }) => !isOutdated(meta),
           () => false,
         ),
+      findLeader: (server) =>
+        pool
+          .call(server, "Status.Leader", { Datacenter: "" }, { timeoutMs: PROBE_TIMEOUT_MS })
+          .catch(() => ""),
       interrupt: (server, reason) => pool.interrupt(server, reason),
     }),
   );

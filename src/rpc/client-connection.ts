@@ -9,7 +9,7 @@ import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
 import type { GrpcCalls } from "./grpc-call.ts";
 import type { IncompleteReplies } from "./incomplete-replies.ts";
 import { decodeReply, wireNameOf, type Encoding, type Method } from "./methods/method.ts";
-import { isWatch } from "./methods/query.ts";
+import { isWatch, waitsForChange } from "./methods/query.ts";
 import { isMovable, METHODS, type RemoteMethodName, type RemoteMethods } from "./methods/table.ts";
 import { rpcMessageArena, writeRpcRequestHeader } from "./wire/index.ts";
 import { YamuxSession } from "./yamux-session.ts";
@@ -48,6 +48,8 @@ interface ClientConnectionOptions {
   readonly onLost: () => void;
   /** Returns the time until the reply to a call with these arguments must begin; undefined for no limit. */
   readonly waitMaxMs: (args: unknown) => number | undefined;
+  /** Returns the silence before a ping while all calls wait for a change. */
+  readonly idleSilenceMs: () => number;
   /** Called when the server closes the connection before its first reply: it may not accept the certificate. */
   readonly onRefused: (error: string) => void;
 }
@@ -64,6 +66,8 @@ export class ClientConnection implements Disposable {
   /** The streams of the calls in progress that `interrupt` ends. */
   readonly #movable = new Set<ClientStream>();
   #calls = 0;
+  /** The part of `#calls` that the server should answer at once. */
+  #promptCalls = 0;
   #isRetired = false;
   #hasReply = false;
   #idleTimer: Disposable | undefined;
@@ -125,7 +129,9 @@ export class ClientConnection implements Disposable {
     isConsul: boolean,
   ): Promise<RemoteMethods[M]["reply"]> {
     this.#idleTimer?.[Symbol.dispose]();
+    const isPrompt = !waitsForChange(args);
     this.#calls += 1;
+    if (isPrompt) this.#promptCalls += 1;
     const origin = isConsul ? undefined : (options.origin ?? this.#options.ownAddress);
     try {
       if (options.timeoutMs === undefined)
@@ -134,6 +140,7 @@ export class ClientConnection implements Disposable {
       return await this.#call(method, args, deadline.signal, isConsul, origin);
     } finally {
       this.#calls -= 1;
+      if (isPrompt) this.#promptCalls -= 1;
       if (this.#calls === 0) {
         if (this.#isRetired) this[Symbol.dispose]();
         else this.#closeWhenIdle();
@@ -177,6 +184,7 @@ export class ClientConnection implements Disposable {
       clock,
       role: "dialer",
       preface: prefaceOf(connection, CONNECTION_TYPE.multiplexed),
+      silenceMs: () => (this.#promptCalls > 0 ? 0 : this.#options.idleSilenceMs()),
       onGoAway: () => {
         this.#options.onGoAway();
         this.retire();

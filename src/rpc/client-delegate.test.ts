@@ -23,6 +23,7 @@ function startClient(
     ...common,
     memberCount: () => 3,
     isCurrent: async ({ name }) => probed.push(name) > 0 && current.has(name),
+    findLeader: async () => "",
     interrupt: ({ name }) => void interrupted.push(name),
   });
   for (const one of first === undefined ? [] : [first, ...others]) servers.add(one);

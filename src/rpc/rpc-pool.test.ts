@@ -44,6 +44,7 @@ async function startPool(
   handle: Handler = async () => nothing,
   serveConnection?: (clock: Clock, connection: Duplex) => void,
   serverMemory = testMemoryWith("replies", 64 * 2 ** 20),
+  memberCount = 0,
 ) {
   const { clock, scheduler, network } = simPlatform({ seed: 1 });
   const handlers = {
@@ -93,6 +94,7 @@ async function startPool(
     logger,
     datacenter: "dc1",
     blocking: { maxQueryTimeMs: 600_000, rpcHoldTimeoutMs: 7000 },
+    memberCount: () => memberCount,
     dial: (_address, _datacenter, signal) => network.connect(PORT, { signal }),
   });
   scope.use(pool);
@@ -108,6 +110,22 @@ const errorOf = (call: Promise<unknown>): Promise<RollcallError> =>
     },
     (error: RollcallError) => error,
   );
+
+test.each([
+  ["a blocking query", 100, 10],
+  ["a blocking query", 1280, 16],
+  ["a blocking query", 50_000, 26],
+  ["a read", 50_000, 10],
+])("%s among %i agents notices a silent server after %i s", async (kind, memberCount, seconds) => {
+  const ignore = (_: Clock, connection: Duplex) => void connection.resume();
+  const { clock, pool } = await startPool(undefined, ignore, undefined, memberCount);
+  const startedAt = clock.now();
+  const watch = errorOf(pool.call(SERVER, "KVS.Get", query("k", 7)));
+  await clock.run(1000);
+  if (kind === "a read") void errorOf(pool.call(SERVER, "KVS.Get", query("k")));
+  expect((await clock.until(watch)).message).toContain("keepalive timeout");
+  expect(Math.round((clock.now() - startedAt) / 1000)).toBe(seconds);
+});
 
 test("uses one connection for all calls to a server", async () => {
   const { clock, call, arrived } = await startPool();

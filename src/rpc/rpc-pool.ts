@@ -5,6 +5,7 @@ import { KEEPALIVE_TIMEOUT, notSent, outcomeOf } from "./call-failure.ts";
 import { ClientConnection, type CallOptions } from "./client-connection.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
 import { isConsul, type RemoteServer } from "./known-server.ts";
+import { waitsForChange } from "./methods/query.ts";
 import { METHODS, type RemoteMethodName, type RemoteMethods } from "./methods/table.ts";
 import type { DialServer, RpcTls } from "./rpc-tls.ts";
 
@@ -25,6 +26,8 @@ export interface RpcPoolOptions {
   readonly ownAddress?: string;
   /** Returns the timeout of calls that have none and do not wait for a change. 0 or absent: none. */
   readonly timeoutMs?: () => number;
+  /** Returns the size of the gossip pool. The client agents of a large one send fewer pings. Absent on a server. */
+  readonly memberCount?: () => number;
   /** The settings from which the deadlines of blocking queries follow. Absent: they have none. */
   readonly blocking?: { readonly maxQueryTimeMs: number; readonly rpcHoldTimeoutMs: number };
 }
@@ -33,16 +36,14 @@ export interface RpcPoolOptions {
 const SHARED_CALLS_MAX = 32;
 /** If there are more, the least recently used connection is closed. */
 const CONNECTIONS_MAX = 4096;
+/** Of all client agents together, while they only wait for changes. With 5,000 agents, the usual pings would outnumber all calls. */
+const IDLE_PINGS_PER_S = 128;
+/** Such an agent still notices a silent server within the 30 s that last-reply.ts assumes. */
+const IDLE_SILENCE_MAX_MS = 20_000;
 
 interface PooledConnection {
   readonly connection: ClientConnection;
   readonly server: RemoteServer;
-}
-
-/** Whether the call is a blocking query, or waits for a lock. */
-function waitsForChange(args: unknown): boolean {
-  const { MinQueryIndex = 0, WaitMs = 0 } = args as Readonly<Record<string, number>>;
-  return MinQueryIndex > 0 || WaitMs > 0;
 }
 
 /** Servers extend the wait of a query by up to this fraction. */
@@ -167,7 +168,8 @@ export class RpcPool implements AsyncDisposable {
   }
 
   #newConnection(key: string, server: RemoteServer): ClientConnection {
-    const { clock, logger, dial, datacenter, onUnavailable, onRefused } = this.#options;
+    const { clock, logger, dial, datacenter, memberCount, onUnavailable, onRefused } =
+      this.#options;
     const serverDatacenter = server.datacenter ?? datacenter;
     const connection: ClientConnection = new ClientConnection({
       clock,
@@ -179,6 +181,8 @@ export class RpcPool implements AsyncDisposable {
       dial: (signal, type) =>
         dial(server.address, serverDatacenter, signal, { name: server.name, type }),
       waitMaxMs: (args) => this.#waitMaxMs(args),
+      idleSilenceMs: () =>
+        Math.min(IDLE_SILENCE_MAX_MS, (1000 * (memberCount?.() ?? 0)) / IDLE_PINGS_PER_S),
       onGoAway: () => onUnavailable?.(server),
       onLost: () => onUnavailable?.(server),
       onRefused: (error) => onRefused?.(server.address, error),

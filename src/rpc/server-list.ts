@@ -1,12 +1,14 @@
 /** The servers that a client agent knows, in the order in which it uses them (Consul: agent/router/manager.go). */
 import { backoffMs, pause, type Clock, type Random } from "../platform/index.ts";
-import type { RemoteServer } from "./known-server.ts";
+import { isConsul, type RemoteServer } from "./known-server.ts";
 
-/** The list is shuffled at most this often, to limit the new connections of all clients together. */
+/** The list is rebalanced at most this often, to limit the new connections of all clients together. */
 const REBALANCE_MIN_MS = 120_000;
 const NEW_CONNECTIONS_PER_S_MAX = 64;
 /** Spreads the checks of all clients of a server with an outdated state. It doubles while no other server is current. */
 const CHECK_SPREAD_MS = 2000;
+/** A single follower would get the calls of all clients. */
+const FOLLOWERS_MIN = 2;
 
 export interface ServerListOptions {
   readonly clock: Clock;
@@ -17,6 +19,8 @@ export interface ServerListOptions {
   readonly holdTimeoutMs: number;
   /** Resolves to whether a server answers a stale query with a current state. */
   readonly isCurrent: (server: RemoteServer) => Promise<boolean>;
+  /** Resolves to the address of the leader that a server knows; to "" if it knows none, or does not answer. */
+  readonly findLeader: (server: RemoteServer) => Promise<string>;
   /** Ends the calls in progress that another server can take. */
   readonly interrupt: (server: RemoteServer, reason: string) => void;
 }
@@ -24,10 +28,15 @@ export interface ServerListOptions {
 /**
  * The servers of a client's datacenter. Calls are sent to the first one, over one connection, until that server fails,
  * its state is outdated, or the list is rebalanced. Writes skip read replicas, so that a slow one does not delay them.
+ *
+ * Consul shuffles the list to rebalance it. Each move costs a TLS handshake and the whole result of each watch. So a client ranks the
+ * servers at random once, and returns to the first that is current and does not lead. It moves only after a failure, an election or a join.
  */
 export class ServerList implements Disposable {
   readonly #options: ServerListOptions;
   #servers: readonly RemoteServer[] = [];
+  /** The names of the same servers, in an order that failures do not change. */
+  #ranking: readonly string[] = [];
   #timer: Disposable | undefined;
   /** Defined during the first join. */
   #joinListeners: Set<() => void> | undefined;
@@ -86,6 +95,7 @@ export class ServerList implements Disposable {
       // At a random position, so that clients that learn of the servers in the same order use different ones.
       const position = Math.floor(this.#options.random.float() * (this.#servers.length + 1));
       this.#servers = this.#servers.toSpliced(position, 0, server);
+      this.#ranking = this.#ranking.toSpliced(position, 0, server.name);
     } else this.#servers = this.#servers.with(at, server);
     this.#endJoin();
   }
@@ -94,6 +104,7 @@ export class ServerList implements Disposable {
     const removed = this.#listed(name);
     if (removed === undefined) return;
     this.#servers = this.#servers.filter((server) => server !== removed);
+    this.#ranking = this.#ranking.filter((other) => other !== name);
     // Gossip can be wrong, and no other server could take the calls.
     if (this.count > 0) this.#options.interrupt(removed, "the server has failed or left");
   }
@@ -132,6 +143,18 @@ export class ServerList implements Disposable {
     }
   }
 
+  /** Selects the server for further calls. Those in progress continue. A timer calls this every few minutes. */
+  async rebalance(): Promise<void> {
+    if (this.current === undefined) return;
+    const leader = await this.#options.findLeader(this.current);
+    const ranked = this.#ranking.flatMap((name) => this.#listed(name) ?? []);
+    // The followers of Consul forward reads to their leader.
+    const isSpared = (server: RemoteServer): boolean =>
+      server.address === leader && !isConsul(server) && ranked.length > FOLLOWERS_MIN;
+    const order = [...ranked.filter((server) => !isSpared(server)), ...ranked.filter(isSpared)];
+    if (leader === "" || order[0] !== this.current) await this.#useFirstCurrent(order);
+  }
+
   #listed(name: string): RemoteServer | undefined {
     return this.#servers.find((server) => server.name === name);
   }
@@ -148,7 +171,7 @@ export class ServerList implements Disposable {
       (memberCount() / NEW_CONNECTIONS_PER_S_MAX) * 1000,
     );
     this.#timer = clock.after(minDelayMs * (1 + random.float() / 2), () => {
-      void this.#useFirstCurrent(shuffled(this.#servers, random)).then(() => {
+      void this.rebalance().then(() => {
         if (!this.#closing.signal.aborted) this.#schedule();
       });
     });
@@ -166,11 +189,4 @@ export class ServerList implements Disposable {
     }
     return false;
   }
-}
-
-function shuffled<T>(items: readonly T[], random: Random): readonly T[] {
-  return items
-    .map((item) => ({ item, rank: random.float() }))
-    .sort((a, b) => a.rank - b.rank)
-    .map(({ item }) => item);
 }

@@ -43,6 +43,8 @@ export interface YamuxOptions {
   readonly role: "dialer" | "acceptor";
   /** Sent before the first frame. */
   readonly preface?: Uint8Array;
+  /** Returns the silence before a ping, if it may be longer than usual at the moment. */
+  readonly silenceMs?: () => number;
   /** Returns the listener of a stream that the peer opens, or undefined to reset the stream. */
   readonly accept?: (stream: ByteStream) => StreamEvents | undefined;
   /** Called when the peer accepts no more streams. Open ones continue. */
@@ -315,9 +317,10 @@ export class YamuxSession implements Disposable {
   #checkSilence(): void {
     const { clock, role } = this.#options;
     const { silenceMs, timeoutMs } = KEEPALIVE[role];
-    const leftMs = Math.ceil(this.#receivedAt + silenceMs - clock.now());
+    const allowedMs = Math.max(silenceMs, this.#options.silenceMs?.() ?? 0);
+    const leftMs = Math.ceil(this.#receivedAt + allowedMs - clock.now());
     if (leftMs <= 0) this.ping(timeoutMs, KEEPALIVE_TIMEOUT);
-    else this.#keepalive = clock.after(leftMs, () => this.#checkSilence());
+    else this.#keepalive = clock.after(Math.min(leftMs, silenceMs), () => this.#checkSilence());
   }
 
   #sendGoAway(code: number): void {

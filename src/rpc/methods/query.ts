@@ -48,6 +48,12 @@ export function isWatch(args: unknown): boolean {
   return MinQueryIndex > 0 || MaxQueryTimeMs === WATCH_CHECK.MaxQueryTimeMs;
 }
 
+/** Reports whether a call is a blocking query, or waits for a lock. */
+export function waitsForChange(args: unknown): boolean {
+  const { MinQueryIndex = 0, WaitMs = 0 } = args as Readonly<Record<string, number>>;
+  return MinQueryIndex > 0 || WaitMs > 0;
+}
+
 /** Arguments of a query of the catalog. */
 export interface PeerQuery extends QueryOptions {
   /** Selects the records that were imported from this peer, instead of the local ones. Never empty. */

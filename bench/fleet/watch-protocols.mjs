@@ -1,10 +1,6 @@
 /** The ways in which a client agent follows the instances of a service. Each function runs until `load` stops. */
 import { setTimeout as sleep } from "node:timers/promises";
 import protobuf from "protobufjs";
-import { list, struct, text } from "../../dist/model/index.js";
-import { METHODS } from "../../dist/rpc/index.js";
-import { INSTANCE_REPLY } from "../../dist/rpc/methods/health.js";
-import { answerCodec } from "../../dist/rpc/methods/method.js";
 
 /** The fields of src/server/grpc/subscribe.proto that a watcher needs. The decoder skips all others. */
 const { root } = protobuf.parse(`
@@ -19,15 +15,6 @@ const { root } = protobuf.parse(`
   message Check { string Status = 4; }
 `);
 const [Subscription, Event] = ["Subscription", "Event"].map((name) => root.lookupType(name));
-// The same for blocking queries. Real agents decode their lists at the same time, each on its own machine.
-const Instance = struct("Instance", {
-  Service: struct("Service", { ID: text() }),
-  Checks: list(struct("Check", { Status: text() })),
-});
-METHODS["Health.ServiceNodes"].reply.codec = answerCodec({
-  ...INSTANCE_REPLY,
-  Nodes: list(Instance),
-});
 const SUBSCRIBE = { path: "/subscribe.StateChangeSubscription/Subscribe" };
 const SERVICE_HEALTH_TOPIC = 1;
 const LIST_QUERY = { ServiceTags: [], NodeMetaFilters: {}, Status: "any" };
@@ -49,8 +36,8 @@ function resultOf(value) {
   const { Nodes, Version: version } = value;
   const key = version ?? Nodes;
   if (!results.has(key)) {
-    const statuses = new Map(Nodes.map((one) => [one.Service.ID, statusOf(one)]));
-    results.set(key, { statuses, base: version === undefined ? NO_BASE : { version, value } });
+    const list = new Map(Nodes.map((one) => [one.Service.ID, statusOf(one)]));
+    results.set(key, { list, base: version === undefined ? NO_BASE : { version, value } });
     if (results.size > RESULTS_MAX) results.delete(results.keys().next().value);
   }
   return results.get(key);
@@ -62,8 +49,8 @@ async function sendQueries(service, watcher, load, Base) {
     try {
       const args = { ...LIST_QUERY, ServiceName: service.name, MinQueryIndex: index, Base };
       const { value, meta } = await watcher.agent.query("Health.ServiceNodes", args);
-      const { statuses, base } = resultOf(value);
-      service.replaceList(watcher, statuses);
+      const { list, base } = resultOf(value);
+      service.replaceList(watcher, list);
       [index, failureCount, Base] = [meta.Index, 0, Base && base];
     } catch (error) {
       load.onError(`${service.name}: ${error.message}`);

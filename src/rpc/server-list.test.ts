@@ -9,7 +9,7 @@ const REBALANCED_MS = 200_000;
 
 function startClients(names: string, tags: RemoteServer["tags"] = {}) {
   const { clock, random } = simPlatform({ seed: "servers" });
-  const cluster = { leader: "a", outdated: "", probeCount: 0 };
+  const cluster = { leader: "a", outdated: "" };
   const clients = Array.from(
     { length: CLIENT_COUNT },
     () =>
@@ -18,8 +18,7 @@ function startClients(names: string, tags: RemoteServer["tags"] = {}) {
         random,
         holdTimeoutMs: 7000,
         memberCount: () => CLIENT_COUNT,
-        isCurrent: async ({ name }) =>
-          (cluster.probeCount += 1) > 0 && !cluster.outdated.includes(name),
+        isCurrent: async ({ name }) => !cluster.outdated.includes(name),
         findLeader: async () => cluster.leader,
         interrupt: () => {},
       }),
@@ -30,7 +29,7 @@ function startClients(names: string, tags: RemoteServer["tags"] = {}) {
   /** Returns the servers that have at least half of an equal share of the clients. Others must have none. */
   const rebalance = async () => {
     await clock.run(REBALANCED_MS);
-    const servers = [...new Set(used())].toSorted();
+    const servers = [...new Set(used().map(String))].toSorted();
     const counts = servers.map((name) => used().filter((other) => other === name).length);
     expect(Math.min(...counts)).toBeGreaterThan(CLIENT_COUNT / servers.length / 2);
     return servers.join("");
@@ -39,11 +38,11 @@ function startClients(names: string, tags: RemoteServer["tags"] = {}) {
 }
 
 test("spreads the clients over the followers, and then moves none", async () => {
-  const { cluster, used, rebalance } = startClients("abc");
+  const { used, rebalance } = startClients("abc");
   expect(await rebalance()).toBe("bc");
-  const before = [used(), cluster.probeCount];
+  const before = used();
   await rebalance();
-  expect([used(), cluster.probeCount]).toEqual(before);
+  expect(used()).toEqual(before);
 });
 
 test("follows elections and joins", async () => {

@@ -151,8 +151,9 @@ export class ServerList implements Disposable {
     // The followers of Consul forward reads to their leader.
     const isSpared = (server: RemoteServer): boolean =>
       server.address === leader && !isConsul(server) && ranked.length > FOLLOWERS_MIN;
-    const order = [...ranked.filter((server) => !isSpared(server)), ...ranked.filter(isSpared)];
-    if (leader === "" || order[0] !== this.current) await this.#useFirstCurrent(order);
+    await this.#useFirstCurrent(
+      ranked.toSorted((a, b) => Number(isSpared(a)) - Number(isSpared(b))),
+    );
   }
 
   #listed(name: string): RemoteServer | undefined {

@@ -114,52 +114,53 @@ const REASON = struct("Reason", {
 });
 const reasonCodec = msgpackCodec(REASON);
 
-export const INSTANCE_REPLY = {
-  Nodes: list(CheckServiceNode),
-  /** 1 if the server supports `Status`. */
-  StatusKept: extension(int()),
-  Excluded: extension(
-    list(struct("ExcludedInstance", { Node: text(), ServiceID: text(), Reasons: list(REASON) })),
-  ),
-  Version: extension(text()),
-  Runs: extension(pointer(struct("Runs", { Nodes: list(int()), Excluded: list(int()) }))),
-};
-
-const INSTANCES = answer(INSTANCE_REPLY, {
-  toWire: ({ Nodes, Excluded, Version = "", Runs }: WireInstances) => {
-    return {
-      Nodes,
-      Version,
-      Runs: Runs ?? null,
-      StatusKept: 1,
-      Excluded: Excluded.map((instance) => ({
-        ...instance,
-        Reasons: instance.Reasons.map((reason) => ({ ...reasonCodec.zero, ...reason })),
-      })),
-    };
+const INSTANCES = answer(
+  {
+    Nodes: list(CheckServiceNode),
+    /** 1 if the server supports `Status`. */
+    StatusKept: extension(int()),
+    Excluded: extension(
+      list(struct("ExcludedInstance", { Node: text(), ServiceID: text(), Reasons: list(REASON) })),
+    ),
+    Version: extension(text()),
+    Runs: extension(pointer(struct("Runs", { Nodes: list(int()), Excluded: list(int()) }))),
   },
-  fromWire: (wire, { Status, PeerName, Base }: HealthServiceQuery): WireInstances => {
-    const Nodes = wire.Nodes ?? [];
-    if (PeerName && wire.StatusKept !== 1) {
-      // Servers without peering ignore the name, and return local instances.
-      const imported = Nodes.filter(({ Service }) => Service.PeerName !== "");
-      return filterByStatus(imported, Status);
-    }
-    if (wire.StatusKept !== 1) return filterByStatus(Nodes, Status);
-    const Excluded = (wire.Excluded ?? []).map(({ Node, ServiceID, Reasons }) => ({
-      Node,
-      ServiceID,
-      Reasons: (Reasons ?? []) as unknown as readonly Reason[],
-    }));
-    const { Version, Runs } = wire;
-    if (Runs === null) return Version === "" ? { Nodes, Excluded } : { Nodes, Excluded, Version };
-    return {
-      Nodes: applyRuns(Base?.value.Nodes ?? [], Runs.Nodes ?? [], Nodes),
-      Excluded: applyRuns(Base?.value.Excluded ?? [], Runs.Excluded ?? [], Excluded),
-      Version,
-    };
+  {
+    toWire: ({ Nodes, Excluded, Version = "", Runs }: WireInstances) => {
+      return {
+        Nodes,
+        Version,
+        Runs: Runs ?? null,
+        StatusKept: 1,
+        Excluded: Excluded.map((instance) => ({
+          ...instance,
+          Reasons: instance.Reasons.map((reason) => ({ ...reasonCodec.zero, ...reason })),
+        })),
+      };
+    },
+    fromWire: (wire, { Status, PeerName, Base }: HealthServiceQuery): WireInstances => {
+      const Nodes = wire.Nodes ?? [];
+      if (PeerName && wire.StatusKept !== 1) {
+        // Servers without peering ignore the name, and return local instances.
+        const imported = Nodes.filter(({ Service }) => Service.PeerName !== "");
+        return filterByStatus(imported, Status);
+      }
+      if (wire.StatusKept !== 1) return filterByStatus(Nodes, Status);
+      const Excluded = (wire.Excluded ?? []).map(({ Node, ServiceID, Reasons }) => ({
+        Node,
+        ServiceID,
+        Reasons: (Reasons ?? []) as unknown as readonly Reason[],
+      }));
+      const { Version, Runs } = wire;
+      if (Runs === null) return Version === "" ? { Nodes, Excluded } : { Nodes, Excluded, Version };
+      return {
+        Nodes: applyRuns(Base?.value.Nodes ?? [], Runs.Nodes ?? [], Nodes),
+        Excluded: applyRuns(Base?.value.Excluded ?? [], Runs.Excluded ?? [], Excluded),
+        Version,
+      };
+    },
   },
-});
+);
 
 /** Consul ignores `Ingress` if one of the other two is set. */
 function methodOf({ Ingress, Connect, TagFilter }: WireInstanceQuery) {

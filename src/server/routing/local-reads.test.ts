@@ -17,7 +17,7 @@ async function startFollower() {
     consensus: {
       isLeader: false,
       appliedIndex: 10,
-      condition: { kind: "current", hasState: true },
+      condition: { kind: "current", hasState: true, reason: "" },
       followerRead: async () => (leader.requestCount += 1) > 0 && leader.responds,
     },
     store: new Store(),

@@ -1,11 +1,11 @@
 /**
- * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 20 minutes. Writes the samples to
+ * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 30 minutes. Writes the samples to
  * bench/results.json, and generates bench/RESULTS.md, its chart, and the figures of docs/sizing.md from that file.
  *
  *   CONSUL_1_16=/path/to/consul node bench/run.mjs [WORKLOAD...] [OPTION...]
  *
- *   WORKLOAD: replaces only the samples of these workloads (bench/workloads/); default: all but `fleet`, which takes hours
- *   --rounds N: default 5; the pages call fewer rounds a trial
+ *   WORKLOAD: replaces only the samples of these workloads (bench/workloads/); default: all but `fleet`, which takes an hour
+ *   --rounds N: default 5, and 3 for `mix` and `fleet`; the pages call fewer rounds a trial
  *   --program PATH: the executable of Rollcall; default: dist/rollcall, which `npm run bench` builds
  *   --set NAME=VALUE: changes a rate or a duration of `fleet` (bench/fleet/settings.mjs)
  *   --without NAME: omits consul, etcd or bare
@@ -32,7 +32,7 @@ const inCheckout = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url
 const { values: options, positionals: selected } = parseArgs({
   allowPositionals: true,
   options: {
-    rounds: { type: "string", default: String(FULL_ROUNDS) },
+    rounds: { type: "string" },
     program: { type: "string", default: inCheckout("dist/rollcall") },
     set: { type: "string", multiple: true, default: [] },
     without: { type: "string", multiple: true, default: [] },
@@ -126,8 +126,9 @@ function settingsOf({ name, settings }) {
 }
 
 /** Runs a workload in its own process group, and returns its entry of the results. */
-async function runWorkload(workload, allProducts, rounds) {
-  const { name, rows, limitSeconds, compares = [] } = workload;
+async function runWorkload(workload, allProducts) {
+  const { name, rows, limitSeconds, compares = [], fullRounds = FULL_ROUNDS } = workload;
+  const rounds = Number(options.rounds ?? fullRounds);
   const settings = settingsOf(workload);
   const products = allProducts.filter((one) =>
     ["rollcall", "consul", ...compares].includes(one.name),
@@ -139,7 +140,9 @@ async function runWorkload(workload, allProducts, rounds) {
   const task = JSON.stringify({ name, products, rounds, directory, settings, samplesFile });
   const [program, ...args] = [
     ...findIsolation(),
-    process.execPath,
+    nodeProgram(HOST),
+    // The generator of R14 would spend a fifth of its time on garbage.
+    "--max-semi-space-size=64",
     inCheckout("bench/harness/run-workload.mjs"),
     task,
   ];
@@ -151,10 +154,7 @@ async function runWorkload(workload, allProducts, rounds) {
     rmSync(parent, { recursive: true, force: true, maxRetries: 5 });
   };
   process.on("exit", cleanUp);
-  const timer = setTimeout(
-    kill,
-    (1000 * limitSeconds * Math.max(rounds, FULL_ROUNDS)) / FULL_ROUNDS,
-  );
+  const timer = setTimeout(kill, (1000 * limitSeconds * Math.max(rounds, fullRounds)) / fullRounds);
   const [status] = await once(child, "exit");
   clearTimeout(timer);
   const seconds = Math.ceil((performance.now() - start) / 1000);
@@ -166,7 +166,7 @@ async function runWorkload(workload, allProducts, rounds) {
   process.off("exit", cleanUp);
   cleanUp();
 
-  const entry = { rounds, settings, seconds, otherCores, error: undefined, rows: {} };
+  const entry = { rounds, fullRounds, settings, seconds, otherCores, error: undefined, rows: {} };
   if (status !== 0) entry.error = `crashed, or reached its time limit, after ${seconds} s`;
   for (const { row, product, ...sample } of lines.map((line) => JSON.parse(line))) {
     if (row === undefined) entry.error = sample.error;
@@ -184,7 +184,7 @@ const hasFailure = ({ error, rows }) =>
   );
 
 async function measure() {
-  const rounds = Number(options.rounds);
+  const rounds = Number(options.rounds ?? FULL_ROUNDS);
   const names = WORKLOADS.map(({ name }) => name);
   if (!Number.isInteger(rounds) || rounds < 1) exitWith("--rounds needs a positive number.");
   if (selected.some((name) => !names.includes(name)))
@@ -207,7 +207,7 @@ async function measure() {
   const results = readResults();
   for (const workload of WORKLOADS) {
     if (selected.length > 0 ? !selected.includes(workload.name) : workload.isOptional) continue;
-    const entry = { run, ...(await runWorkload(workload, products, rounds)) };
+    const entry = { run, ...(await runWorkload(workload, products)) };
     results[workload.name] = entry;
     write(RESULTS, formatJson(results));
     if (hasFailure(entry)) process.exitCode = 1;

@@ -43,6 +43,21 @@ const CLOCK_WITHOUT_PINGS = clockWithout(1000, 60_000);
 /** The fleet rebalances its agents evenly. Their own timers would all end in the same minute. */
 const CLOCK_WITHOUT_REBALANCING = clockWithout(100_000, Infinity);
 
+/** With thousands at once, the generator would answer none before the servers' handshake timeout. */
+const DIALS_MAX = 64;
+const dials = { count: 0, waiting: [] };
+
+async function dialInTurn(dial) {
+  if (dials.count < DIALS_MAX) dials.count += 1;
+  else await new Promise((resolve) => dials.waiting.push(resolve));
+  try {
+    return await dial();
+  } finally {
+    if (dials.waiting.length > 0) dials.waiting.shift()();
+    else dials.count -= 1;
+  }
+}
+
 /** Returns the records of an instance in the catalog. */
 export function recordsOf({ id, service, agent, status }) {
   const Tags = ["production", "http"];
@@ -112,7 +127,8 @@ export class FleetAgent {
       random,
       memberCount,
       holdTimeoutMs: HOLD_TIMEOUT_MS,
-      isCurrent: (server) =>
+      isCurrent: async (server) =>
+        isStarting ||
         pool.call(server, "Session.Get", PROBE).then(
           ({ meta }) => !isOutdated(meta),
           () => false,
@@ -227,7 +243,12 @@ export class FleetAgent {
     return this.#delegate.call(method, { ...own, ...args });
   }
 
-  async #dial(address, signal) {
+  #dial(address, signal) {
+    return dialInTurn(() => this.#connect(address, signal));
+  }
+
+  async #connect(address, signal) {
+    signal?.throwIfAborted();
     const plain = connect({ ...ipAddress(address), localAddress: this.address, noDelay: true });
     this.#sockets.add(plain);
     plain.on("error", () => {}).on("close", () => this.#sockets.delete(plain));

@@ -20,7 +20,7 @@ export const DEFAULT_SETTINGS = {
   warmUpSeconds: 60,
   steadySeconds: 60,
   /** A change that has not reached all watchers after this time fails the round. */
-  limitSeconds: 120,
+  limitSeconds: 300,
   /** The setting that Consul recommends for production. */
   raftMultiplier: 1,
   /** "lists" or "subscribe" for Rollcall's agents, instead of the "differences" that they use. */
@@ -32,5 +32,6 @@ export const describe = ({ changes, replacements } = DEFAULT_SETTINGS) =>
   `Each agent has its own connections and token, ${SHAPE.instancesPerAgent} instances, anti-entropy and coordinates. ` +
   `It watches one of ${SHAPE.popularSizes.length} popular services, and ${SHAPE.quietWatches} with ${SHAPE.quietSize} instances. ` +
   `Each second, ${changes} checks change for 1,000 agents. ` +
-  `Then a deployment replaces ${SHAPE.popularSizes[0]} instances, ${replacements} each second. Last, a follower is killed. ` +
-  "Gossip with the agents is left out, and so is the work of the agents themselves.";
+  `In the largest fleet, a deployment then replaces ${SHAPE.popularSizes[0]} instances, ${replacements} each second. Last, a follower is killed. ` +
+  "Gossip with the agents is left out, and so is the work of the agents themselves. " +
+  "The deployment and the loss can use up the machine: their times then include the delays of the generator.";

@@ -1,6 +1,7 @@
 /** The ways in which a client agent follows the instances of a service. Each function runs until `load` stops. */
 import { setTimeout as sleep } from "node:timers/promises";
 import protobuf from "protobufjs";
+import { METHODS } from "../../dist/rpc/index.js";
 
 /** The fields of src/server/grpc/subscribe.proto that a watcher needs. The decoder skips all others. */
 const { root } = protobuf.parse(`
@@ -29,19 +30,37 @@ const backoffMs = (failureCount) =>
 /** No server has this version, as in src/rpc/received-instances.ts. */
 const NO_BASE = { version: "none", value: { Nodes: [], Excluded: [] } };
 const RESULTS_MAX = 256;
-/** The latest results, by their version or their identity. Watchers share them, which saves the generator most of its memory. */
+
+/** Returns the value for a key, and creates it unless the key is among those that were used last. */
+function recentValue(values, key, create) {
+  const value = values.get(key) ?? create();
+  values.delete(key);
+  if (values.set(key, value).size > RESULTS_MAX) values.delete(values.keys().next().value);
+  return value;
+}
+
+/** By their version or their identity. Watchers share them, which saves the generator most of its memory. */
 const results = new Map();
 
 function resultOf(value) {
   const { Nodes, Version: version } = value;
-  const key = version ?? Nodes;
-  if (!results.has(key)) {
-    const list = new Map(Nodes.map((one) => [one.Service.ID, statusOf(one)]));
-    results.set(key, { list, base: version === undefined ? NO_BASE : { version, value } });
-    if (results.size > RESULTS_MAX) results.delete(results.keys().next().value);
-  }
-  return results.get(key);
+  return recentValue(results, version ?? Nodes, () => ({
+    list: new Map(Nodes.map((one) => [one.Service.ID, statusOf(one)])),
+    base: version === undefined ? NO_BASE : { version, value },
+  }));
 }
+
+// Decodes equal replies once. Real agents decode them at the same time, each on its own machine.
+const replies = new Map();
+const { reply } = METHODS["Health.ServiceNodes"];
+const { codec } = reply;
+reply.codec = {
+  read(from) {
+    const { buffer, byteOffset, length } = from.bytes;
+    const key = Buffer.from(buffer, byteOffset, length).toString("latin1", from.offset);
+    return recentValue(replies, key, () => codec.read(from));
+  },
+};
 
 /** Sends blocking queries. @param Base undefined for whole lists. Otherwise, each query names the previous result, and gets a difference. */
 async function sendQueries(service, watcher, load, Base) {

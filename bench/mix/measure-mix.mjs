@@ -1,5 +1,5 @@
 /**
- * Measures R13 for one program. The rounds follow each other in one cluster, because a cluster in production has run for a
+ * Measures one round of R13 for one program, in a new cluster. It has a long warm-up, because a cluster in production has run for a
  * while: its caches are filled, its heaps have grown, and V8 has compiled the code.
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -17,15 +17,14 @@ const CONFIG = { performance: { raft_multiplier: 1 } };
 const mean = (values) => sum(values) / values.length;
 
 /**
- * Returns for each round: CPU time in percent of a core, the mean resident memory of one agent, and the time from a change to its last watcher.
+ * Returns the CPU time in percent of a core, the mean resident memory of one agent, and the time from a change to its last watcher.
  *
  * @param options.command the program, and its arguments before `agent`
  * @param options.directory for the data of the servers, and the logs
- * @param options.onRound called with the cluster before each round, for example to record a profile
  * @throws if a request fails, or an answer is wrong or missing
  */
 export async function measureMix(options) {
-  const settings = { ...FULL_SIZE, rounds: 5, warmUpSeconds: 60, seconds: 25, ...options };
+  const settings = { ...FULL_SIZE, warmUpSeconds: 60, seconds: 30, ...options };
   const cluster = new SecureCluster({ config: CONFIG, ...settings });
   let fail;
   const failed = new Promise((_, reject) => (fail = (text) => reject(new Error(`R13: ${text}`))));
@@ -42,13 +41,9 @@ async function measure(cluster, load, settings) {
   await cluster.start();
   const { services } = await startMix(cluster, load, settings);
   await sleep(settings.warmUpSeconds * 1000);
-  const rounds = [];
-  while (rounds.length < settings.rounds) {
-    settings.onRound?.(cluster);
-    rounds.push(await measureRound(cluster, load, services, settings));
-  }
+  const figures = await measureRound(cluster, load, services, settings);
   await load.drain();
-  return rounds;
+  return figures;
 }
 
 async function measureRound(cluster, load, services, settings) {

@@ -25,10 +25,10 @@ export function markdownTable([head, ...rows]) {
 
 /** Returns the warning for results of these workloads that are only a trial, and otherwise undefined. */
 export function trialWarning(entries) {
-  const rounds = Math.min(...entries.map((entry) => entry.rounds));
+  const short = entries.find(({ rounds, fullRounds = FULL_ROUNDS }) => rounds < fullRounds);
   const otherCores = Math.max(...entries.map((entry) => entry.otherCores));
   const reasons = [
-    rounds < FULL_ROUNDS && `${rounds} of ${FULL_ROUNDS} rounds`,
+    short && `${short.rounds} of ${short.fullRounds ?? FULL_ROUNDS} rounds`,
     otherCores > OTHER_CORES_MAX && `other programs used up to ${otherCores} cores`,
   ].filter(Boolean);
   return reasons.length === 0 ? undefined : `Only a trial: ${reasons.join(", and ")}.`;

@@ -99,8 +99,8 @@ function describeRun({ startedAt, commit, versions, machine }, entries) {
     ([name, version]) => `${name === "bare" ? "Node" : NAMES[name]} ${version}`,
   );
   const minutes = Math.ceil(sum(entries.map(({ seconds }) => seconds)) / 60);
-  const rounds = Math.min(...entries.map((entry) => entry.rounds));
-  return `${startedAt.slice(0, 10)}, ${rounds === 1 ? "1 round" : `${rounds} rounds`} in ${minutes} min, with the single executable, at commit ${commit}. ${programs.join(", ")}.
+  const rounds = [...new Set(entries.map((entry) => entry.rounds))].join(" or ");
+  return `${startedAt.slice(0, 10)}, ${rounds === "1" ? "1 round" : `${rounds} rounds`} in ${minutes} min, with the single executable, at commit ${commit}. ${programs.join(", ")}.
   The machine has ${machine.cores} cores (${machine.cpu}) and ${machine.memoryGB} GB.`;
 }
 
@@ -167,7 +167,7 @@ ${groups.map(({ title, description }) => `- **${title}.** ${oneLine(description)
 
 ${describeRuns(results)}
 
-The products take turns, and each round reverses their order. Only in the production mix does each product run all its rounds in a row.
+The products take turns, and each round reverses their order. The production mix and the fleet start a new cluster for each round.
 For the rates, wrk or dnsperf first sends each product the same load for ${WARM_UP_SECONDS} s as a warm-up,
 and then for ${SAMPLE_SECONDS} s in each round. The benchmark checks the content of a response before it measures, and the status of every response meanwhile.
 A sample that fails is repeated once. [results.json](results.json) has all samples.

@@ -1,21 +1,25 @@
 /** Generates the figures of docs/sizing.md, which also explains the rules below. */
 import { median } from "../harness/statistics.mjs";
-import { FULL_SIZE } from "../mix/start-mix.mjs";
-import { INSTANCES_PER_NODE, NODE_COUNTS } from "../workloads/sizing.mjs";
+import { NODE_COUNTS } from "../workloads/sizing.mjs";
 import { markdownTable, trialWarning } from "./comparison.mjs";
 
 /** The storage quota is a quarter of 75 % of the memory. */
 const QUOTA_SHARE = 0.75 / 4;
 /** docs/limits.md: 4 GB suffice for 10,000 connections of 8 KiB with two queries of 5 KiB each. A node has four queries. */
 const CONNECTIONS_MB_PER_NODE = (4000 * (8 + 4 * 5)) / (10_000 * (8 + 2 * 5));
-const MIX_NODES = FULL_SIZE.instances / INSTANCES_PER_NODE;
-/** The CPU time, in percent of a core, that leaves a leader room for bursts. */
-const LEADER_CPU_MAX = 70;
+/** The CPU time, in percent of a core, that leaves a server room for bursts. */
+const CPU_MAX = 70;
 
 /** Returns the median of a field of Rollcall's samples; NaN without any. */
 function figureOf(entry, row, field = "value") {
   const samples = entry?.rows[row]?.rollcall ?? [];
   return median(samples.flatMap((sample) => sample[field] ?? []));
+}
+
+/** Returns the median of a figure of R14, in the phase of this row; NaN without any. */
+function fleetFigureOf(fleet, nodes, row, read) {
+  const samples = fleet?.rows[`fleet-${nodes}-${row}`]?.rollcall ?? [];
+  return median(samples.flatMap(({ figures }) => (figures?.cpu ? read(figures) : [])));
 }
 
 const format = (value, unit) =>
@@ -29,27 +33,29 @@ const tableByNodes = (title, rows) =>
     ...Object.entries(rows).map(([name, cellOf]) => [name, ...NODE_COUNTS.map(cellOf)]),
   ]);
 
-function partsOf({ sizing, mix, start }) {
+function partsOf({ sizing, mix, start, fleet }) {
   const measured = (nodes, field) => figureOf(sizing, `nodes-${nodes}`, field);
   const megabytes = (field) => (nodes) => format(measured(nodes, field), "MB");
+  const withAgents = (nodes, read, row = "p99") => fleetFigureOf(fleet, nodes, row, read);
+  const largestMB = (figures) => Math.max(...figures.memoryMB);
+  const followerCpu = (nodes) => withAgents(nodes, ({ cpu }) => Math.max(...cpu.slice(1)));
   const memoryGB = (nodes) => {
     const needs = [
       2 * measured(nodes, "peakMB"),
       (2 * measured(nodes, "dataMB")) / QUOTA_SHARE,
       nodes * CONNECTIONS_MB_PER_NODE,
+      2 * withAgents(nodes, largestMB) || 0,
     ];
     return 2 ** Math.ceil(Math.log2(Math.max(1000, ...needs) / 1000));
   };
-  const cpu = (role) => (nodes) =>
-    (nodes === MIX_NODES ? "" : "≈ ") +
-    format((figureOf(mix, "mix-cpu", role) * nodes) / MIX_NODES, "%");
-  const leaderFullAt = (MIX_NODES * LEADER_CPU_MAX) / figureOf(mix, "mix-cpu", "leader");
-  const warning = trialWarning([sizing, mix, start].filter(Boolean));
+  const warning = trialWarning([sizing, mix, start, fleet].filter(Boolean));
   return {
     recommendations: [
       tableByNodes("Each server", {
         Cores: (nodes) =>
-          nodes > leaderFullAt ? "≈ 2, and [further steps](#when-that-is-not-enough)" : "≈ 2",
+          followerCpu(nodes) > CPU_MAX
+            ? "≈ 2, and [further steps](#when-that-is-not-enough)"
+            : "≈ 2",
         Memory: (nodes) => `≈ ${format(memoryGB(nodes), "GB")}`,
         Disk: (nodes) => `≈ ${format(2 * memoryGB(nodes), "GB")}`,
       }),
@@ -66,12 +72,21 @@ function partsOf({ sizing, mix, start }) {
       "Data directory, with one snapshot": megabytes("diskMB"),
       "File of `snapshot save`": megabytes("snapshotMB"),
       "Time of a restore": (nodes) => format(measured(nodes, "restoreMs") / 1000, "s"),
-      "CPU of the leader, of one core": cpu("leader"),
-      "CPU of a follower, of one core": cpu("follower"),
     }),
-    mix:
-      `Under that mix, a server has ${format(figureOf(mix, "mix-server-memory"), "MB")} of resident memory. The leader would reach ${LEADER_CPU_MAX} % of its core at ` +
-      `≈ ${format(leaderFullAt, "nodes")}, on this processor: ${mix?.run.machine.cpu ?? "(not measured)"}. From there on, see [when that is not enough](#when-that-is-not-enough).`,
+    fleet: [
+      tableByNodes("Three servers with agents", {
+        "CPU of the leader, of one core": (nodes) =>
+          format(
+            withAgents(nodes, ({ cpu }) => cpu[0]),
+            "%",
+          ),
+        "CPU of a follower, of one core": (nodes) => format(followerCpu(nodes), "%"),
+        "Resident memory of a follower": (nodes) => format(withAgents(nodes, largestMB), "MB"),
+        "The same, after a deployment and the loss of the other one": (nodes) =>
+          format(withAgents(nodes, largestMB, "loss"), "MB"),
+      }),
+      `The processor was: ${fleet?.run.machine.cpu ?? "(not measured)"}.`,
+    ].join("\n\n"),
   };
 }
 

@@ -61,7 +61,8 @@ export default {
   title: "Fleet (R14)",
   description: describe,
   isOptional: true,
-  limitSeconds: 5 * 3600,
+  fullRounds: 3,
+  limitSeconds: 3 * 3600,
   settings: DEFAULT_SETTINGS,
   rows,
   async run({ products, rounds, directory, settings, inOrder, record, fail }) {
@@ -74,6 +75,7 @@ export default {
       for (let round = 1; round <= rounds; round += 1) {
         for (const product of inOrder(round, products)) {
           const own = { ...settings, agents, directory: join(directory, product.name) };
+          if (agents < Math.max(...sizes)) own.replacements = 0;
           const phases = await measureFleet(product, own).catch((error) => {
             for (const id of Object.keys(FIGURES)) fail(rowOf(agents, id), product.name, error);
             return {};

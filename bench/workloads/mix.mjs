@@ -15,19 +15,16 @@ export default {
   name: "mix",
   title: "Production mix (R13)",
   description: DESCRIPTION,
-  limitSeconds: 660,
+  fullRounds: 3,
+  limitSeconds: 1200,
   rows,
-  async run({ products, rounds, directory, record, fail }) {
-    for (const { name, command } of products) {
-      const measured = await measureMix({
-        command,
-        rounds,
-        directory: join(directory, name),
-      }).catch((error) => {
-        for (const id of Object.keys(rows)) fail(id, name, error);
-        return [];
-      });
-      for (const figures of measured) {
+  async run({ products, rounds, directory, inOrder, record, fail }) {
+    for (let round = 1; round <= rounds; round += 1) {
+      for (const { name, command } of inOrder(round, products)) {
+        const figures = await measureMix({ command, directory: join(directory, name) }).catch(
+          (error) => Object.keys(rows).forEach((id) => fail(id, name, error)),
+        );
+        if (figures === undefined) continue;
         const { leaderCpu: leader, followerCpu: follower, clientCpu: client, loadCpu } = figures;
         record("mix-cpu", name, figures.cpu, { leader, follower, client, load: loadCpu });
         record("mix-server-memory", name, figures.serverMB);

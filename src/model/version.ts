@@ -1,5 +1,5 @@
 /** Rollcall's version. */
-export const VERSION = "1.0.0";
+export const VERSION = "1.1.0";
 /** The compatible Consul release, reported in `/v1/agent/self`, member tags and service metadata. */
 export const CONSUL_VERSION = "1.16.4";
 /** What Consul reports if it was built without a date. */

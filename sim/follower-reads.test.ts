@@ -131,6 +131,21 @@ test("a blocking query on a follower returns all writes from before its start", 
   expect((await clock.until(other)).status).toBe(404);
 });
 
+test("a blocking query on a follower ends at its timeout during an election", SLOW, async () => {
+  await using dc = await startDatacenter(3, 5);
+  const { clock, follower } = dc;
+  const other = await dc.watch(follower, "&wait=30s");
+  await clock.run(2500);
+  const { response } = await dc.watch(follower, "&wait=3s");
+  await clock.run(2000);
+  dc.datacenter.crash(dc.leader);
+  const crashedAtMs = clock.now();
+  const { body, atMs } = await clock.until(response);
+  expect(body).toBe("0");
+  expect(atMs - crashedAtMs).toBeLessThan(1500);
+  await clock.until(other.response);
+});
+
 test("a blocking query on a follower continues under the next leader", SLOW, async () => {
   await using dc = await startDatacenter(3, 5);
   const watches = [await dc.watch(dc.follower), await dc.watch(dc.follower, "&consistent")];

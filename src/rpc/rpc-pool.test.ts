@@ -113,8 +113,8 @@ const errorOf = (call: Promise<unknown>): Promise<RollcallError> =>
 
 test.each([
   ["a blocking query", 100, 10],
-  ["a blocking query", 1280, 16],
-  ["a blocking query", 50_000, 26],
+  ["a blocking query", 768, 12],
+  ["a blocking query", 50_000, 14],
   ["a read", 50_000, 10],
 ])("%s among %i agents notices a silent server after %i s", async (kind, memberCount, seconds) => {
   const ignore = (_: Clock, connection: Duplex) => void connection.resume();

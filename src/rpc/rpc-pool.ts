@@ -36,10 +36,10 @@ export interface RpcPoolOptions {
 const SHARED_CALLS_MAX = 32;
 /** If there are more, the least recently used connection is closed. */
 const CONNECTIONS_MAX = 4096;
-/** Of all client agents together, while they only wait for changes. With 5,000 agents, the usual pings would outnumber all calls. */
+/** The goal for all client agents together, while they only wait for changes. With 5,000 agents, the usual pings would outnumber all calls. */
 const IDLE_PINGS_PER_S = 128;
-/** Such an agent still notices a silent server within the 30 s that last-reply.ts assumes. */
-const IDLE_SILENCE_MAX_MS = 20_000;
+/** Such an agent still leaves a silent server within the 15 s of docs/guarantees.md. */
+const IDLE_SILENCE_MAX_MS = 8000;
 
 interface PooledConnection {
   readonly connection: ClientConnection;

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
-import type { RemoteServer } from "./known-server.ts";
 import { ServerList } from "./server-list.ts";
 
 const CLIENT_COUNT = 300;
 /** Each client has rebalanced its list by then. */
 const REBALANCED_MS = 200_000;
 
-function startClients(names: string, tags: RemoteServer["tags"] = {}) {
+/** @param consul the names of the servers that run Consul */
+function startClients(names: string, consul = "") {
   const { clock, random } = simPlatform({ seed: "servers" });
   const cluster = { leader: "a", outdated: "" };
   const clients = Array.from(
@@ -23,7 +23,10 @@ function startClients(names: string, tags: RemoteServer["tags"] = {}) {
         interrupt: () => {},
       }),
   );
-  const add = (name: string) => clients.forEach((one) => one.add({ name, address: name, tags }));
+  const add = (name: string) => {
+    const tags = consul.includes(name) ? { Features: {} } : {};
+    for (const client of clients) client.add({ name, address: name, tags });
+  };
   for (const name of names) add(name);
   const used = () => clients.map(({ current }) => current?.name);
   /** Returns the servers that have at least half of an equal share of the clients. Others must have none. */
@@ -78,7 +81,8 @@ test("leaves a server that knows no leader", async () => {
   expect(await rebalance()).toBe("ac");
 });
 
-test("also uses the leader of two servers, and a leader that runs Consul", async () => {
+test("also uses the leader of two servers, and a leader to which followers forward", async () => {
   expect(await startClients("ab").rebalance()).toBe("ab");
-  expect(await startClients("abc", { Features: {} }).rebalance()).toBe("abc");
+  expect(await startClients("abc", "a").rebalance()).toBe("abc");
+  expect(await startClients("abc", "c").rebalance()).toBe("abc");
 });

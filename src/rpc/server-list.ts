@@ -148,9 +148,10 @@ export class ServerList implements Disposable {
     if (this.current === undefined) return;
     const leader = await this.#options.findLeader(this.current);
     const ranked = this.#ranking.flatMap((name) => this.#listed(name) ?? []);
-    // The followers of Consul forward reads to their leader.
+    // A follower forwards reads if it or its leader runs Consul.
+    const followers = ranked.filter((server) => server.address !== leader && !isConsul(server));
     const isSpared = (server: RemoteServer): boolean =>
-      server.address === leader && !isConsul(server) && ranked.length > FOLLOWERS_MIN;
+      server.address === leader && !isConsul(server) && followers.length >= FOLLOWERS_MIN;
     await this.#useFirstCurrent(
       ranked.toSorted((a, b) => Number(isSpared(a)) - Number(isSpared(b))),
     );

@@ -31,6 +31,7 @@ async function startFollower() {
           ),
         ),
     },
+    queryTimes: { defaultQueryTimeMs: 300_000, maxQueryTimeMs: 600_000 },
     hasReadIndex: () => true,
     hasTokens: () => true,
   });
@@ -57,6 +58,20 @@ test.each([
     expect(leader.requestCount).toBe(waitMs < 1000 ? 1 : 2);
   },
 );
+
+test.each([
+  ["after", true, { meta: { Index: 5 } }],
+  ["without", false, "replaced"],
+])("a timeout %s a successful periodic request", async (_, responds, expected) => {
+  const { clock, leader, block, end } = await startFollower();
+  const reply = block({ MaxQueryTimeMs: 5000 });
+  leader.responds = responds;
+  await clock.run(1000);
+  leader.responds = false;
+  await clock.run(4000);
+  end(5);
+  expect(await reply).toEqual(expected);
+});
 
 test("passes a change of the server's condition on to the caller, which routes the query again", async () => {
   const { block, end } = await startFollower();

@@ -26,6 +26,7 @@ interface LocalReadsOptions {
   readonly store: Pick<Store, "view">;
   /** Handles calls with this server's own store, and fails them after a change of its condition. */
   readonly local: Delegate;
+  readonly queryTimes: Readonly<{ defaultQueryTimeMs: number; maxQueryTimeMs: number }>;
   /** Whether the current leader returns read indexes. */
   readonly hasReadIndex: () => boolean;
   /** Whether the store has the tokens. If not, the leader's cache of them must outlast an outage of the primary datacenter. */
@@ -36,8 +37,8 @@ export class LocalReads {
   readonly #options: LocalReadsOptions;
   #blockingCount = 0;
   #timer: Disposable | undefined;
-  /** The next periodic request, if the last one has succeeded. `index` is Infinity until the store has applied its read index. */
-  #nextRequest: { index: number } | undefined;
+  /** The next periodic request, if the last one has succeeded. Both fields are Infinity until the store has applied its read index. */
+  #nextRequest: { index: number; appliedAt: number } | undefined;
 
   constructor(options: LocalReadsOptions) {
     this.#options = options;
@@ -57,7 +58,8 @@ export class LocalReads {
 
   /**
    * Lets a default read block without `prepare`. The next periodic request is sent after this call, so its read index covers all writes
-   * that were acknowledged before. A result with at least that index was evaluated after the store had applied them.
+   * that were acknowledged before. A result was evaluated after the store had applied them if it has at least that index, or if it is
+   * that of a later timeout.
    *
    * @param instead replaces any other result, and any error that may follow from an old state
    * @returns undefined if the call needs `prepare`
@@ -70,11 +72,19 @@ export class LocalReads {
   ): Promise<Methods[M]["reply"]> | undefined {
     const { Consistency, MinQueryIndex = 0, MaxQueryTimeMs } = args as Partial<QueryOptions>;
     const request = this.#nextRequest;
-    const mayOutlastRequest = MinQueryIndex > 0 && (MaxQueryTimeMs || Infinity) > READ_INDEX_MS;
-    if (request === undefined || !mayOutlastRequest) return undefined;
-    if (Consistency !== "default" || !this.#mayAnswer(method)) return undefined;
+    if (request === undefined || MinQueryIndex === 0 || Consistency !== "default") return undefined;
+    const { clock, queryTimes } = this.#options;
+    const { defaultQueryTimeMs, maxQueryTimeMs } = queryTimes;
+    const waitMs = Math.min(MaxQueryTimeMs || defaultQueryTimeMs, maxQueryTimeMs);
+    if (waitMs <= READ_INDEX_MS || !this.#mayAnswer(method)) return undefined;
+    const timeoutAt = clock.now() + waitMs;
     return this.#block(method, args, options).then(
-      (reply) => (indexOf(reply) >= request.index ? reply : instead()),
+      (reply) => {
+        const index = indexOf(reply);
+        const hasTimedOut = index <= MinQueryIndex && clock.now() >= timeoutAt;
+        const isCurrent = hasTimedOut ? request.appliedAt < timeoutAt : index >= request.index;
+        return isCurrent ? reply : instead();
+      },
       (error: unknown) =>
         outcomeOf(error) !== undefined || options.signal?.aborted === true
           ? Promise.reject(error)
@@ -128,13 +138,14 @@ export class LocalReads {
   }
 
   async #requestPeriodically(): Promise<void> {
-    const { consensus } = this.#options;
+    const { clock, consensus } = this.#options;
     const request = this.#nextRequest;
     // A server that does not keep up must not keep new queries from the leader.
     this.#nextRequest = undefined;
     if (consensus.isLeader || !(await this.#isCurrent("lease"))) return;
-    if (request !== undefined) request.index = consensus.appliedIndex;
-    if (this.#timer !== undefined) this.#nextRequest ??= { index: Infinity };
+    if (request !== undefined)
+      Object.assign(request, { index: consensus.appliedIndex, appliedAt: clock.now() });
+    if (this.#timer !== undefined) this.#nextRequest ??= { index: Infinity, appliedAt: Infinity };
   }
 
   /** This server can be elected while a query blocks. */

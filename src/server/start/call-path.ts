@@ -98,6 +98,7 @@ function toLeader(
         consensus,
         store,
         local,
+        queryTimes: config,
         hasReadIndex: raft.hasReadIndex,
         hasTokens: () => acl?.tokens.hasTokens ?? true,
       }),

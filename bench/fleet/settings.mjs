@@ -29,6 +29,7 @@ export const DEFAULT_SETTINGS = {
 
 export const describe = ({ changes, replacements } = DEFAULT_SETTINGS) =>
   "Three servers have ACLs and mutual TLS. One program stands for all client agents, and uses the protocol of each product's own clients. " +
+  "So those of Rollcall use only the followers, and half of them lose their server, instead of a third. At most 64 connect at a time. " +
   `Each agent has its own connections and token, ${SHAPE.instancesPerAgent} instances, anti-entropy and coordinates. ` +
   `It watches one of ${SHAPE.popularSizes.length} popular services, and ${SHAPE.quietWatches} with ${SHAPE.quietSize} instances. ` +
   `Each second, ${changes} checks change for 1,000 agents. ` +

@@ -50,16 +50,16 @@ function resultOf(value) {
   }));
 }
 
-// Decodes equal replies once. Real agents decode them at the same time, each on its own machine.
-const replies = new Map();
+const messages = new Map();
+
+/** Decodes equal replies and events once. Real agents decode them at the same time, each on its own machine. */
+const decodeOnce = ({ buffer, byteOffset, length }, decode) =>
+  recentValue(messages, Buffer.from(buffer, byteOffset, length).toString("latin1"), decode);
+
 const { reply } = METHODS["Health.ServiceNodes"];
 const { codec } = reply;
 reply.codec = {
-  read(from) {
-    const { buffer, byteOffset, length } = from.bytes;
-    const key = Buffer.from(buffer, byteOffset, length).toString("latin1", from.offset);
-    return recentValue(replies, key, () => codec.read(from));
-  },
+  read: (from) => decodeOnce(from.bytes.subarray(from.offset), () => codec.read(from)),
 };
 
 /** Sends blocking queries. @param Base undefined for whole lists. Otherwise, each query names the previous result, and gets a difference. */
@@ -85,7 +85,7 @@ async function subscribe(service, watcher, load) {
   /** Defined until the end of a snapshot. */
   let snapshot;
   const receive = (bytes) => {
-    const event = Event.decode(bytes);
+    const event = decodeOnce(bytes, () => Event.decode(bytes));
     if (event.NewSnapshot) [snapshot, index, watcher.isConnected] = [new Map(), 0, false];
     for (const { Change } of event.Batch?.Events ?? [event]) {
       if (!Change) continue;

@@ -27,16 +27,17 @@ const format = (value, unit) =>
     ? "(not measured)"
     : `${value.toLocaleString("en-US", { maximumSignificantDigits: 2 })} ${unit}`;
 
-const tableByNodes = (title, rows) =>
+const tableByNodes = (title, rows, sizes = NODE_COUNTS) =>
   markdownTable([
-    [title, ...NODE_COUNTS.map((nodes) => `${nodes.toLocaleString("en-US")} nodes`)],
-    ...Object.entries(rows).map(([name, cellOf]) => [name, ...NODE_COUNTS.map(cellOf)]),
+    [title, ...sizes.map((nodes) => `${nodes.toLocaleString("en-US")} nodes`)],
+    ...Object.entries(rows).map(([name, cellOf]) => [name, ...sizes.map(cellOf)]),
   ]);
 
 function partsOf({ sizing, mix, start, fleet }) {
   const measured = (nodes, field) => figureOf(sizing, `nodes-${nodes}`, field);
   const megabytes = (field) => (nodes) => format(measured(nodes, field), "MB");
   const withAgents = (nodes, read, row = "p99") => fleetFigureOf(fleet, nodes, row, read);
+  const fleetSizes = fleet?.settings?.agents.split(",").map(Number) ?? [];
   const largestMB = (figures) => Math.max(...figures.memoryMB);
   const followerCpu = (nodes) => withAgents(nodes, ({ cpu }) => Math.max(...cpu.slice(1)));
   const memoryGB = (nodes) => {
@@ -74,18 +75,21 @@ function partsOf({ sizing, mix, start, fleet }) {
       "Time of a restore": (nodes) => format(measured(nodes, "restoreMs") / 1000, "s"),
     }),
     fleet: [
-      tableByNodes("Three servers with agents", {
-        "CPU of the leader, of one core": (nodes) =>
-          format(
-            withAgents(nodes, ({ cpu }) => cpu[0]),
-            "%",
-          ),
-        "CPU of a follower, of one core": (nodes) => format(followerCpu(nodes), "%"),
-        "Resident memory of a follower": (nodes) => format(withAgents(nodes, largestMB), "MB"),
-        "The same, after a deployment and the loss of the other one": (nodes) =>
-          format(withAgents(nodes, largestMB, "loss"), "MB"),
-      }),
-      `The processor was: ${fleet?.run.machine.cpu ?? "(not measured)"}.`,
+      tableByNodes(
+        "Three servers with agents",
+        {
+          "CPU of the leader, of one core": (nodes) =>
+            format(
+              withAgents(nodes, ({ cpu }) => cpu[0]),
+              "%",
+            ),
+          "CPU of a follower, of one core": (nodes) => format(followerCpu(nodes), "%"),
+          "Resident memory of a follower": (nodes) => format(withAgents(nodes, largestMB), "MB"),
+        },
+        fleetSizes,
+      ),
+      `After a deployment and the loss of a follower, the other follower of the largest fleet had ${format(withAgents(fleetSizes.at(-1), largestMB, "loss"), "MB")}. ` +
+        `The processor was: ${fleet?.run.machine.cpu ?? "(not measured)"}.`,
     ].join("\n\n"),
   };
 }

@@ -21,6 +21,7 @@ export class Fleet {
   /** Receives the time from each change that starts now to its last watcher. */
   latenciesMs = [];
   handshakeCount = 0;
+  changeCount = 0;
   #load;
   #profile;
   #agents;
@@ -186,6 +187,7 @@ export class Fleet {
 
   async #change({ id, service, status }, write) {
     const { latenciesMs } = this;
+    this.changeCount += 1;
     const { limitMs, onWrong } = this.#load;
     const timer = setTimeout(onWrong, limitMs, `a watcher has missed a change of ${id}`).unref();
     const latencyMs = await service.change(id, status, () => retry(limitMs, write));

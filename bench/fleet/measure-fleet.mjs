@@ -1,5 +1,6 @@
 /** Measures one round of R14 for one program, in a new cluster: a steady phase, a deployment, and the loss of a follower. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { countWrites } from "../harness/processes.mjs";
 import { percentile } from "../harness/statistics.mjs";
 import { Load } from "../mix/load.mjs";
 import { SecureCluster } from "../mix/secure-cluster.mjs";
@@ -91,7 +92,9 @@ async function measurePhase({ cluster, fleet, errors }, action, lost) {
   const term = await readTerm();
   const [startedAt, before, ownBefore] = [performance.now(), readCpu(), process.cpuUsage()];
   const latenciesMs = (fleet.latenciesMs = []);
+  const readWrites = countWrites(servers.map(({ program }) => program));
   fleet.handshakeCount = 0;
+  fleet.changeCount = 0;
   errors.length = 0;
   await action();
   const seconds = (performance.now() - startedAt) / 1000;
@@ -103,6 +106,7 @@ async function measurePhase({ cluster, fleet, errors }, action, lost) {
     cpu: readCpu().map((after, i) => (100 * (after - before[i])) / seconds),
     loadCpu: (user + system) / 1e4 / seconds,
     memoryMB: servers.map(({ program }) => program.residentMB()),
+    ...readWrites(fleet.changeCount),
     handshakes: fleet.handshakeCount,
     errors: errors.length,
     lastError: errors.at(-1),

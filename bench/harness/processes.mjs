@@ -45,6 +45,15 @@ export class Program {
     return readdirSync(threads).reduce((total, thread) => total + nanosecondsOf(thread), 0) / 1e9;
   }
 
+  /** Returns the number of system calls so far that have written to sockets and files, and their bytes. */
+  written() {
+    const text = readFileSync(`/proc/${this.pid}/io`, "latin1");
+    return {
+      calls: Number(/syscw: (\d+)/.exec(text)[1]),
+      bytes: Number(/wchar: (\d+)/.exec(text)[1]),
+    };
+  }
+
   /** Returns the resident set size, including the pages of the executable, in millions of bytes. */
   residentMB() {
     return this.#statusMB("VmRSS");
@@ -68,6 +77,18 @@ export class Program {
     this.child.kill(signal);
     return this.exited;
   }
+}
+
+/** Returns a function that returns what each of these programs has written since this call, for each of `count` changes. */
+export function countWrites(programs) {
+  const before = programs.map((program) => program.written());
+  return (count) => {
+    const each = (field) =>
+      programs.map((program, i) =>
+        Math.round((program.written()[field] - before[i][field]) / count),
+      );
+    return { writesPerChange: each("calls"), bytesPerChange: each("bytes") };
+  };
 }
 
 function cpuSecondsOf(pid) {

@@ -3,6 +3,7 @@
  * while: its caches are filled, its heaps have grown, and V8 has compiled the code.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { countWrites } from "../harness/processes.mjs";
 import { percentile, sum } from "../harness/statistics.mjs";
 import { Load } from "./load.mjs";
 import { SecureCluster } from "./secure-cluster.mjs";
@@ -18,6 +19,7 @@ const mean = (values) => sum(values) / values.length;
 
 /**
  * Returns the CPU time in percent of a core, the mean resident memory of one agent, and the time from a change to its last watcher.
+ * `counts` has the writes of the leader, a follower and a client agent.
  *
  * @param options.command the program, and its arguments before `agent`
  * @param options.directory for the data of the servers, and the logs
@@ -51,6 +53,8 @@ async function measureRound(cluster, load, services, settings) {
   const leader = await cluster.findLeader();
   const readCpu = () => new Map(agents.map((agent) => [agent, agent.program.cpuSeconds()]));
   const [startedAt, before, ownBefore] = [performance.now(), readCpu(), process.cpuUsage()];
+  const kinds = [leader, servers.find((server) => server !== leader), clients[0]];
+  const readWrites = countWrites(kinds.map(({ program }) => program));
   const memory = [];
   load.latenciesMs = [];
   services.checkCount = 0;
@@ -75,5 +79,6 @@ async function measureRound(cluster, load, services, settings) {
     p50Ms: percentile(load.latenciesMs, 50),
     p99Ms: percentile(load.latenciesMs, 99),
     changes: load.latenciesMs.length,
+    counts: readWrites(load.latenciesMs.length),
   };
 }

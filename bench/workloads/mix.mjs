@@ -29,7 +29,11 @@ export default {
         record("mix-cpu", name, figures.cpu, { leader, follower, client, load: loadCpu });
         record("mix-server-memory", name, figures.serverMB);
         record("mix-client-memory", name, figures.clientMB);
-        record("mix-p99", name, figures.p99Ms, { p50: figures.p50Ms, changes: figures.changes });
+        record("mix-p99", name, figures.p99Ms, {
+          p50: figures.p50Ms,
+          changes: figures.changes,
+          ...figures.counts,
+        });
       }
     }
   },

@@ -27,12 +27,17 @@ export const DEFAULT_SETTINGS = {
   watch: "",
 };
 
-export const describe = ({ changes, replacements } = DEFAULT_SETTINGS) =>
+export const describe = ({
+  changes,
+  replacements,
+  warmUpSeconds,
+  steadySeconds,
+} = DEFAULT_SETTINGS) =>
   "Three servers have ACLs and mutual TLS. One program stands for all client agents, and uses the protocol of each product's own clients. " +
   "So those of Rollcall use only the followers, and half of them lose their server, instead of a third. At most 64 connect at a time. " +
   `Each agent has its own connections and token, ${SHAPE.instancesPerAgent} instances, anti-entropy and coordinates. ` +
   `It watches one of ${SHAPE.popularSizes.length} popular services, and ${SHAPE.quietWatches} with ${SHAPE.quietSize} instances. ` +
-  `Each second, ${changes} checks change for 1,000 agents. ` +
+  `Each second, ${changes} checks change for 1,000 agents. This is measured for ${steadySeconds} s, after ${warmUpSeconds} s of warm-up. ` +
   `In the largest fleet, a deployment then replaces ${SHAPE.popularSizes[0]} instances, ${replacements} each second. Last, a follower is killed. ` +
   "Gossip with the agents is left out, and so is the work of the agents themselves. " +
   "The deployment and the loss can use up the machine: their times then include the delays of the generator.";

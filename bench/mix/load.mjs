@@ -72,7 +72,7 @@ export class Load {
     const tick = () => {
       if (this.#isPaused) return;
       for (; dueAt <= performance.now(); dueAt += intervalMs) start();
-      setTimeout(tick, dueAt - performance.now());
+      setTimeout(tick, Math.max(0, dueAt - performance.now()));
     };
     // The operations of different kinds do not start at the same moment.
     dueAt += (this.pick(times(100, Number)) / 100) * intervalMs;

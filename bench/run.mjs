@@ -4,7 +4,7 @@
  *
  *   CONSUL_1_16=/path/to/consul node bench/run.mjs [WORKLOAD...] [OPTION...]
  *
- *   WORKLOAD: replaces only the samples of these workloads (bench/workloads/); default: all but `fleet`, which takes an hour
+ *   WORKLOAD: replaces only the samples of these workloads (bench/workloads/); default: all but `fleet`, which takes over an hour
  *   --rounds N: default 5, and 3 for `mix` and `fleet`; the pages call fewer rounds a trial
  *   --program PATH: the executable of Rollcall; default: dist/rollcall, which `npm run bench` builds
  *   --set NAME=VALUE: changes a rate or a duration of `fleet` (bench/fleet/settings.mjs)
@@ -141,7 +141,7 @@ async function runWorkload(workload, allProducts) {
   const [program, ...args] = [
     ...findIsolation(),
     nodeProgram(HOST),
-    // The generator of R14 would spend a fifth of its time on garbage.
+    // The generator of R14 allocates much, and so needs a larger young generation.
     "--max-semi-space-size=64",
     inCheckout("bench/harness/run-workload.mjs"),
     task,

@@ -20,7 +20,7 @@ export const DEFAULT_SETTINGS = {
   warmUpSeconds: 60,
   steadySeconds: 60,
   /** A change that has not reached all watchers after this time fails the round. */
-  limitSeconds: 300,
+  limitSeconds: 120,
   /** The setting that Consul recommends for production. */
   raftMultiplier: 1,
   /** "lists" or "subscribe" for Rollcall's agents, instead of the "differences" that they use. */

@@ -150,10 +150,10 @@ export class ServerList implements Disposable {
     const ranked = this.#ranking.flatMap((name) => this.#listed(name) ?? []);
     // A follower forwards reads if it or its leader runs Consul.
     const followers = ranked.filter((server) => server.address !== leader && !isConsul(server));
-    const isSpared = (server: RemoteServer): boolean =>
+    const isAvoided = (server: RemoteServer): boolean =>
       server.address === leader && !isConsul(server) && followers.length >= FOLLOWERS_MIN;
     await this.#useFirstCurrent(
-      ranked.toSorted((a, b) => Number(isSpared(a)) - Number(isSpared(b))),
+      ranked.toSorted((a, b) => Number(isAvoided(a)) - Number(isAvoided(b))),
     );
   }
 

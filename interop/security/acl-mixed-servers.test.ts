@@ -109,7 +109,18 @@ describe("one Consul and two Rollcall servers with default deny", () => {
     if (leader === wanted) return;
     const id = (await fetchRaftServers(leader)).find(({ Node }) => Node === wanted.name)?.ID;
     const path = `/v1/operator/raft/transfer-leader?id=${id}`;
-    expect(await leader.request(path, { method: "PUT" })).toMatchObject({ status: 200 });
+    // Each of these reads causes a heartbeat, which must not end the campaign of Consul 1.8.7.
+    let isTransferring = true;
+    const reading = (async () => {
+      for (let left = 10_000; left > 0 && isTransferring; left -= 1) {
+        await leader.request("/v1/kv/a?consistent");
+      }
+    })();
+    await leader.request("/v1/kv/a?consistent");
+    const response = await leader.request(path, { method: "PUT" });
+    isTransferring = false;
+    await reading;
+    expect(response).toMatchObject({ status: 200 });
     await eventually(
       `${wanted.name} leads`,
       async () => (await cluster.waitForLeader()).name,

@@ -350,6 +350,26 @@ describe("a leadership transfer", () => {
     expect(cluster.answer("a", call)).toMatchObject({ kind: "done" });
   });
 
+  test("sends no heartbeat together with TimeoutNow to a server without pre-votes", () => {
+    const cluster = new TestCluster(["a", "b", "c"], { supportsPreVote: () => false });
+    cluster.elect("a");
+    const requestsToTarget = (): readonly string[] =>
+      cluster.messages.flatMap((it) =>
+        it.kind === "request" && it.to === "b" ? it.sent.kind : [],
+      );
+    cluster.read("a", "verify");
+    cluster.transfer("a", "b");
+    expect(requestsToTarget()).toEqual(["heartbeat"]);
+    while (!requestsToTarget().includes("timeoutNow")) {
+      cluster.read("a", "verify");
+      cluster.deliver(0);
+    }
+    cluster.read("a", "verify");
+    expect(requestsToTarget()).toEqual(["timeoutNow"]);
+    cluster.settle();
+    expect(cluster.leaders).toEqual(["b"]);
+  });
+
   test("refuses proposals and changes, and is cancelled after the election timeout", () => {
     const cluster = new TestCluster(["a", "b", "c"]);
     cluster.elect("a");

@@ -25,7 +25,7 @@ import type {
   VoteRequest,
   VoteResponse,
 } from "./messages.ts";
-import { replicateTo, replicateToAll, syncProgress } from "./replication.ts";
+import { pausesHeartbeats, replicateTo, replicateToAll, syncProgress } from "./replication.ts";
 
 /**
  * Pre-votes are retried sooner than votes: they change no state, and most refusals expire soon (recent contact with
@@ -343,6 +343,7 @@ export function sendTimeoutNow(core: CoreState): void {
   if (leadership === undefined || transfer === undefined || transfer.isTargetNotified) return;
   const target = leadership.progress.get(transfer.to);
   if (target?.matchIndex !== core.log.lastIndex || target.isImpaired) return;
+  if (target.heartbeats > 0 && pausesHeartbeats(core, transfer.to)) return;
   transfer.isTargetNotified = true;
   leadership.hasSentTimeoutNow = true;
   requestCampaign(core, transfer.to);

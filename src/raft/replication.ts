@@ -186,9 +186,19 @@ function readIndexOf({ commitIndex, leadership }: CoreState, sent: Index): { rea
   return readIndex === sent ? {} : { readIndex };
 }
 
+/**
+ * Whether a transfer has a target that is ready, and may be Consul 1.8. That version handles heartbeats concurrently: one that
+ * arrives while it stores its new term ends its campaign, and the cluster has no leader for an election timeout.
+ */
+export function pausesHeartbeats({ leadership, log, options }: CoreState, to: ServerId): boolean {
+  if (leadership?.transfer?.to !== to || options.supportsPreVote(to)) return false;
+  const peer = leadership.progress.get(to);
+  return peer?.matchIndex === log.lastIndex && !peer.isImpaired;
+}
+
 export function sendHeartbeat(core: CoreState, to: ServerId): void {
   const peer = core.leadership?.progress.get(to);
-  if (peer === undefined || peer.heartbeats >= HEARTBEATS_MAX) return;
+  if (peer === undefined || peer.heartbeats >= HEARTBEATS_MAX || pausesHeartbeats(core, to)) return;
   const sent = core.sentRequest("heartbeat");
   peer.heartbeats += 1;
   peer.unansweredSince = Math.min(peer.unansweredSince, core.now);

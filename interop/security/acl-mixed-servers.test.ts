@@ -110,15 +110,15 @@ describe("one Consul and two Rollcall servers with default deny", () => {
     const id = (await fetchRaftServers(leader)).find(({ Node }) => Node === wanted.name)?.ID;
     const path = `/v1/operator/raft/transfer-leader?id=${id}`;
     // Each of these reads causes a heartbeat, which must not end the campaign of Consul 1.8.7.
-    let isTransferring = true;
+    const transferred = new AbortController();
+    const read = () => leader.request("/v1/kv/a?consistent");
     const reading = (async () => {
-      for (let left = 10_000; left > 0 && isTransferring; left -= 1) {
-        await leader.request("/v1/kv/a?consistent");
-      }
+      while (!transferred.signal.aborted) await read();
     })();
-    await leader.request("/v1/kv/a?consistent");
-    const response = await leader.request(path, { method: "PUT" });
-    isTransferring = false;
+    await read();
+    const response = await leader
+      .request(path, { method: "PUT" })
+      .finally(() => transferred.abort());
     await reading;
     expect(response).toMatchObject({ status: 200 });
     await eventually(

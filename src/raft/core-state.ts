@@ -124,6 +124,11 @@ export interface Transfer {
   readonly call: CallId;
   readonly to: ServerId;
   readonly deadline: number;
+  /**
+   * Until then, a target that may be Consul 1.8 gets no heartbeats. One that arrives while it stores its new term would end its
+   * campaign. The pause is too short to cost the leader its quorum.
+   */
+  readonly pauseEndsAt: number;
   isTargetNotified: boolean;
 }
 /** A backup that is being stored. Proposals are refused meanwhile. */

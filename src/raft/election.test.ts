@@ -370,6 +370,18 @@ describe("a leadership transfer", () => {
     expect(cluster.leaders).toEqual(["b"]);
   });
 
+  test("keeps the leader of two servers without pre-votes if TimeoutNow is lost", () => {
+    const cluster = new TestCluster(["a", "b"], { supportsPreVote: () => false });
+    cluster.elect("a");
+    cluster.propose("a", "x");
+    cluster.settle();
+    const call = cluster.transfer("a", "b");
+    cluster.drop(cluster.messages.findIndex(({ sent }) => sent.kind === "timeoutNow"));
+    cluster.run(TIMINGS.electionTimeoutMs + 1);
+    expect(cluster.answer("a", call)).toMatchObject({ reason: "timeout" });
+    expect(cluster.leaders).toEqual(["a"]);
+  });
+
   test("refuses proposals and changes, and is cancelled after the election timeout", () => {
     const cluster = new TestCluster(["a", "b", "c"]);
     cluster.elect("a");

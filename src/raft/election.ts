@@ -331,8 +331,10 @@ export function onTransfer(core: CoreState, call: CallId, wanted: ServerId | und
     core.emit({ kind: "refused", call, reason: "impairedTarget" });
     return;
   }
-  const deadline = core.now + core.options.electionTimeoutMs;
-  leadership.transfer = { call, to, deadline, isTargetNotified: false };
+  const { electionTimeoutMs, leaseTimeoutMs, supportsPreVote } = core.options;
+  const deadline = core.now + electionTimeoutMs;
+  const pauseEndsAt = core.now + (supportsPreVote(to) ? 0 : leaseTimeoutMs / 2);
+  leadership.transfer = { call, to, deadline, pauseEndsAt, isTargetNotified: false };
   replicateTo(core, to);
 }
 

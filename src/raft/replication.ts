@@ -186,14 +186,9 @@ function readIndexOf({ commitIndex, leadership }: CoreState, sent: Index): { rea
   return readIndex === sent ? {} : { readIndex };
 }
 
-/**
- * Whether a transfer has a target that is ready, and may be Consul 1.8. That version handles heartbeats concurrently: one that
- * arrives while it stores its new term ends its campaign, and the cluster has no leader for an election timeout.
- */
-export function pausesHeartbeats({ leadership, log, options }: CoreState, to: ServerId): boolean {
-  if (leadership?.transfer?.to !== to || options.supportsPreVote(to)) return false;
-  const peer = leadership.progress.get(to);
-  return peer?.matchIndex === log.lastIndex && !peer.isImpaired;
+/** See `Transfer.pauseEndsAt`. */
+export function pausesHeartbeats({ leadership, now }: CoreState, to: ServerId): boolean {
+  return leadership?.transfer?.to === to && now < leadership.transfer.pauseEndsAt;
 }
 
 export function sendHeartbeat(core: CoreState, to: ServerId): void {

@@ -71,13 +71,24 @@ test.each([
   expect(await finish()).toBe(expected);
 });
 
-test("a client with long jobs gets no more time than one with short jobs", async () => {
+test("a client with long jobs gets no more time than one with short jobs, except for its credit", async () => {
   const { add, finish } = setUp();
   add("x", 300, 3);
   add("y", 1, 1000);
-  const [, between = ""] = (await finish()).split("x");
+  const [, onCredit = "", between = ""] = (await finish()).split("x");
+  expect(countOf(onCredit, "y")).toBe(300 - 250);
   expect(countOf(between, "y")).toBeGreaterThan(280);
   expect(countOf(between, "y")).toBeLessThan(320);
+});
+
+test("a client skips no rounds for one slow job, and gets its credit back while it has no jobs", async () => {
+  const { scheduler, add, finish } = setUp();
+  add("x", 200, 2);
+  add("y", 1, 600);
+  scheduler.add({ client: "y", run: () => add("x", 200, 2) });
+  add("y", 1, 600);
+  const between = (await finish()).split("x").map((part) => countOf(part, "y"));
+  expect([between[1], between[3]]).toEqual([1, 1]);
 });
 
 test("long requests of many clients do not delay those of the priority liveness", async () => {

@@ -58,6 +58,11 @@ export const SLICE_MS = 10;
 /** Time of each kind or client in one round. */
 const ROUND_MS = 1;
 /**
+ * Time that a client can borrow instead of skipping rounds. It pays it back while it has no jobs. Any job can
+ * meet a garbage collection, or evaluate a shared result, and a round of a thousand clients takes half a second.
+ */
+const CLIENT_CREDIT_MS = 250;
+/**
  * Starts before their promises have run. One received chunk can contain hundreds of requests, which do their work in promises.
  * With 4, a follower forwards 7 % fewer reads.
  */
@@ -81,6 +86,8 @@ class Share implements Linked<Share> {
   readonly #name: string;
   readonly #roundMs: number;
   #usedMs = 0;
+  /** The used part of `CLIENT_CREDIT_MS`. */
+  #borrowedMs = 0;
   #children: Map<string, Share> | undefined;
 
   constructor(parent?: Share, name = "", roundMs = ROUND_MS) {
@@ -108,6 +115,9 @@ class Share implements Linked<Share> {
       if (!hasTime) {
         child.#usedMs -= child.#roundMs;
         this.round.push(child);
+      } else if (child.#borrowedMs > 0) {
+        child.#borrowedMs -= child.#roundMs;
+        this.round.push(child);
       } else if (child.#children === undefined) this.#children?.delete(child.#name);
     }
     return undefined;
@@ -116,6 +126,11 @@ class Share implements Linked<Share> {
   charge(durationMs: number): void {
     if (this.#parent === undefined) return;
     this.#usedMs += durationMs;
+    if (this.#children === undefined && this.#usedMs > this.#roundMs) {
+      const lentMs = Math.min(this.#usedMs - this.#roundMs, CLIENT_CREDIT_MS - this.#borrowedMs);
+      this.#usedMs -= lentMs;
+      this.#borrowedMs += lentMs;
+    }
     this.#parent.charge(durationMs);
   }
 }

@@ -257,9 +257,15 @@ export class ClientConnection implements Disposable {
         : this.#options.clock.after(waitMs, () => stream.interrupt(new TimedOut()));
     if (limits.isMovable) this.#movable.add(stream);
     try {
-      const request = writer.finish(rpcMessageArena);
       const read = (from: MsgpackReader): R => decodeReply(encoding, from, args);
-      const reply = await stream.call(this.#seq, request, signal, read, isWatch(args));
+      // A variable would keep the request in memory while a blocking query waits.
+      const reply = await stream.call(
+        this.#seq,
+        writer.finish(rpcMessageArena),
+        signal,
+        read,
+        isWatch(args),
+      );
       this.#hasReply = true;
       // The peer may have ended the stream right after its reply.
       if (stream.isUsable) this.#idle.put(stream);

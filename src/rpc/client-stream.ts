@@ -60,7 +60,7 @@ export class ClientStream implements StreamEvents {
     read: (from: MsgpackReader) => T,
     isWatch = false,
   ): Promise<T> {
-    return new Promise((resolve, reject) => {
+    const replied = new Promise<T>((resolve, reject) => {
       const settle = (): void => {
         this.#pending = undefined;
         signal?.removeEventListener("abort", abort);
@@ -87,8 +87,10 @@ export class ClientStream implements StreamEvents {
       };
       signal?.addEventListener("abort", abort);
       this.#pending = { seq, isWatch, onReply, onError };
-      this.#stream.write(request);
     });
+    // Outside of the closures, which would keep the request until its reply.
+    this.#stream.write(request);
+    return replied;
   }
 
   /** Fails the call in progress, unless its reply has begun to arrive. */
@@ -150,7 +152,6 @@ export class ClientStream implements StreamEvents {
     try {
       if (message.header.Seq !== this.#pending?.seq) throw unexpectedReply();
       this.#pending.onReply(message);
-      // Also frees the buffer.
       if (this.#reader.take() !== undefined) throw unexpectedReply();
     } catch (error) {
       this.#fail(error);

@@ -24,3 +24,13 @@ test("refuses a reply with millions of free-form lists", () => {
   expect(decodeMaps(100_000, 0x90)).toBe(100_000);
   expect(() => decodeMaps(2_100_000, 0x90)).toThrow("(limit: reply_size)");
 });
+
+test("keeps no buffer once it has returned the last message", () => {
+  const reader = new RpcMessageReader(ANY, RPC_RESPONSE_BOUNDS);
+  reader.add(Uint8Array.of(1, 2, 3, 4));
+  expect(reader.take()?.header).toBe(1n);
+  expect(reader.bufferBytes).toBe(4);
+  const last = reader.take();
+  expect(reader.bufferBytes).toBe(0);
+  expect(last && ANY.read(last.body)).toBe(4n);
+});

@@ -134,14 +134,15 @@ export class RpcMessageReader<Header> {
 
   /** @throws {RollcallError} `wire/malformed`, or a `LimitError`: nothing more can be read */
   take(): RpcMessage<Header> | undefined {
-    if (this.lengthBytes === 0) {
-      this.#buffer = NOTHING;
-      this.#start = this.#end = 0;
-    }
     if (this.isWaiting || !this.#isComplete()) return undefined;
     const bytes = viewOf(this.#buffer, this.#start, this.#start + this.#scan.offset);
     const elementCount = this.#scan.elements;
     this.#start += bytes.length;
+    // A blocking query would keep the buffer for minutes, and with it a whole chunk of Node's pool.
+    if (this.lengthBytes === 0) {
+      this.#buffer = NOTHING;
+      this.#start = this.#end = 0;
+    }
     this.#scan.offset = 0;
     this.#scan.valuesLeft = VALUES_PER_MESSAGE;
     this.#scan.elements = 0;

@@ -16,7 +16,20 @@ test.each([
   "a heap of %i MB with %i MB of buffers and a limit of %i MB grows by %i percent, or by %i while idle",
   (usedMb, bufferMb, limitMb, busyPercent, idlePercent) => {
     const sizes = { usedBytes: usedMb * MB, bufferBytes: bufferMb * MB, limitBytes: limitMb * MB };
-    expect(growthPercentOf({ ...sizes, isBusy: true })).toBe(busyPercent);
-    expect(growthPercentOf({ ...sizes, isBusy: false })).toBe(idlePercent);
+    expect(growthPercentOf({ ...sizes, cpuMs: 1000 })).toBe(busyPercent);
+    expect(growthPercentOf({ ...sizes, cpuMs: 0 })).toBe(idlePercent);
   },
 );
+
+test.each([
+  // heap in MB, CPU time in ms, growth in percent
+  [64, 150, 50],
+  [64, 300, 100],
+  [64, 500, 150],
+  [100, 0, 50],
+  [100, 1000, 100],
+  [200, 150, 100],
+])("a heap of %i MB with %i ms of CPU time grows by %i percent", (usedMb, cpuMs, percent) => {
+  const state = { usedBytes: usedMb * MB, bufferBytes: MB, limitBytes: 4096 * MB, cpuMs };
+  expect(growthPercentOf(state)).toBe(percent);
+});

@@ -4,13 +4,17 @@ import { memoryLimitBytes } from "./host.ts";
 const INTERVAL_MS = 1000;
 /** CPU time within one interval above which the process is busy. */
 const BUSY_MS = 100;
-/** A busy heap may double between two full collections, as Go's does, and grow by this much at least. */
-const GROWTH_MIN_BYTES = 96 * 1024 * 1024;
+/** A busy heap may grow by this much between two full collections. With less load, it grows by a part of it. */
+const GROWTH_BYTES = 96 * 1024 * 1024;
+/** CPU time within one interval that gets all of `GROWTH_BYTES`. */
+const FULL_LOAD_MS = 500;
+/** Coarse steps, so that the flag does not change in every interval. */
+const GROWTH_STEP_PERCENT = 50;
 /** V8 applies the factor of the heap to buffers too. They may double, or grow by about this much. */
 const BUFFER_GROWTH_BYTES = 512 * 1024 * 1024;
-/** An idle heap up to this size gets the limit of V8, which needs less memory. A larger one may still double. */
+/** An idle heap up to this size gets the limit of V8, which needs less memory. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
-/** V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages. A larger heap than this keeps them. */
+/** V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages. A larger heap than this keeps them, and may double. */
 const LARGE_HEAP_BYTES = 128 * 1024 * 1024;
 /** The heap and the buffers grow up to this part of the memory limit. The young generation and free pages need the rest. */
 const GROWTH_END_RATIO = 0.7;
@@ -21,19 +25,23 @@ interface HeapState {
   readonly usedBytes: number;
   readonly bufferBytes: number;
   readonly limitBytes: number;
-  readonly isBusy: boolean;
+  /** CPU time within the last interval. */
+  readonly cpuMs: number;
 }
 
 /** Returns the growth until the next full collection; 0 leaves it to V8. */
-export function growthPercentOf({ usedBytes, bufferBytes, limitBytes, isBusy }: HeapState): number {
+export function growthPercentOf({ usedBytes, bufferBytes, limitBytes, cpuMs }: HeapState): number {
   const roomPercent = 100 * ((GROWTH_END_RATIO * limitBytes) / (usedBytes + bufferBytes) - 1);
   if (roomPercent < 100) return Math.max(GROWTH_MIN_PERCENT, Math.floor(roomPercent));
   const factorMax = Math.min(
     Math.ceil(BUFFER_GROWTH_BYTES / bufferBytes),
     Math.floor(roomPercent / 100),
   );
-  if (isBusy) return 100 * Math.min(Math.ceil(GROWTH_MIN_BYTES / usedBytes), factorMax);
-  return usedBytes > SMALL_HEAP_BYTES || factorMax === 1 ? 100 : 0;
+  if (usedBytes > LARGE_HEAP_BYTES || factorMax === 1) return 100;
+  if (cpuMs <= BUSY_MS && usedBytes <= SMALL_HEAP_BYTES) return 0;
+  const wantedPercent = (100 * GROWTH_BYTES * Math.min(1, cpuMs / FULL_LOAD_MS)) / usedBytes;
+  const steps = Math.max(1, Math.round(wantedPercent / GROWTH_STEP_PERCENT));
+  return Math.min(steps * GROWTH_STEP_PERCENT, 100 * factorMax);
 }
 
 /** Returns the flags of V8 for a process that has been busy. */
@@ -70,12 +78,12 @@ let currentFlags: readonly string[] | undefined;
  */
 export function adaptHeapToLoad(): void {
   const { user, system } = process.cpuUsage(lastUsage);
-  const isBusy = lastUsage !== undefined && user + system > BUSY_MS * 1000;
+  const cpuMs = lastUsage === undefined ? 0 : (user + system) / 1000;
   lastUsage = process.cpuUsage();
-  if (!isBusy && currentFlags === undefined) return;
+  if (cpuMs <= BUSY_MS && currentFlags === undefined) return;
   const v8 = process.getBuiltinModule("node:v8");
   const { used_heap_size: usedBytes, external_memory: bufferBytes } = v8.getHeapStatistics();
-  const flags = flagsOf({ usedBytes, bufferBytes, limitBytes: memoryLimitBytes(), isBusy });
+  const flags = flagsOf({ usedBytes, bufferBytes, limitBytes: memoryLimitBytes(), cpuMs });
   for (const flag of flags) if (currentFlags?.includes(flag) !== true) v8.setFlagsFromString(flag);
   currentFlags = flags;
 }

@@ -131,7 +131,7 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
   try {
     child = process.getBuiltinModule("node:child_process").spawn(program, args, {
       detached: hasGroup,
-      env: { ...originalEnv(), ...env },
+      env: { ...originalEnv(), ...env, ...watchdog?.env },
       stdio: [input, "inherit", "inherit"],
     });
     if (child.pid !== undefined) watchdog?.watch(hasGroup ? -child.pid : child.pid);

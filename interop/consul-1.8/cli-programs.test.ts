@@ -332,6 +332,23 @@ test.each(["SIGTERM", "SIGHUP", "SIGQUIT", "SIGKILL"] as const)(
   },
 );
 
+test(
+  "the watchdog ends a program whose parent died before naming it",
+  { tags: "linux" },
+  async () => {
+    const module = new URL("../../dist/platform/node/index.js", import.meta.url);
+    const script = `
+    import { spawn } from "node:child_process";
+    import { startWatchdog } from "${module.href}";
+    const env = { ...process.env, ...startWatchdog().env };
+    spawn("sh", ["-c", "sleep 60; echo survived"], { env, detached: true, stdio: "inherit" });
+    process.kill(process.pid, "SIGKILL");`;
+    const args = ["--input-type=module", "-e", script];
+    await using running = new BackgroundCommand(process.execPath, ROLLCALL_AGENT, args);
+    expect(await running.end()).toMatchObject({ exitCode: null, stdout: "" });
+  },
+);
+
 test("lock stops no process that its program has left behind", async () => {
   const args = ["lock", newKey(), "(sleep 1; echo later) &"];
   await using running = new BackgroundCommand(ROLLCALL, ROLLCALL_AGENT, args);

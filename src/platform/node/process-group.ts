@@ -7,13 +7,21 @@ const POLL_MS = 50;
 /**
  * Reads the argument for `kill`. If its input then ends, the parent has died: it sends SIGTERM, and SIGKILL
  * after five seconds. Node has no access to PR_SET_PDEATHSIG, which would reach only one process.
+ *
+ * The child already runs before the parent can name it. If the parent dies then, the targets are the processes
+ * with `$1` in their environment, which only Linux shows.
  */
-const WATCHDOG = `read target || exit; read nothing
+const WATCHDOG = `if read target; then read nothing; else
+  sleep 1; target=$(grep -ls "$1" /proc/[0-9]*/environ | cut -d/ -f3)
+fi
+exists() { for one in $target; do kill -s 0 -- $one && return; done; return 1; }
 kill -s TERM -- $target
-for second in 1 2 3 4 5; do kill -s 0 -- $target || exit; sleep 1; done
+for second in 1 2 3 4 5; do exists || exit; sleep 1; done
 kill -s KILL -- $target`;
 
 export interface Watchdog {
+  /** Belongs in the environment of the child. */
+  readonly env: Readonly<Record<string, string>>;
   /** @param target a process ID, or the negative ID of a process group */
   watch(target: number): void;
   /** Ends the watchdog without an effect. */
@@ -23,14 +31,16 @@ export interface Watchdog {
 /** Has no effect without /bin/sh. Windows ends the children of Node by itself. */
 export function startWatchdog(): Watchdog {
   const { spawn } = process.getBuiltinModule("node:child_process");
+  const id = process.getBuiltinModule("node:crypto").randomUUID();
   // Detached, so that a signal for the process group of this process does not reach it.
-  const shell = spawn("/bin/sh", ["-c", WATCHDOG], {
+  const shell = spawn("/bin/sh", ["-c", WATCHDOG, "watchdog", id], {
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
   });
   shell.on("error", () => {});
   shell.stdin.on("error", () => {});
   return {
+    env: { ROLLCALL_WATCHDOG_ID: id },
     watch: (target) => void shell.stdin.write(`${target}\n`),
     release: () => void shell.kill("SIGKILL"),
   };

@@ -65,7 +65,7 @@ export const MUTANTS: readonly Mutant[] = [
   }),
   inClusters("applies out of order", 1, { wal: readsOutOfOrder }),
   inClusters("applies an entry twice", 1, { stateMachine: appliesTwice }),
-  inClusters("a snapshot is older than its index", 1, { stateMachine: oldSnapshots }),
+  inClusters("a snapshot is older than its index", 6, { stateMachine: oldSnapshots }),
   inClusters("a restored snapshot does not replace the state", 20, { stateMachine: keepsState }),
   inClusters("does not truncate conflicting entries on disk", 6, {
     wal: (wal) => override(wal, { truncateFrom: () => Promise.resolve() }),

@@ -91,6 +91,15 @@ test("a client skips no rounds for one slow job, and gets its credit back while 
   expect([between[1], between[3]]).toEqual([1, 1]);
 });
 
+test("all clients of a kind together borrow one second", async () => {
+  const { add, finish } = setUp();
+  for (const client of "ABCDEFGHIJKLMNOPQRST") add(client, 26, 30);
+  add("y", 1, 20);
+  const order = (await finish()).replaceAll("|", "");
+  const before = order.slice(0, order.lastIndexOf("y")).replaceAll("y", "");
+  expect(before.length).toBe(20 + 1000 / 25);
+});
+
 test("long requests of many clients do not delay those of the priority liveness", async () => {
   const { clock, add, finish } = setUp();
   for (const client of "uvwxyz") add(client, 300);

@@ -62,6 +62,8 @@ const ROUND_MS = 1;
  * meet a garbage collection, or evaluate a shared result, and a round of a thousand clients takes half a second.
  */
 const CLIENT_CREDIT_MS = 250;
+/** For all clients of a kind together, because it delays the others. */
+const KIND_CREDIT_MS = 1000;
 /**
  * Starts before their promises have run. One received chunk can contain hundreds of requests, which do their work in promises.
  * With 4, a follower forwards 7 % fewer reads.
@@ -88,6 +90,8 @@ class Share implements Linked<Share> {
   #usedMs = 0;
   /** The used part of `CLIENT_CREDIT_MS`. */
   #borrowedMs = 0;
+  /** The used part of `KIND_CREDIT_MS`. */
+  #lentMs = 0;
   #children: Map<string, Share> | undefined;
 
   constructor(parent?: Share, name = "", roundMs = ROUND_MS) {
@@ -116,7 +120,9 @@ class Share implements Linked<Share> {
         child.#usedMs -= child.#roundMs;
         this.round.push(child);
       } else if (child.#borrowedMs > 0) {
-        child.#borrowedMs -= child.#roundMs;
+        const paidMs = Math.min(child.#borrowedMs, child.#roundMs);
+        this.#lentMs -= paidMs;
+        child.#borrowedMs -= paidMs;
         this.round.push(child);
       } else if (child.#children === undefined) this.#children?.delete(child.#name);
     }
@@ -127,7 +133,12 @@ class Share implements Linked<Share> {
     if (this.#parent === undefined) return;
     this.#usedMs += durationMs;
     if (this.#children === undefined && this.#usedMs > this.#roundMs) {
-      const lentMs = Math.min(this.#usedMs - this.#roundMs, CLIENT_CREDIT_MS - this.#borrowedMs);
+      const lentMs = Math.min(
+        this.#usedMs - this.#roundMs,
+        CLIENT_CREDIT_MS - this.#borrowedMs,
+        KIND_CREDIT_MS - this.#parent.#lentMs,
+      );
+      this.#parent.#lentMs += lentMs;
       this.#usedMs -= lentMs;
       this.#borrowedMs += lentMs;
     }

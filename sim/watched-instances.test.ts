@@ -2,7 +2,7 @@
  * Differences for client agents under faults; SEED=1 SEEDS=100 for more.
  * @module-tag slow
  */
-import { expect, onTestFinished, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { SentInstances } from "../src/rpc/index.ts";
 import { testSeeds } from "./seed-tests.ts";
 import { runWatchedInstances } from "./watched-instances.ts";
@@ -29,3 +29,7 @@ testSeeds(
     if (count > 1) expect(Math.min(...Object.values(totals)), `SEED=${from}`).toBeGreaterThan(0);
   },
 );
+
+test("seed 1324: a stale read reaches a follower that has no instance yet", async () => {
+  expect((await runWatchedInstances(1324)).violation).toBeUndefined();
+});

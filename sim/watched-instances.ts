@@ -12,7 +12,7 @@ import { SimRandom } from "../src/platform/sim/index.ts";
 import { InstanceJoin } from "../src/server/endpoints/instance-join.ts";
 import type { ServerRules } from "../src/server/index.ts";
 import { SERVER_RULES } from "../src/server/server-rules.ts";
-import type { Store } from "../src/server/state/index.ts";
+import { indexRow, type Store } from "../src/server/state/index.ts";
 import { Datacenter } from "./datacenter.ts";
 import { DatacenterNemesis } from "./datacenter-nemesis.ts";
 import { drawDatacenterSwarm, type DatacenterSwarm } from "./datacenter-swarm.ts";
@@ -161,7 +161,12 @@ class WatchedInstancesRun {
   /** Records each state of the service in this store. */
   #recorded(store: Store): Store {
     const record = (): number => {
-      const index = store.indexes.serviceIndex("web", []);
+      // A stale read can find no instance yet. Its index is then that of the catalog.
+      const index = store.indexes.serviceIndex("web", [
+        indexRow.nodes,
+        indexRow.services,
+        indexRow.checks,
+      ]);
       if (this.#states.has(index)) return index;
       const view = store.view();
       const join = new InstanceJoin(view);

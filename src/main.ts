@@ -188,7 +188,7 @@ function nameProcess(): void {
 
 if (process.platform === "linux") nameProcess();
 keepAdaptingHeap();
-// A small buffer keeps its whole chunk of the pool in memory, which no account counts. Node 24 has chunks of 64 KiB.
+// A small buffer keeps its whole chunk of the pool in memory, which `MemoryBudget` does not count. Node 24 has chunks of 64 KiB.
 Buffer.poolSize = 8192;
 
 // Streams convert text for the Windows console.

@@ -58,11 +58,11 @@ export const SLICE_MS = 10;
 /** Time of each kind or client in one round. */
 const ROUND_MS = 1;
 /**
- * Time that a client can borrow instead of skipping rounds. It pays it back while it has no jobs. Any job can
- * meet a garbage collection, or evaluate a shared result, and a round of a thousand clients takes half a second.
+ * Time that a client can borrow instead of skipping rounds. It pays it back while it has no jobs. A job can be slow because of a
+ * garbage collection, or because it evaluates a shared result. With a thousand clients, each skipped round is half a second.
  */
 const CLIENT_CREDIT_MS = 250;
-/** For all clients of a kind together, because it delays the others. */
+/** Limits the sum of the credits in one kind, because borrowed time delays the other clients. */
 const KIND_CREDIT_MS = 1000;
 /**
  * Starts before their promises have run. One received chunk can contain hundreds of requests, which do their work in promises.

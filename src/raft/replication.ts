@@ -186,7 +186,7 @@ function readIndexOf({ commitIndex, leadership }: CoreState, sent: Index): { rea
   return readIndex === sent ? {} : { readIndex };
 }
 
-/** See `Transfer.pauseEndsAt`. */
+/** Whether heartbeats to this server are paused, because it is the target of a transfer. See `Transfer.pauseEndsAt`. */
 export function pausesHeartbeats({ leadership, now }: CoreState, to: ServerId): boolean {
   return leadership?.transfer?.to === to && now < leadership.transfer.pauseEndsAt;
 }

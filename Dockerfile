@@ -1,4 +1,4 @@
-# The container image, which can replace Consul's official one (docs/image.md). A release builds it without a container
+# The container image, which can replace Consul's official one (docs/deploy/image.md). A release builds it without a container
 # engine: scripts/release/oci-image.mjs runs files.sh and reads the last stage.
 FROM node:24-bookworm-slim AS build
 WORKDIR /build

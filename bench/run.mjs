@@ -1,6 +1,6 @@
 /**
  * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 30 minutes. Writes the samples to
- * bench/results.json, and generates bench/RESULTS.md, its chart, and the figures of docs/sizing.md from that file.
+ * bench/results.json, and generates bench/RESULTS.md, its chart, and the figures of docs/deploy/sizing.md from that file.
  *
  *   CONSUL_1_16=/path/to/consul node bench/run.mjs [WORKLOAD...] [OPTION...]
  *
@@ -55,7 +55,7 @@ function write(path, text) {
 function writePages(results) {
   write("bench/RESULTS.md", resultsPage(results));
   write("docs/drawings/benchmark.svg", chart(results));
-  write("docs/sizing.md", sizingPage(results, readFileSync(inCheckout("docs/sizing.md"), "utf8")));
+  write("docs/deploy/sizing.md", sizingPage(results, readFileSync(inCheckout("docs/deploy/sizing.md"), "utf8")));
 }
 
 function readResults() {

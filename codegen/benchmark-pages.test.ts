@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
-const PAGES = ["bench/RESULTS.md", "docs/drawings/benchmark.svg", "docs/sizing.md"];
+const PAGES = ["bench/RESULTS.md", "docs/drawings/benchmark.svg", "docs/deploy/sizing.md"];
 const inCheckout = (path: string): string => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
 /** Returns the text of each of the pages for these results. */

@@ -20,15 +20,15 @@ test.each(protoFiles())("the gRPC methods match src/%s.proto", async (file) => {
 });
 
 test.each([
-  "commands",
-  "compatibility",
-  "configuration",
-  "differences",
-  "envoy-differences",
-  "http-api",
-  "limits",
-  "metrics",
-  "refusals",
+  "reference/commands",
+  "migrate/compatibility",
+  "reference/configuration",
+  "migrate/differences",
+  "migrate/envoy-differences",
+  "reference/http-api",
+  "reference/limits",
+  "reference/metrics",
+  "migrate/refusals",
 ])("docs/%s.md matches the code", async (page) => {
   const path = `../docs/${page}.md`;
   const markdown = readFileSync(new URL(path, import.meta.url), "utf8");

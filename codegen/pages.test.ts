@@ -131,7 +131,7 @@ test("each command is run by a test, or has a mark with the reason", () => {
 });
 
 /** The flags of each command, from the generated reference. Its first section has those that all commands share. */
-const [[, SHARED_FLAGS] = ["", []], ...COMMAND_FLAGS] = read("docs/commands.md")
+const [[, SHARED_FLAGS] = ["", []], ...COMMAND_FLAGS] = read("docs/reference/commands.md")
   .split(/^### /m)
   .slice(1)
   .map((section) => [firstLineOf(section), findAll(section, /^\| `(-[\w-]+)/gm)] as const);

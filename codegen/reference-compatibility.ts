@@ -1,5 +1,5 @@
 /**
- * Generates the tables of docs/compatibility.md: the features of Consul (consul-features.ts), and whether Rollcall's
+ * Generates the tables of docs/migrate/compatibility.md: the features of Consul (consul-features.ts), and whether Rollcall's
  * routes, commands, keys and records have them. Reasons for commands and keys come from their own tables.
  */
 import { unsupportedFeatureOf } from "../src/connect/config-entries/index.ts";
@@ -55,11 +55,11 @@ function differences(): string {
 }
 
 const KEYS_NOTE =
-  "All keys that this table does not contain are in Consul 1.8 and in Rollcall. [Configuration keys](configuration.md) describes them.";
+  "All keys that this table does not contain are in Consul 1.8 and in Rollcall. [Configuration keys](../reference/configuration.md) describes them.";
 
 const ENTRIES_NOTE =
   "Writes of an unsupported kind or field are refused. Servers keep and serve such entries if Consul has written them; " +
-  "[Envoy](envoy-settings.md#not-supported) says what proxies do then.";
+  "[Envoy](../reference/envoy-settings.md#not-supported) says what proxies do then.";
 
 /** Returns why Rollcall does not have a feature, or undefined if it does. */
 type FaultOf = (name: string) => string | undefined;

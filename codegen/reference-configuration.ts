@@ -62,7 +62,7 @@ ${formatKeys(keys.toSorted((a, b) => (a.key < b.key ? -1 : 1)))}`;
 function refusedKeys(): string {
   return `### Keys with which the agent does not start
 
-Rollcall cannot honor these keys, and [ignoring them is unsafe](refusals.md) or Consul refuses them too. So the agent does not start with them, and \`rollcall validate\` fails. Consul's default value is accepted.
+Rollcall cannot honor these keys, and [ignoring them is unsafe](../migrate/refusals.md) or Consul refuses them too. So the agent does not start with them, and \`rollcall validate\` fails. Consul's default value is accepted.
 
 ${reasonTable("refused")}`;
 }

@@ -1,5 +1,5 @@
 /**
- * All input that Consul 1.16.4 accepts and Rollcall refuses. docs/refusals.md shows it. A refusal needs a harm: ignoring the input would
+ * All input that Consul 1.16.4 accepts and Rollcall refuses. docs/migrate/refusals.md shows it. A refusal needs a harm: ignoring the input would
  * grant access, lose data, or select other records. Input without such a harm must work, or cause a warning.
  */
 import { markdownTable } from "./markdown-table.ts";
@@ -63,9 +63,9 @@ export const REFUSALS: Readonly<Record<string, readonly Refusal[]>> = {
       "The caller would read what the catalog hides", { http: /txn with the body (Service|Check) get as weak/ }),
     refusal("access", "The JWT of an intention that is written by its ID",
       "The source would need no token"),
-    refusal("access", "Requests of web pages from [other origins or hosts](differences.md#requests-from-web-pages)",
+    refusal("access", "Requests of web pages from [other origins or hosts](../migrate/differences.md#requests-from-web-pages)",
       "Each page that a user opens could write"),
-    refusal("access", "Envoy extensions, `envoy_…_json` and some names in certificates, [without `mesh:write`](mesh-permissions.md)",
+    refusal("access", "Envoy extensions, `envoy_…_json` and some names in certificates, [without `mesh:write`](../reference/mesh-permissions.md)",
       "A service could run programs on other machines, or pose as a server"),
     refusal("data", "Invalid upstreams or exposed paths of a service in a transaction",
       "They would be dropped, as Consul drops all of `Proxy`", { http: /with TxnOp\S+\.Proxy\..* → 409 / }),

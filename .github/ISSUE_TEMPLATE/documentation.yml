@@ -6,7 +6,7 @@ body:
     id: page
     attributes:
       label: Page
-      placeholder: docs/upgrading.md
+      placeholder: docs/deploy/upgrading.md
   - type: textarea
     id: problem
     attributes:

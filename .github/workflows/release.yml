@@ -37,7 +37,7 @@ jobs:
           npm pkg set --workspace=client --include-workspace-root \
             repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm run release
-      - name: Attest the files, which users verify as docs/installing.md describes
+      - name: Attest the files, which users verify as docs/deploy/installing.md describes
         uses: actions/attest-build-provenance@96278af6caaf10aea03fd8d33a09a777ca52d62f # v3.2.0
         with:
           subject-path: release/*

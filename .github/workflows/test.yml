@@ -90,7 +90,7 @@ jobs:
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           name: executables
-      - name: Sign the executable, as docs/installing.md describes
+      - name: Sign the executable, as docs/deploy/installing.md describes
         if: runner.os == 'macOS'
         run: chmod +x rollcall && codesign --sign - rollcall
       - run: node scripts/release/smoke-test.mjs ${{ matrix.executable }}

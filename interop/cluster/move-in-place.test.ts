@@ -1,6 +1,6 @@
 /**
  * Servers of Consul stop under writes, and Rollcall starts with the same arguments on the same data directories. Then they go
- * back as docs/back-to-consul.md says. All have ACLs, TLS and a gossip key.
+ * back as docs/migrate/back-to-consul.md says. All have ACLs, TLS and a gossip key.
  * @module-tag consul-1_8
  */
 import { renameSync } from "node:fs";

@@ -76,7 +76,7 @@ test("a watcher misses no healthy instance while all client agents restart", LON
   const Interval = `${INTERVAL_MS}ms`;
   await using cluster = await startCluster({
     serverFlags: [DEFAULT_TIMEOUTS],
-    // As in docs/upgrading.md, an agent without this key is killed.
+    // As in docs/deploy/upgrading.md, an agent without this key is killed.
     clients: [{ flags: ["-hcl=leave_on_terminate = false"] }, {}],
     clientFlags: [
       `-hcl=enable_script_checks = true

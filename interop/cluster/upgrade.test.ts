@@ -1,4 +1,4 @@
-/** A secure cluster of the previous release follows the steps of docs/upgrading.md under load: the upgrade, and both ways back. */
+/** A secure cluster of the previous release follows the steps of docs/deploy/upgrading.md under load: the upgrade, and both ways back. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

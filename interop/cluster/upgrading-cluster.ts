@@ -82,7 +82,7 @@ export class UpgradingCluster implements AsyncDisposable {
     await this.waitUntilHealthy();
   }
 
-  /** Follows "Go back" in docs/upgrading.md for one agent. */
+  /** Follows "Go back" in docs/deploy/upgrading.md for one agent. */
   async goBack(address: string, previous: string): Promise<void> {
     await this.stop(address, "SIGTERM");
     const validate = [previous, "validate", this.#configDir(address)];

@@ -141,7 +141,7 @@ describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
 });
 
 // Consul keeps the earlier spelling in a table that its snapshots omit, so that its own servers differ after a restore.
-// docs/differences.md lists this, and a Rollcall leader refuses the second write.
+// docs/migrate/differences.md lists this, and a Rollcall leader refuses the second write.
 describe("a terminating gateway that a Consul leader renames only in case", () => {
   let servers: Verification["Servers"];
   // An error in a hook is no expected failure.

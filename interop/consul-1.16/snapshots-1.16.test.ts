@@ -152,7 +152,7 @@ describe.each(["defaults", "ACLs and TLS"])(
         if (snapshot === undefined) {
           const writes = new RandomWrites(new SimRandom(1), ADDRESS, ROOT, "1.16");
           for (let count = 0; count < 600; count += 1) await writes.next();
-          // A new leader of Consul would add this setting, and so change the restored state: see docs/differences.md.
+          // A new leader of Consul would add this setting, and so change the restored state: see docs/migrate/differences.md.
           const Config = { IntermediateCertTTL: "8760h" };
           await writes.send("PUT", "connect/ca/configuration", { Provider: "consul", Config });
           await waitForCoordinates(writes);

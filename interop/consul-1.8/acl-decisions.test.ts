@@ -68,7 +68,7 @@ const NAMES = [
   '"\\',
 ] as const;
 
-/** Consul distinguishes "b" and "B" in all rules, Rollcall only where the names differ: see docs/differences.md. */
+/** Consul distinguishes "b" and "B" in all rules, Rollcall only where the names differ: see docs/migrate/differences.md. */
 const namesOf = (resource: AclResource): readonly string[] =>
   resource === "key" || resource === "event" ? NAMES : NAMES.filter((name) => name !== "B");
 

@@ -21,7 +21,7 @@ const CONFIG = 'acl { enabled = true default_policy = "deny" } api_compatibility
 const EXCLUDED: Readonly<Record<string, RegExp>> = {
   "the service mesh is not supported": /^enf-(?:intention|config)-|^enf-agent-sidecar-/,
 };
-/** With these responses, Consul confirms the address of a hidden node. docs/differences.md lists the difference. */
+/** With these responses, Consul confirms the address of a hidden node. docs/migrate/differences.md lists the difference. */
 const STRICTER = new Set(["enf-register-same-node-ok", "enf-register-noop-anon"]);
 const isIncluded = ({ id }: Case): boolean =>
   !STRICTER.has(id) && !Object.values(EXCLUDED).some((pattern) => pattern.test(id));

@@ -80,7 +80,7 @@ const SPECIAL_RULES = `
   service "web3" { policy = "deny" }`;
 const UNKNOWN = "unknown";
 
-/** Differences that docs/differences.md lists. Each run checks that they still exist. */
+/** Differences that docs/migrate/differences.md lists. Each run checks that they still exist. */
 const INTENDED = [
   { operation: "PUT /v1/event/fire/:name", token: UNKNOWN, request: { suffix: "deploy" } },
   // There, `web3` is the ID of an instance of `web`.
@@ -104,7 +104,7 @@ const INTENDED = [
 ];
 
 /**
- * Requests for which docs/differences.md says that Rollcall requires more permissions, or does not tell whether a record
+ * Requests for which docs/migrate/differences.md says that Rollcall requires more permissions, or does not tell whether a record
  * exists. Their responses can differ.
  */
 const STRICTER: Readonly<Record<string, RegExp>> = {

@@ -127,7 +127,7 @@ test("the autopilot of Consul reports a stalled Rollcall server as unhealthy", a
   }
 });
 
-// Later versions keep the node, and so does Rollcall: docs/differences.md.
+// Later versions keep the node, and so does Rollcall: docs/migrate/differences.md.
 test("the states differ after a node's name changes only in case, until the node is deleted", async () => {
   const node = { ID: "abcdef00-0000-4000-8000-0000000000aa", Address: "10.0.0.9" };
   expect((await verify()).Servers).toMatchObject(EQUAL);

@@ -8,10 +8,12 @@ import { PageShell, SHELL_TAGS } from "./page-shell.ts";
 import { parseSecureGuide, prepare } from "./secure-guide.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const docs = readdirSync(`${root}docs`).map((name) => `docs/${name}`);
-const MOVING = "docs/moving-from-consul.md";
+const docs = readdirSync(`${root}docs`, { recursive: true, encoding: "utf8" }).map(
+  (name) => `docs/${name}`,
+);
+const MOVING = "docs/migrate/moving-from-consul.md";
 /** Continues the example of `MOVING`. */
-const BACK = "docs/back-to-consul.md";
+const BACK = "docs/migrate/back-to-consul.md";
 const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].filter(
   (page) => isExamplePage(page) && page !== BACK,
 );
@@ -20,21 +22,21 @@ const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].f
 const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
   "README.md": ["consul-1_8"],
   "examples/README.md": ["haproxy", "prometheus"],
-  "docs/envoy.md": ["envoy"],
-  "docs/api-gateway.md": ["envoy"],
+  "docs/mesh/envoy.md": ["envoy"],
+  "docs/mesh/api-gateway.md": ["envoy"],
   [MOVING]: ["consul-1_8"],
 };
 const tagsOfPage = (page: string): string[] => [...SHELL_TAGS, ...(PROGRAMS_OF[page] ?? [])];
 
 /** Guides that also run in the secure configuration. */
 const GUIDES = [
-  "getting-started",
-  "watching",
-  "locks",
-  "backups",
-  "service-mesh",
-  "envoy",
-  "api-gateway",
+  "get-started/getting-started",
+  "services/watching",
+  "kv/locks",
+  "operate/backups",
+  "mesh/service-mesh",
+  "mesh/envoy",
+  "mesh/api-gateway",
 ].map((name) => `docs/${name}.md`);
 
 /** Returns the text of a page. Its commands do not use /tmp, which all test runs share. */
@@ -54,7 +56,10 @@ async function runBlocks(blocks: readonly Block[]): Promise<void> {
 }
 
 for (const page of pages) {
-  const tags = [...tagsOfPage(page), ...(page === "docs/getting-started.md" ? ["gate"] : [])];
+  const tags = [
+    ...tagsOfPage(page),
+    ...(page === "docs/get-started/getting-started.md" ? ["gate"] : []),
+  ];
   test.concurrent(page, { tags }, async () => {
     const blocks = parsePage(page === MOVING ? forConsul18(read(MOVING) + read(BACK)) : read(page));
     const notRun = blocks.filter((block) => block.kind === "not run");

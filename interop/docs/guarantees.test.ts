@@ -1,4 +1,4 @@
-/** Checks that each test that docs/guarantees.md and SECURITY.md quote exists. */
+/** Checks that each test that docs/internals/guarantees.md and SECURITY.md quote exists. */
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { lexer, type Tokens } from "marked";
@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 
 const path = (name: string): string => fileURLToPath(new URL(`../../${name}`, import.meta.url));
 
-describe.each(["docs/guarantees.md", "SECURITY.md"])("%s", (page) => {
+describe.each(["docs/internals/guarantees.md", "SECURITY.md"])("%s", (page) => {
   const rows = lexer(readFileSync(path(page), "utf8"))
     .filter((token): token is Tokens.Table => token.type === "table")
     .filter(({ header }) => header.at(-1)?.text === "Test")

@@ -40,7 +40,7 @@ interface MarkedCode {
 
 /** Whether docs-examples.test.ts runs a page. The runbooks need a secure cluster, and have a test of their own. */
 export const isExamplePage = (path: string): boolean =>
-  /^(docs\/[^/]+|(client\/|examples\/)?README)\.md$/.test(path);
+  /^(docs\/(?!runbooks\/).+|(client\/|examples\/)?README)\.md$/.test(path);
 
 /** Returns the page without its generated parts (codegen/reference-pages.ts). */
 export const withoutGenerated = (markdown: string): string =>

@@ -1,5 +1,5 @@
 /**
- * Clients of the agents in docs/access-control.md, while the page enables ACLs: one resolves `web`, one reads a key, and one
+ * Clients of the agents in docs/security/access-control.md, while the page enables ACLs: one resolves `web`, one reads a key, and one
  * registers a service. They do what every client must do while an agent restarts: repeat a request that the agent did not
  * answer, and query another DNS server. They send the token in `orders.token` as soon as the file exists.
  *

@@ -10,7 +10,7 @@ import { createDirectory, eventually, http, tagsOf } from "../harness/index.ts";
 import { Host } from "./host.ts";
 import { COMPARED, expectRecorded, startRecordedAgent } from "./recorded-agent.ts";
 
-/** OpenSSL refuses these, and Go does not. docs/differences.md lists them. */
+/** OpenSSL refuses these, and Go does not. docs/migrate/differences.md lists them. */
 const DIFFERENCES = [
   "any extended key usage",
   "RSA key of 1,024 bits",

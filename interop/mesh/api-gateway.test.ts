@@ -169,7 +169,7 @@ describe("an API gateway", () => {
       },
     ])
       await put("/v1/config", entry);
-    // The policy of docs/api-gateway.md.
+    // The policy of docs/mesh/api-gateway.md.
     gatewayToken = await createToken(
       "edge",
       'mesh = "read" service "edge" { policy = "write" } service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }',

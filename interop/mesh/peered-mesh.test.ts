@@ -27,7 +27,7 @@ import { startMeshAgent } from "./mesh-agent.ts";
 
 const ROOT = "11111111-2222-3333-4444-555555555555";
 const ACL = `-hcl=acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" agent = "${ROOT}" } }`;
-/** The rules that docs/peering.md names. */
+/** The rules that docs/datacenters/peering.md names. */
 const GATEWAY_RULES = `mesh = "write" peering = "read" service "gateway" { policy = "write" }
   service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }`;
 const PASSING = [{ Name: "up", TTL: "1h", Status: "passing" }];

@@ -47,7 +47,9 @@ afterAll(async () => {
   certificates?.[Symbol.dispose]();
 });
 
-const PAGE = parsePage(readFileSync(new URL("../../docs/vault-ca.md", import.meta.url), "utf8"));
+const PAGE = parsePage(
+  readFileSync(new URL("../../docs/mesh/vault-ca.md", import.meta.url), "utf8"),
+);
 const mountsOf = (name: string) => ({
   Address: vault.address,
   RootPKIPath: `${name}-root`,

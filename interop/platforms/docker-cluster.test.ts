@@ -1,4 +1,4 @@
-/** The life of a secure cluster on Docker, by the commands of docs/image.md and docs/runbooks/containers.md. */
+/** The life of a secure cluster on Docker, by the commands of docs/deploy/image.md and docs/runbooks/containers.md. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { blocksOf, type Block } from "../docs/page-blocks.ts";
@@ -61,7 +61,7 @@ test.concurrent("a new cluster refuses requests without credentials", { tags }, 
   await using box = await startDocker("docker-26");
   using shell = new PageShell(box.command([]));
   await shell.runBlocks([
-    ...sectionOf("image.md", "Start a secure cluster"),
+    ...sectionOf("deploy/image.md", "Start a secure cluster"),
     prepare("! curl -k https://10.0.0.1:8501/v1/status/leader && ! curl 10.0.0.1:8500"),
     prints("docker exec app-1 consul kv put a b 2>&1 | grep -o 403", "403"),
   ]);
@@ -77,7 +77,7 @@ test.concurrent(
     using shell = new PageShell(box.command([]));
     shell.write("writer.sh", WRITER);
     const runbook = (heading: string): readonly Block[] => sectionOf(RUNBOOK, heading);
-    const install = sectionOf("image.md", "Start a secure cluster", "rollcall:previous");
+    const install = sectionOf("deploy/image.md", "Start a secure cluster", "rollcall:previous");
     await shell.runBlocks([
       prints(`mkdir ~/old && ln -s ${previous.executable} ~/old/rollcall && PATH=~/old:$PATH`, ""),
       // Version 1.1.0 has no token for the services of containers, so the lookup follows the upgrade.

@@ -1,4 +1,4 @@
-/** An agent in the image registers the containers of a real engine (docs/containers.md). */
+/** An agent in the image registers the containers of a real engine (docs/services/containers.md). */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { blocksOf } from "../docs/page-blocks.ts";
@@ -34,9 +34,12 @@ for (const engine of ENGINES) {
     });
     afterAll(() => box[Symbol.asyncDispose]());
 
-    test("docs/containers.md", inTurn, async ({ onTestFinished }) => {
+    test("docs/services/containers.md", inTurn, async ({ onTestFinished }) => {
       onTestFinished(async () => void (await box.run("docker rm --force rollcall web.1")));
-      const page = readFileSync(new URL("../../docs/containers.md", import.meta.url), "utf8");
+      const page = readFileSync(
+        new URL("../../docs/services/containers.md", import.meta.url),
+        "utf8",
+      );
       using shell = new PageShell(box.command([]));
       await shell.runBlocks(blocksOf(page));
     });

@@ -1,5 +1,5 @@
 /**
- * Runs the Helm chart on a real Kubernetes cluster, with the commands of docs/kubernetes.md and docs/runbooks/kubernetes.md.
+ * Runs the Helm chart on a real Kubernetes cluster, with the commands of docs/deploy/kubernetes.md and docs/runbooks/kubernetes.md.
  * Three installations share the cluster, and run at the same time. The tests of one installation build on each other.
  *
  * @module-tag long
@@ -20,7 +20,7 @@ import { buildImageArchive, buildPreviousFiles } from "../packaging/release-file
 import { BOX_ADDRESS, type Box } from "./box.ts";
 import { IMAGE, NamespaceShell, startKubernetes } from "./kubernetes-cluster.ts";
 
-const GUIDE = "docs/kubernetes.md";
+const GUIDE = "docs/deploy/kubernetes.md";
 const RUNBOOK = "docs/runbooks/kubernetes.md";
 const UPGRADE = "helm upgrade rollcall packaging/helm --reset-then-reuse-values --wait";
 /** The node must have room for the requests of all installations. Their limits stay the same. */

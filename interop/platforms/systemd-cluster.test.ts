@@ -1,6 +1,6 @@
 /**
  * The life of a cluster from the Debian package on a real systemd, with the default timings. The commands are those of
- * docs/installing.md, docs/upgrading.md and docs/runbooks.
+ * docs/deploy/installing.md, docs/deploy/upgrading.md and docs/runbooks.
  *
  * @module-tag long
  * @module-tag root-namespaces
@@ -69,7 +69,7 @@ class Operator implements Disposable {
     return this.do(`mkdir -p ~/bin && ln -sf ${executable} ~/bin/rollcall && PATH=~/bin:$PATH`);
   }
 
-  /** Follows docs/certificates.md on machines that have the package. */
+  /** Follows docs/get-started/secure-cluster.md on machines that have the package. */
   async createCluster(servers: readonly string[]): Promise<void> {
     const start = (directories: string, address: string): string =>
       `scp -r secure/${directories}/* ${address}:/etc/rollcall.d &&
@@ -121,10 +121,10 @@ class Operator implements Disposable {
   }
 }
 
-/** Follows docs/upgrading.md. */
+/** Follows docs/deploy/upgrading.md. */
 async function upgrade(machines: SystemdMachines, operator: Operator, packages: string) {
   const [, save = "", restart = "", , , restartClient = "", verify = ""] = commandsOf(
-    "upgrading",
+    "deploy/upgrading",
     "Steps",
   );
   for (const address of [...SERVERS, CLIENT]) {
@@ -150,9 +150,9 @@ async function upgrade(machines: SystemdMachines, operator: Operator, packages: 
   }
 }
 
-/** Follows docs/installing.md, and checks that nothing remains. */
+/** Follows docs/deploy/installing.md, and checks that nothing remains. */
 async function uninstall(machines: SystemdMachines, address: string): Promise<void> {
-  await machines.output(address, commandsOf("installing", "Uninstall").join("\n"));
+  await machines.output(address, commandsOf("deploy/installing", "Uninstall").join("\n"));
   const remains = `find /etc /run /usr/bin /usr/lib/systemd /var/lib /var/log -maxdepth 4 \\( -name 'rollcall*' -o -name consul \\) 2>/dev/null || true
     getent passwd rollcall || true; pgrep -a rollcall || true; systemctl is-system-running`;
   expect(await machines.output(address, remains)).toBe("running");
@@ -162,7 +162,9 @@ test("a cluster is installed, upgraded, maintained, restored elsewhere and unins
   const [previous, packages] = await Promise.all([buildPreviousPackages(), buildPackages()]);
   await using machines = await SystemdMachines.start(ALL);
   using operator = new Operator(machines);
-  const forwardDns = commandsOf("installing", "Let programs find services by name").join("\n");
+  const forwardDns = commandsOf("deploy/installing", "Let programs find services by name").join(
+    "\n",
+  );
 
   for (const address of [...SERVERS, CLIENT]) await machines.install(address, previous);
   await operator.useProgram((await buildPreviousFiles()).executable);

@@ -72,10 +72,10 @@ export class SystemdMachines implements AsyncDisposable {
     );
   }
 
-  /** Installs or upgrades the deb with the command of docs/installing.md. @param packages a result of `buildPackages` */
+  /** Installs or upgrades the deb with the command of docs/deploy/installing.md. @param packages a result of `buildPackages` */
   async install(address: string, packages: string): Promise<void> {
     await this.box.output(`scp ${packages}/*.deb ${address}:/root/${DEB}`);
-    const [install = ""] = commandsOf("installing", "Debian, Ubuntu, RHEL, Fedora");
+    const [install = ""] = commandsOf("deploy/installing", "Debian, Ubuntu, RHEL, Fedora");
     await this.output(address, `${install}\nrm ${DEB}`);
   }
 

@@ -1,6 +1,6 @@
 /**
  * The unit of the packages on a real systemd: its start, stop and reload, each feature that needs something from the system, and the
- * move from Consul's unit. The commands are those of docs/installing.md and docs/moving-from-consul.md.
+ * move from Consul's unit. The commands are those of docs/deploy/installing.md and docs/migrate/moving-from-consul.md.
  *
  * @module-tag long
  * @module-tag root-namespaces
@@ -234,7 +234,7 @@ describe("other ways to install", () => {
       `scp ${await buildExecutable()} ${PLAIN}:/usr/local/bin/; scp -r ${packaging} ${PLAIN}:/root/`,
     );
     await write("agent.hcl", SINGLE_SERVER);
-    await shell(commandsOf("installing", "systemd without a package").join("\n"));
+    await shell(commandsOf("deploy/installing", "systemd without a package").join("\n"));
     await waitFor("rollcall kv put a b", "Success");
     await shell("systemctl reload rollcall; systemctl stop rollcall");
   });
@@ -280,7 +280,7 @@ test(
     const readNodeId = "curl -s localhost:8500/v1/agent/self | jq -r .Config.NodeID";
     const nodeId = await shell(readNodeId);
 
-    const [, edit, restart = ""] = commandsOf("moving-from-consul", "The short way");
+    const [, edit, restart = ""] = commandsOf("migrate/moving-from-consul", "The short way");
     // systemctl edits only at a terminal.
     const changeProgram = (to: string): Promise<string> =>
       shell(
@@ -296,7 +296,7 @@ test(
     expect(await fails("systemctl restart rollcall")).toBe(true);
     expect(await show("ActiveState")).toBe("failed");
 
-    // docs/back-to-consul.md
+    // docs/migrate/back-to-consul.md
     await shell("consul kv put a later; consul snapshot save back.snap; systemctl stop consul");
     await changeProgram("consul");
     await shell("cd /opt/consul; mv raft raft.rollcall; mv raft.rollcall/consul-backup raft");
@@ -306,7 +306,7 @@ test(
 
     await changeProgram("rollcall");
     await shell(restart);
-    for (const command of commandsOf("moving-from-consul", "Change to Rollcall's unit"))
+    for (const command of commandsOf("migrate/moving-from-consul", "Change to Rollcall's unit"))
       await shell(command);
     await shell("systemctl restart rollcall; systemctl reload rollcall");
     await waitFor("consul kv get a", "later");

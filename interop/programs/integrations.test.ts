@@ -1,5 +1,5 @@
 /**
- * Runs Nomad, Traefik, OpenTofu and Vault with the files and the policies of docs/integrations.md. They use a client agent of a cluster
+ * Runs Nomad, Traefik, OpenTofu and Vault with the files and the policies of docs/develop/integrations.md. They use a client agent of a cluster
  * with only TLS, and with ACLs that deny. scripts/test/peers.sh installs them.
  * @module-tag root-namespaces
  * @module-tag curl

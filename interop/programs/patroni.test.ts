@@ -2,7 +2,7 @@
  * Tests Rollcall as the store of Patroni (Debian's package), which manages two PostgreSQL servers. The primary holds a lock
  * in the key/value store, and has a DNS name. When all processes of its machine are killed, the other one becomes primary,
  * although another token has filled the store.
- * Patroni's token has the policy of docs/integrations.md.
+ * Patroni's token has the policy of docs/develop/integrations.md.
  * @module-tag patroni
  * @module-tag dig
  * @module-tag root-namespaces

@@ -1,5 +1,5 @@
 /**
- * A machine for the programs of docs/integrations.md, with three servers and a client agent from `rollcall secure init`. It has its own
+ * A machine for the programs of docs/develop/integrations.md, with three servers and a client agent from `rollcall secure init`. It has its own
  * namespaces: its programs reach no other network, create no cgroups, and end together with it. Needs the tags `root-namespaces` and `curl`.
  */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -32,7 +32,7 @@ const CERTIFICATE_FLAGS = Object.entries({ cacert: "ca", cert: "certificate", ke
 );
 
 const PAGE = parsePage(
-  readFileSync(new URL("../../docs/integrations.md", import.meta.url), "utf8"),
+  readFileSync(new URL("../../docs/develop/integrations.md", import.meta.url), "utf8"),
 );
 
 export interface ProgramToken {
@@ -92,7 +92,7 @@ export class SecureMachine implements AsyncDisposable {
   /** Returns a file of the page, with the paths of this machine. */
   readPage(name: string, token?: ProgramToken): string {
     const block = PAGE.find((one) => one.kind === "file" && one.name === name);
-    if (block?.kind !== "file") throw new Error(`docs/integrations.md has no file ${name}`);
+    if (block?.kind !== "file") throw new Error(`docs/develop/integrations.md has no file ${name}`);
     return block.text
       .replaceAll("/etc/rollcall-cli", this.#path("secure/operator"))
       .replace("<SecretID>", token?.secret ?? "");

@@ -1,5 +1,5 @@
 /**
- * Runs client libraries and the `consul` command with the policies of docs/integrations.md, on agents of Rollcall and Consul:
+ * Runs client libraries and the `consul` command with the policies of docs/develop/integrations.md, on agents of Rollcall and Consul:
  * each tool works, and needs every rule. tools-prometheus, tools-haproxy and patroni test the policies of these tools.
  */
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-/** The policies of docs/integrations.md. Tests give a tool a token with one of them, and take single rules away. */
+/** The policies of docs/develop/integrations.md. Tests give a tool a token with one of them, and take single rules away. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parsePage } from "../docs/page-blocks.ts";
@@ -31,7 +31,10 @@ export async function startAgentWithAcls(options: AgentOptions): Promise<AgentPr
 }
 
 const page = parsePage(
-  readFileSync(fileURLToPath(new URL("../../docs/integrations.md", import.meta.url)), "utf8"),
+  readFileSync(
+    fileURLToPath(new URL("../../docs/develop/integrations.md", import.meta.url)),
+    "utf8",
+  ),
 );
 
 export interface Rule {
@@ -57,7 +60,8 @@ const RULES: ReadonlyMap<string, readonly Rule[]> = new Map(
 
 export function rulesOnPage(policy: string): readonly Rule[] {
   const rules = RULES.get(`${policy}.hcl`);
-  if (rules === undefined) throw new Error(`docs/integrations.md has no policy ${policy}.hcl`);
+  if (rules === undefined)
+    throw new Error(`docs/develop/integrations.md has no policy ${policy}.hcl`);
   return rules;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Tests HAProxy's service discovery over DNS (`resolvers`, `server-template`): SRV and address records, over UDP and TCP,
- * with the policy of docs/integrations.md.
+ * with the policy of docs/develop/integrations.md.
  * HAProxy's stats socket lists the servers of each backend, and requests to its frontend reach them.
  * @module-tag haproxy
  */

@@ -249,8 +249,8 @@ async function renderChart(...flags: readonly string[]): Promise<Installation> {
 }
 
 for (const [name, create, guide, tags] of [
-  ["init", runSecureInit, "docs/certificates.md", []],
-  ["chart", renderChart, "docs/kubernetes.md", ["helm"]],
+  ["init", runSecureInit, "docs/get-started/secure-cluster.md", []],
+  ["chart", renderChart, "docs/deploy/kubernetes.md", ["helm"]],
 ] as const) {
   describe(name === "init" ? "secure init" : "the Helm chart", { tags: [...tags] }, () => {
     let installation: Installation;

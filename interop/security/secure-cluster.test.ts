@@ -35,7 +35,7 @@ function startAgent(program: string, directory: string, address: string): Progra
   const config = readFileSync(join(path, "agent.hcl"), "utf8")
     .replaceAll("/etc/rollcall.d", path)
     .replaceAll("/var/lib/rollcall", join(root, `data-${directory}`));
-  // As in docs/back-to-consul.md.
+  // As in docs/migrate/back-to-consul.md.
   const [known = ""] = config.replace("agent_recovery", "agent_master").split("# Consul does not");
   writeFileSync(join(path, "agent.hcl"), program === "consul" ? known : config);
   const flags = [`-bind=${address}`, `-client=${address}`];

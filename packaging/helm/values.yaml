@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains the installation.
+# docs/deploy/kubernetes.md explains the installation.
 
 # The image of the release, in a registry that the cluster can reach. Default: rollcall:VERSION.
 image: ""
@@ -19,7 +19,7 @@ servers:
   resources:
     requests: { cpu: 250m, memory: 1Gi }
     limits: { memory: 1Gi }
-  # Keys of docs/configuration.md. They override those of the chart.
+  # Keys of docs/reference/configuration.md. They override those of the chart.
   config: {}
   podAnnotations: {}
   nodeSelector: {}

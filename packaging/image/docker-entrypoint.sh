@@ -1,5 +1,5 @@
 #!/usr/bin/dumb-init /bin/sh
-# Starts a container with the arguments and variables of Consul's official image (docs/image.md): `agent` gets the
+# Starts a container with the arguments and variables of Consul's official image (docs/deploy/image.md): `agent` gets the
 # directories of the image, other commands run unchanged, and any other argument runs as a program.
 # dumb-init forwards signals, and reaps the processes that script checks leave behind.
 set -eu

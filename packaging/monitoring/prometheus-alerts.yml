@@ -1,4 +1,4 @@
-# Prometheus `rule_files`. The metric names require `disable_hostname = true` on the agents (docs/monitoring.md).
+# Prometheus `rule_files`. The metric names require `disable_hostname = true` on the agents (docs/operate/monitoring.md).
 groups:
   - name: rollcall
     rules:

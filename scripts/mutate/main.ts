@@ -1,4 +1,4 @@
-/** Makes small random changes to the code, and reports those that no test detects. docs/testing.md explains the results. */
+/** Makes small random changes to the code, and reports those that no test detects. docs/internals/testing.md explains the results. */
 import { matchesGlob } from "node:path";
 import { parseArgs } from "node:util";
 import type { TestUserConfig } from "vitest/node";

@@ -1,5 +1,5 @@
 /**
- * Effects of network faults on simulated clusters, and the time until they recover: the table in docs/gossip.md. Run
+ * Effects of network faults on simulated clusters, and the time until they recover: the table in docs/internals/gossip.md. Run
  * `npx tsc -b` first.
  *
  *   node scripts/sim/gossip-faults.mjs

@@ -1,5 +1,5 @@
 /**
- * Measures the figures in docs/gossip.md with simulated clusters: medians of the seeds, and sums for counts. Takes
+ * Measures the figures in docs/internals/gossip.md with simulated clusters: medians of the seeds, and sums for counts. Takes
  * minutes. Run `npx tsc -b` first.
  *
  *   node scripts/sim/gossip-figures.mjs [report ...]      reports: pools, large, join, slow, stalls; default: all

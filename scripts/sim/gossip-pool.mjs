@@ -1,4 +1,4 @@
-/** Simulated clusters for the figures in docs/gossip.md. */
+/** Simulated clusters for the figures in docs/internals/gossip.md. */
 import { PORT, SIM_PROFILE, SimCluster } from "../../dist/gossip/testkit.js";
 
 export const LATENCY = { kind: "uniform", minMs: 0.2, maxMs: 2 };

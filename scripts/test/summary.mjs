@@ -102,7 +102,7 @@ const budgetSeconds = Math.round(Number(budgetMinutes) * CPU_SECONDS_PER_MINUTE)
 console.log(`CPU time of all stages: ${cpuSeconds} s; the budget is ${budgetSeconds} s`);
 if (cpuSeconds > budgetSeconds) {
   console.log(
-    "WARNING: this suite exceeds its budget. Make its largest tests cheaper, or move them (docs/testing.md#time-budgets).",
+    "WARNING: this suite exceeds its budget. Make its largest tests cheaper, or move them (docs/internals/testing.md#time-budgets).",
   );
 }
 if (skipCounts.size > 0) console.log("Skipped tests:");

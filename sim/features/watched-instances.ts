@@ -36,7 +36,7 @@ const NODE_COUNT = 24;
 const WATCHER_COUNT = 4;
 const FAULTS_MS = 12_000;
 const SETTLE_MAX_MS = 120_000;
-/** As in docs/guarantees.md. */
+/** As in docs/internals/guarantees.md. */
 const CURRENT_WITHIN_MS = 15_000;
 const TIMEOUT_MS = 5000;
 const RETRY_MS = 500;

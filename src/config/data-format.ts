@@ -47,13 +47,13 @@ export async function validateDataFormat(disk: Disk, dataDir: string): Promise<b
     throw new RollcallError(
       "config/invalid",
       `the data directory ${dataDir} is from Rollcall ${stored.written_by}, which is too old for this version. Nothing was changed. ` +
-        `Upgrade all agents to Rollcall ${PREVIOUS_VERSION} first, and replace the log: see docs/upgrading.md#upgrade-from-100`,
+        `Upgrade all agents to Rollcall ${PREVIOUS_VERSION} first, and replace the log: see docs/deploy/upgrading.md#upgrade-from-100`,
     );
   }
   throw new RollcallError(
     "config/invalid",
     `the data directory ${dataDir} has format ${stored.format}, and Rollcall ${VERSION} reads formats up to ${FORMAT}. Nothing was changed. ` +
-      `Use Rollcall ${stored.written_by} or later, or follow "Go back" in docs/upgrading.md of that version`,
+      `Use Rollcall ${stored.written_by} or later, or follow "Go back" in docs/deploy/upgrading.md of that version`,
   );
 }
 

@@ -16,7 +16,10 @@ test.each([
 });
 
 test("the documentation has all arguments, and valid examples", () => {
-  const page = readFileSync(new URL("../../docs/cloud-auto-join.md", import.meta.url), "utf8");
+  const page = readFileSync(
+    new URL("../../docs/deploy/cloud-auto-join.md", import.meta.url),
+    "utf8",
+  );
   for (const [name, { required, optional }] of Object.entries(PROVIDERS)) {
     const [, ...sections] = page.split(/^## /m);
     const section = sections.find((text) => text.includes(`provider=${name} `)) ?? "";

@@ -1,6 +1,6 @@
 /**
  * The providers of `retry_join = ["provider=…"]`, with the names of their arguments in Consul. To add one, add a row here and
- * to docs/cloud-auto-join.md.
+ * to docs/deploy/cloud-auto-join.md.
  */
 import type { Cloud, FindAddresses } from "./cloud.ts";
 import { invalidConfig, messageOf } from "../errors/index.ts";

@@ -1,4 +1,4 @@
-/** The state of scheduled backups, reported by the leader (docs/backups.md). */
+/** The state of scheduled backups, reported by the leader (docs/operate/backups.md). */
 import { bool, duration, int, struct, text, type Static } from "./schema.ts";
 
 export const BackupStatus = struct("BackupStatus", {

@@ -38,7 +38,7 @@ const SHARED_CALLS_MAX = 32;
 const CONNECTIONS_MAX = 4096;
 /** The goal for all client agents together, while they only wait for changes. With 5,000 agents, the usual pings would outnumber all calls. */
 const IDLE_PINGS_PER_S = 128;
-/** Such an agent still leaves a silent server within the 15 s of docs/guarantees.md. */
+/** Such an agent still leaves a silent server within the 15 s of docs/internals/guarantees.md. */
 const IDLE_SILENCE_MAX_MS = 8000;
 
 interface PooledConnection {

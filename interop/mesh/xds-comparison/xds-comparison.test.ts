@@ -14,7 +14,7 @@ import { MeshGroup, type AppliedMesh, type Observation } from "./mesh-group.ts";
 import { MESHES_PER_GROUP, randomMesh, type RandomMesh } from "./random-mesh.ts";
 
 const RECORDING = new URL("../../testdata/xds-1.16.json.br", import.meta.url);
-/** A rule of an API gateway and a split of its service add the same header (docs/envoy-differences.md). */
+/** A rule of an API gateway and a split of its service add the same header (docs/migrate/envoy-differences.md). */
 const DIFFERENT_SEED = 297;
 /** The seeds of two groups: the first allows connections by default. Together they need each row of differences.ts. */
 const RECORDED = [

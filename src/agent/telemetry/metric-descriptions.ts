@@ -50,7 +50,7 @@ rpc.rate_limit.exceeded counter Calls beyond \`limits.request_limits\`, with the
 rpc.query counter Read requests answered from this server's own state.
 rpc.queries_blocking gauge Number of blocking queries that are waiting on this server.
 rpc.cross-dc counter Requests sent to other datacenters. The label \`datacenter\` is the destination.
-limits.exceeded counter Refusals because of one of the [limits](limits.md). The label \`limit\` is its name.
+limits.exceeded counter Refusals because of one of the [limits](../reference/limits.md). The label \`limit\` is its name.
 metrics.dropped counter Measurements that were dropped because the \`metric\` has too many label sets. Those of a metric with more than 64 expire when idle for \`telemetry.prometheus_retention_time\`.
 state.age gauge Time since this server was last known to have all committed writes, in ms. Absent if it never had them.
 state.size_bytes gauge Estimated memory of the data of this server, in bytes.
@@ -102,7 +102,7 @@ agent.sync.refused gauge Services, checks and node data of this agent that the s
 agent.tls.cert.expiry gauge Time until the certificate in \`cert_file\` expires, in seconds.
 api.http sample Time to answer an HTTP request, in ms, by \`method\` and \`path\`.
 http.* sample The same, with method and endpoint in the name. Only if \`api_compatibility\` is \`1.8\`.
-agent.cache.outdated counter Results that the [agent cache](agent-cache.md) has returned although no server could confirm them.
+agent.cache.outdated counter Results that the [agent cache](../services/agent-cache.md) has returned although no server could confirm them.
 client.rpc counter Requests that this agent sent to servers.
 client.rpc.exceeded counter Requests to servers that this agent refused because of \`limits.rpc_rate\`.
 client.rpc.failed counter Requests to servers that failed.

@@ -106,7 +106,7 @@ const TITLES: Readonly<Record<Severity, string>> = {
   difference: "Good to know",
 };
 const UNDETECTABLE =
-  "Differences that depend on clients, load or outages. docs/differences.md lists them.";
+  "Differences that depend on clients, load or outages. docs/migrate/differences.md lists them.";
 const SHOWN_SUBJECTS = 10;
 const COLUMNS = 80;
 

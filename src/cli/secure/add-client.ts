@@ -78,7 +78,7 @@ async function readDatacenter(disk: Disk, root: string): Promise<string> {
   const datacenter = /^datacenter *= "(.*)"$/m.exec(config)?.[1];
   if (datacenter === undefined) {
     throw new Failure(
-      `${root}/client/agent.hcl is missing, or names no datacenter. For a cluster that is older than its directory, use rollcall acl token create -node-identity (docs/access-control.md).`,
+      `${root}/client/agent.hcl is missing, or names no datacenter. For a cluster that is older than its directory, use rollcall acl token create -node-identity (docs/security/access-control.md).`,
     );
   }
   if (/^ *agent *= /m.test(config)) {

@@ -193,10 +193,10 @@ bootstrap_expect = ${servers.length}
 node_name = ${quote(node)}
 bind_addr = ${quote(bindAddress)}
 ${httpsConfig(bindAddress)}${rollcallConfig(options)}
-# The leader saves a backup each hour (docs/backups.md).
+# The leader saves a backup each hour (docs/operate/backups.md).
 backup { ${backups.startsWith("s3://") ? "s3" : "path"} = ${quote(backups)} }
 
-# The networks and names that servers may call for the checks of external services (docs/external-nodes.md).
+# The networks and names that servers may call for the checks of external services (docs/services/external-nodes.md).
 external_check_targets = []
 `;
 }
@@ -204,7 +204,7 @@ external_check_targets = []
 const clientConfig = (options: ClusterOptions, secrets: Secrets): string =>
   `# Each client also needs its own node.hcl, which rollcall secure add-client writes.
 ${commonConfig(options, secrets)}
-# DNS continues while no server responds (docs/agent-cache.md).
+# DNS continues while no server responds (docs/services/agent-cache.md).
 dns_config { use_cache = true }
 ${rollcallConfig(options)}
 # The cache survives a restart.
@@ -258,7 +258,7 @@ acl {
 ${tokensConfig({ default: secrets.dnsToken, ...serverTokens })}
 }
 
-# Metrics for Prometheus, as the alerts and runbooks need them (docs/monitoring.md).
+# Metrics for Prometheus, as the alerts and runbooks need them (docs/operate/monitoring.md).
 telemetry {
   prometheus_retention_time = "60s"
   disable_hostname = true

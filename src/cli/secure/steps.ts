@@ -46,8 +46,8 @@ ${copies.join("")}${describeAccess(configDir)}  2. Start the servers with their 
   4. Add each client. This command creates its token, and prints what to copy:
        rollcall secure add-client NAME
   5. The leader saves a backup each hour in ${backups}.
-     ${backupAdvice} (docs/backups.md).
-  6. Let Prometheus read the metrics, and load the alerts (docs/monitoring.md).
+     ${backupAdvice} (docs/operate/backups.md).
+  6. Let Prometheus read the metrics, and load the alerts (docs/operate/monitoring.md).
 
 Each agent writes an audit log to ${dataDir}/audit. While no server
 responds, it accepts the token agent_recovery of its configuration.

@@ -34,7 +34,7 @@ export const ADDRESS_KEYS: readonly KeyRow[] = [
   copied("ports.grpc", "port", -1, "ports.grpc",
     "Port from which Envoys get their configuration, without TLS, usually 8502. An agent with a certificate must also set `ports.grpc_tls`. Default: -1 (disabled), 8502 with `-dev` if that rule allows it."),
   copied("ports.grpc_tls", "port", -1, "ports.grpcTls",
-    "The same with TLS. [Peers](peering.md) dial it too. Servers use 8503 unless it is set, if they have a certificate or accept peers."),
+    "The same with TLS. [Peers](../datacenters/peering.md) dial it too. Servers use 8503 unless it is set, if they have a certificate or accept peers."),
   derived("addresses.grpc", "text", undefined,
     "Addresses for gRPC. Default: `client_addr`. `unix:///path` is a Unix socket."),
   derived("addresses.grpc_tls", "text", undefined,

@@ -17,7 +17,7 @@ export const DNS_KEYS: readonly KeyRow[] = [
     "Maximum age of a stale result. Older ones are read from the leader.",
     { reloads: true, debugName: "DNSMaxStale" }),
   copied("dns_config.use_cache", "flag", false, "dns.useCache",
-    "Answers from the [agent cache](agent-cache.md), also while no server responds.",
+    "Answers from the [agent cache](../services/agent-cache.md), also while no server responds.",
     { reloads: true, debugName: "DNSUseCache" }),
   copied("dns_config.cache_max_age", "duration", "0s", "dns.cacheMaxAgeMs",
     "Maximum age of a result from the agent cache. 0: no limit.",

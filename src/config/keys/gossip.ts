@@ -4,7 +4,7 @@ import { copied, derived, type KeyRow } from "./key-row.ts";
 // oxfmt-ignore
 export const GOSSIP_KEYS: readonly KeyRow[] = [
   derived("retry_join", "texts", [],
-    "Agents to join, retried until one responds: addresses, names, or [machines of a cloud](cloud-auto-join.md). Clients join them again after all servers were lost.",
+    "Agents to join, retried until one responds: addresses, names, or [machines of a cloud](../deploy/cloud-auto-join.md). Clients join them again after all servers were lost.",
     { debugName: "RetryJoinLAN" }),
   copied("retry_interval", "duration", "30s", "gossip.lan.retryIntervalMs",
     "Time between attempts to join.",

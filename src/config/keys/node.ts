@@ -25,7 +25,7 @@ export const NODE_KEYS: readonly KeyRow[] = [
   derived("bootstrap_expect", "int", 0,
     "Number of servers to wait for before a new cluster elects a leader. By default, autopilot also keeps this many voters. Use the same value on all servers."),
   derived("read_replica", "flag", false,
-    "Makes the server a [read replica](servers.md#read-replicas): it answers reads, and never votes."),
+    "Makes the server a [read replica](../internals/servers.md#read-replicas): it answers reads, and never votes."),
   derived("non_voting_server", "flag", false,
     "Earlier name of `read_replica`."),
   copied("locality.region", "text", "", "locality.region",

@@ -39,9 +39,9 @@ export const SERVICE_KEYS: readonly KeyRow[] = [
     "Discards the output of checks.",
     { reloads: true, debugName: "DiscardCheckOutput" }),
   copied("disable_external_checks", "flag", false, "disableExternalChecks",
-    "Keeps this server from running the checks and probes of [external nodes](external-nodes.md)."),
+    "Keeps this server from running the checks and probes of [external nodes](../services/external-nodes.md)."),
   copied("external_check_targets", "texts", ["0.0.0.0/0", "::/0"], "externalCheckTargets",
-    "Networks, addresses and names (also `*.example.com`) that this server calls for [external nodes](external-nodes.md#permit-the-addresses). Loopback and link-local addresses need an entry of their own.",
+    "Networks, addresses and names (also `*.example.com`) that this server calls for [external nodes](../services/external-nodes.md#permit-the-addresses). Loopback and link-local addresses need an entry of their own.",
     { reloads: true }),
   copied("disable_remote_exec", "flag", true, "disableRemoteExec",
     "Ignores the commands of `rollcall exec` and `consul exec`. If false, every client of the API can run programs."),
@@ -50,7 +50,7 @@ export const SERVICE_KEYS: readonly KeyRow[] = [
 // oxfmt-ignore
 export const MESH_KEYS: readonly KeyRow[] = [
   copied("peering.enabled", "flag", true, "peeringEnabled",
-    "Allows [peerings](peering.md) with other clusters. Without it, servers keep stored peerings, but open no streams.",
+    "Allows [peerings](../datacenters/peering.md) with other clusters. Without it, servers keep stored peerings, but open no streams.",
     { debugName: "PeeringEnabled" }),
   derived("connect.enabled", "flag", false,
     "Servers issue certificates for services. Set it on all servers. Default: true in the primary datacenter, unless `api_compatibility` is `1.8`."),

@@ -1,6 +1,6 @@
 /**
  * All use of Node's private interfaces. They can change without a compiler error, so internals.test.ts tests each on real sockets.
- * docs/decisions.md lists when each can be deleted. Add no more.
+ * docs/internals/decisions.md lists when each can be deleted. Add no more.
  */
 import type { Server } from "node:http";
 import type { Http2Session } from "node:http2";

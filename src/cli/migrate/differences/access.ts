@@ -46,7 +46,7 @@ export const ACCESS_CONTROL: Rows = {
     subject: "Earlier values of a key, also of a deleted one",
     consul: "cannot be read",
     rollcall: "are kept for 7 days from the move on, and can be read with `key:write`",
-    reason: "[The history](history.md) restores them",
+    reason: "[The history](../operate/history.md) restores them",
     difference: [
       "After the move, servers keep replaced and deleted values on disk for 7 days, and a token that may write a key can read them. For secrets, set history.exclude_prefixes or limits.kv_versions = 0. rollcall history purge deletes them.",
       ofConfig(({ server, limits }, { snapshot }) =>
@@ -60,7 +60,7 @@ export const ACCESS_CONTROL: Rows = {
     rollcall:
       "servers run their checks, at the addresses of `external_check_targets`. Creating one also needs `service:write` on any service",
     reason:
-      "[External services](external-nodes.md) need no other program, and the token of a machine must not send requests from a server",
+      "[External services](../services/external-nodes.md) need no other program, and the token of a machine must not send requests from a server",
     difference: [
       "Servers run the checks of these nodes unless consul-esm runs. A check fails if external_check_targets does not permit its address; by default, that concerns loopback and link-local addresses. A token that creates such a node needs service:write on any service.",
       ({ snapshot }) =>
@@ -202,7 +202,8 @@ export const ACCESS_CONTROL: Rows = {
     subject: "`${node.name}` in a binding rule of a `kubernetes` auth method",
     consul: "is unknown",
     rollcall: "is the node of the pod, with hyphens in place of dots",
-    reason: "The client agents of the [Helm chart](kubernetes.md) get a token for their own node",
+    reason:
+      "The client agents of the [Helm chart](../deploy/kubernetes.md) get a token for their own node",
     noDetector: BY_LATER_WRITES,
   },
   "token-locality": {

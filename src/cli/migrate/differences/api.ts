@@ -8,7 +8,7 @@ export const API = {
     detectedBy: "later-records",
   },
   "own-features": {
-    text: "Rollcall has more endpoints and parameters, the header `X-Rollcall-Fence`, and more gossip tags. [HTTP API](http-api.md) describes them",
+    text: "Rollcall has more endpoints and parameters, the header `X-Rollcall-Fence`, and more gossip tags. [HTTP API](../reference/http-api.md) describes them",
     reason: "Its own features",
     noDetector: BY_REQUESTS,
   },
@@ -33,7 +33,7 @@ export const API = {
     noDetector: BY_REQUESTS,
   },
   "ignored-parameters": {
-    text: "Rollcall honors or refuses what Consul ignores: fields of services and checks in transactions, namespaces, and `dc`, `tag` and `peer` for some endpoints. [One page](refusals.md) has all refusals",
+    text: "Rollcall honors or refuses what Consul ignores: fields of services and checks in transactions, namespaces, and `dc`, `tag` and `peer` for some endpoints. [One page](../migrate/refusals.md) has all refusals",
     reason: "A request never has another effect than it names",
     noDetector: BY_REQUESTS,
   },

@@ -89,7 +89,7 @@ export const HTTP_API: Rows = {
     subject: "Default and consistent reads",
     consul: "are answered by the leader",
     rollcall:
-      "are answered by [each server](servers.md#consistency-of-reads), with the same guarantees",
+      "are answered by [each server](../internals/servers.md#consistency-of-reads), with the same guarantees",
     reason: "Reads scale with the servers",
     noDetector: "Clients get the same results",
   },
@@ -192,7 +192,7 @@ export const DNS: Rows = {
     subject:
       'A service without a healthy instance, with `fail-open = "true"` in the `Meta` of its `service-defaults`',
     consul: "NXDOMAIN",
-    rollcall: "returns [failing instances](runbooks/bad-check.md)",
+    rollcall: "returns [failing instances](../runbooks/bad-check.md)",
     reason: "A wrong check must not remove a whole service",
     difference: [
       "DNS will return failing instances of these services while none is healthy. To prevent it, remove fail-open from their Meta.",
@@ -339,7 +339,7 @@ export const AGENTS: Rows = {
     subject: "systemd units with `Type=notify`",
     consul: "ready after the first join",
     rollcall:
-      "ready when the ports are open; [needs Perl, Python or `NotifyAccess=all`](installing.md#systemd-without-a-package)",
+      "ready when the ports are open; [needs Perl, Python or `NotifyAccess=all`](../deploy/installing.md#systemd-without-a-package)",
     reason: "A start without servers must not time out",
     noDetector: "The check does not read units",
   },
@@ -354,7 +354,7 @@ export const AGENTS: Rows = {
     subject: "An agent that cannot update the catalog, or reaches a member only indirectly",
     consul: "logs it at most",
     rollcall:
-      "also reports it in [gossip tags](runbooks/hidden-failures.md), which `members` shows",
+      "also reports it in [gossip tags](../runbooks/hidden-failures.md), which `members` shows",
     reason: "Checks cannot show these failures",
     noDetector: BY_OUTAGES,
   },
@@ -362,7 +362,7 @@ export const AGENTS: Rows = {
     subject: "A failed voter, while the stored `MinQuorum` of autopilot is 0",
     consul: "is removed, and returns without a vote",
     rollcall:
-      "[keeps its vote](servers.md#failed-servers) until a replacement votes, if fewer than `bootstrap_expect` or three voters would remain",
+      "[keeps its vote](../internals/servers.md#failed-servers) until a replacement votes, if fewer than `bootstrap_expect` or three voters would remain",
     reason: "A rolling reboot must not cost the quorum",
     difference: [
       'Autopilot keeps a failed voter until it has a replacement. To shrink the cluster, use "leave" or "force-leave". A MinQuorum of 1 keeps the behavior of Consul.',
@@ -388,7 +388,7 @@ export const AGENTS: Rows = {
     noDetector: "It concerns only new clusters",
   },
   "cloud-providers": {
-    subject: "[`retry_join` with `provider=…`](cloud-auto-join.md)",
+    subject: "[`retry_join` with `provider=…`](../deploy/cloud-auto-join.md)",
     consul:
       "also aliyun, hcp, linode, packet, scaleway, softlayer, tencentcloud, triton and vsphere; the log contains the arguments with their credentials",
     rollcall: "also Hetzner Cloud; the log contains no arguments",
@@ -426,7 +426,7 @@ export const AGENTS: Rows = {
     subject: "Address templates",
     consul: "read the interfaces from the kernel, and the default route from `ip`",
     rollcall:
-      "select the same addresses, except in [a few cases](addresses.md#differences-from-consul)",
+      "select the same addresses, except in [a few cases](../deploy/addresses.md#differences-from-consul)",
     reason: "Node has no access to netlink",
     noDetector: "It depends on the interfaces of each machine",
   },
@@ -445,7 +445,7 @@ export const AGENTS: Rows = {
     subject: "Calls beyond `limits.request_limits`",
     consul: "are refused, whoever sends them",
     rollcall:
-      "are refused for [the heaviest callers](limits.md#rate-limits). The others can exceed the burst by as much again",
+      "are refused for [the heaviest callers](../reference/limits.md#rate-limits). The others can exceed the burst by as much again",
     reason: "One caller must not make all others fail",
     noDetector: BY_LOAD,
   },
@@ -453,7 +453,7 @@ export const AGENTS: Rows = {
     subject: "Several private IPv4 addresses, without `bind_addr` or `advertise_addr`",
     consul: "does not start",
     rollcall:
-      "advertises [the one from which it reaches `retry_join`](addresses.md#without-a-template)",
+      "advertises [the one from which it reaches `retry_join`](../deploy/addresses.md#without-a-template)",
     reason: "Each machine with Docker has several",
     noDetector: "No running agent of Consul has such a configuration",
   },
@@ -461,21 +461,21 @@ export const AGENTS: Rows = {
     subject: "Metrics",
     consul:
       "also those of Go, BoltDB, its caches, its gRPC connections and inner steps of Raft and of replication, and old names that begin with `consul.consul`",
-    rollcall: "[those of this list](metrics.md)",
+    rollcall: "[those of this list](../reference/metrics.md)",
     reason: "They describe the program",
     noDetector: "The check does not know your dashboards and alerts",
   },
   "web-ui": {
     subject: "Web UI",
     consul: "its own",
-    rollcall: "[another one](web-ui.md), at the same address",
+    rollcall: "[another one](../operate/web-ui.md), at the same address",
     reason: "It uses only the public API",
     noDetector: EVERYWHERE,
   },
   trace: {
     subject: "`/debug/pprof/trace`",
     consul: "for `go tool trace`",
-    rollcall: "for Chrome's developer tools ([profiles](monitoring.md#profiles))",
+    rollcall: "for Chrome's developer tools ([profiles](../operate/monitoring.md#profiles))",
     reason: "It describes the program",
     noDetector: BY_REQUESTS,
   },

@@ -49,7 +49,7 @@ export const ENVOY = {
     consul:
       "passes other names to its clusters without TLS and intentions. Peers, `ExternalSNI` and filters of subsets do not reach it",
     rollcall:
-      "closes such connections. Peers, `ExternalSNI` and [subsets](envoy.md#terminating-gateways) reach it",
+      "closes such connections. Peers, `ExternalSNI` and [subsets](../mesh/envoy.md#terminating-gateways) reach it",
     reason: "Intentions must apply to each connection",
     difference: [
       "Peers, ExternalSNI and subsets start to reach these gateways, as far as intentions allow.",
@@ -66,7 +66,7 @@ export const ENVOY = {
   paths: {
     subject: "Paths of inbound requests",
     consul: "stay as they are",
-    rollcall: "[are normalized](envoy-settings.md#paths-and-headers)",
+    rollcall: "[are normalized](../reference/envoy-settings.md#paths-and-headers)",
     reason: "`/a/../admin` must not pass as `/a`",
     difference: [
       "Envoy normalizes the paths of requests before these entries match them, and the service receives the normalized path.",

@@ -43,7 +43,7 @@ export const SERVICE_MESH = {
     subject: "Envoy",
     consul: "the versions of its own time",
     rollcall:
-      "[the versions that are supported now](envoy.md); [its configuration differs](envoy-differences.md)",
+      "[the versions that are supported now](../mesh/envoy.md); [its configuration differs](../migrate/envoy-differences.md)",
     reason: "Older versions get no security fixes",
     difference: [
       "Rollcall is tested with Envoy 1.36 to 1.40. Upgrade each older Envoy together with the agent on its node.",
@@ -70,7 +70,7 @@ export const SERVICE_MESH = {
     consul:
       "needs none for TCP, for `intention check` and `/v1/agent/connect/authorize`, or if the default policy allows connections",
     rollcall:
-      "[always needs one](envoy-settings.md#require-a-jwt), and is denied where it cannot send one",
+      "[always needs one](../reference/envoy-settings.md#require-a-jwt), and is denied where it cannot send one",
     reason: "The intention requires it",
     difference: [
       "These intentions also require a JWT where Consul does not: for TCP, for the built-in proxy, and if the default policy allows connections.",
@@ -80,7 +80,7 @@ export const SERVICE_MESH = {
   "mesh-write": {
     subject: "Envoy extensions, `envoy_*_json` and log files of proxies",
     consul: "need `service:write`",
-    rollcall: "new ones [need `mesh:write`](mesh-permissions.md)",
+    rollcall: "new ones [need `mesh:write`](../reference/mesh-permissions.md)",
     reason: "They can run programs and write files",
     difference: [
       "These settings keep working, but with ACLs only mesh:write can add or change them. Give it to the tokens that write them: an agent that has left registers its proxies again.",
@@ -134,7 +134,7 @@ export const SERVICE_MESH = {
     noDetector: BY_LATER_WRITES,
   },
   "refused-entries": {
-    subject: "Config entries with [unsafe values](refusals.md#config-entries)",
+    subject: "Config entries with [unsafe values](../migrate/refusals.md#config-entries)",
     consul: "are accepted",
     rollcall: "are refused",
     reason: "Ignoring them would grant access, lose data or select other records",
@@ -143,7 +143,7 @@ export const SERVICE_MESH = {
   "intentions-with-1.8": {
     subject: "Intentions while a server of Consul 1.8 is in the cluster",
     consul: "are read-only",
-    rollcall: "[are writable](config-entries.md#together-with-servers-of-consul-18)",
+    rollcall: "[are writable](../reference/config-entries.md#together-with-servers-of-consul-18)",
     reason: "They are needed during a move",
     noDetector: BY_LATER_WRITES,
   },

@@ -1,6 +1,6 @@
 /**
  * The table of all differences from Consul, of the limits, and of the conditions of a move. `migrate check` runs its detectors, and
- * docs/differences.md, docs/envoy-differences.md and docs/compatibility.md show its rows. To add a difference, add a row to a section.
+ * docs/migrate/differences.md, docs/migrate/envoy-differences.md and docs/migrate/compatibility.md show its rows. To add a difference, add a row to a section.
  */
 import { ACCESS_CONTROL, TLS } from "./access.ts";
 import { API } from "./api.ts";
@@ -12,7 +12,7 @@ import { SERVICE_MESH } from "./mesh.ts";
 import type { Detection, Rows } from "./row.ts";
 import { LATER_VERSIONS, NOT_IMPLEMENTED } from "./unsupported.ts";
 
-/** The sections of docs/differences.md that compare both programs, by their titles. */
+/** The sections of docs/migrate/differences.md that compare both programs, by their titles. */
 export const SECTIONS: Readonly<Record<string, Rows>> = {
   "Not implemented": NOT_IMPLEMENTED,
   "Consul 2.0 and 2.1": LATER_VERSIONS,

@@ -128,7 +128,7 @@ export const NOT_IMPLEMENTED: Rows = {
   },
   "mesh-settings": {
     subject:
-      "Envoy extensions for Wasm and Lambda, and [other mesh settings](envoy-settings.md#not-supported)",
+      "Envoy extensions for Wasm and Lambda, and [other mesh settings](../reference/envoy-settings.md#not-supported)",
     consul: "yes",
     rollcall: "no",
     reason: NOT_BUILT,
@@ -148,9 +148,9 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "ca-provider": {
-    subject: "[Certificates for services](service-certificates.md)",
+    subject: "[Certificates for services](../mesh/service-certificates.md)",
     consul: "from the built-in CA, Vault and AWS",
-    rollcall: "from the built-in CA, [Vault and OpenBao](vault-ca.md)",
+    rollcall: "from the built-in CA, [Vault and OpenBao](../mesh/vault-ca.md)",
     reason: NOT_BUILT,
     blocker: [
       'Only the built-in CA and Vault are implemented. Change to one with "consul connect ca set-config".',

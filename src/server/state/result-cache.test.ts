@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { Store } from "./store.ts";
 import { WatchRegistry } from "./watch-registry.ts";
 import {
   CachedResult,
@@ -220,4 +221,14 @@ test("a result has its value until it expires", () => {
   expect(result.value).toEqual({ a: 1 });
   result.expire();
   expect(() => result.value).toThrow("released");
+});
+
+test("a store with little data keeps few results, however large the share of its cache is", () => {
+  const store = new Store();
+  const items = Array.from({ length: 1024 }, () => ({}));
+  // Each result counts as 1 MiB.
+  const read = (cacheKey: string) => store.read(cacheKey, () => ({ items }));
+  const results = Array.from({ length: 100 }, (_, at) => read(`query ${at}`));
+  expect(read("query 90")).toBe(results[90]);
+  expect(read("query 0")).not.toBe(results[0]);
 });

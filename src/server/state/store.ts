@@ -52,6 +52,12 @@ export interface StoreObserver {
 
 /** A cache key contains texts of the request, and the dependencies repeat them. */
 const CACHE_KEY_COPIES = 4;
+/**
+ * On a large machine, the share of the result cache is far more than the reads of a small state need. Results that nobody reads again
+ * would fill it, and make each full garbage collection longer. So one generation is also limited to this much, plus a multiple of the state.
+ */
+const CACHE_BASE_BYTES = 24 * 1024 * 1024;
+const CACHE_STATE_MULTIPLE = 4;
 
 export class Store {
   readonly #tables: Tables;
@@ -65,11 +71,13 @@ export class Store {
   #lastIndex = 0;
   readonly #observers = new Map<StoreObserver, (error: unknown) => void>();
   #restoreCount = 0;
+  #cacheMaxBytes: number;
 
   /** @param cacheBytes see `limitCache` */
   constructor(tables: Tables = emptyTables(), cacheBytes = Infinity) {
     this.#tables = tables;
     this.#listed = listTables(tables);
+    this.#cacheMaxBytes = cacheBytes;
     this.#results = new ResultCache(this.#watches, cacheBytes);
     this.indexes = new IndexView(tables);
   }
@@ -156,14 +164,16 @@ export class Store {
     const view = this.view();
     const value = evaluate(view);
     const result = new CachedResult(value, view.dependencies);
+    const usefulBytes = CACHE_BASE_BYTES + CACHE_STATE_MULTIPLE * this.sizeBytes;
+    this.#results.maxBytes = Math.min(this.#cacheMaxBytes, usefulBytes);
     const valueBytes = estimateResultBytes(value, this.#results.maxBytes) + view.copiedBytes;
     this.#results.add(cacheKey, result, valueBytes + CACHE_KEY_COPIES * cacheKey.length);
     return result;
   }
 
-  /** Sets the size of one generation of the result cache. Call it before the first read. */
+  /** Sets the largest size of one generation of the result cache. Call it before the first read. */
   limitCache(maxBytes: number): void {
-    this.#results.maxBytes = maxBytes;
+    this.#cacheMaxBytes = maxBytes;
   }
 
   clearCache(): void {

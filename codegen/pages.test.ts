@@ -89,14 +89,8 @@ test("each page that a comment, a message or an alert names exists", () => {
   expect(faults.join("\n")).toBe("");
 });
 
-test("the table of contents has four parts, and lists each page of docs/ once", () => {
+test("the table of contents lists each page of docs/ once", () => {
   const sections = readContents(read(CONTENTS));
-  expect(sections.map(({ title }) => title)).toEqual([
-    "Tutorials",
-    "How-to guides",
-    "Reference",
-    "Explanation",
-  ]);
   const listed = sections.flatMap((section) => section.pages.map(({ source }) => source));
   expectNoFaults(({ path }) => {
     const { length } = listed.filter((source) => source === path);

@@ -1,10 +1,11 @@
-/** Decides which data a full journal loses next: that of its heaviest writers. */
+/** Decides which data a full journal deletes next. The writers that use the most space lose their data first. */
 import type { QueuedEntry, Usage } from "./journal-format.ts";
 import { dropValues, mergeEntries } from "./reduce-entries.ts";
 
 /**
- * Writers keep their values once these are only this part of their data. Otherwise, the rows of a busy writer would fill the journal
- * for the whole retention, and even its latest request would have no undo.
+ * A heavy writer first loses the previous values of its changes. Once the values are only this share of its data, its changes are
+ * merged into summaries instead. If the values always went first, the names of a busy writer's changes would fill the journal,
+ * and even its latest request could not be undone.
  */
 const VALUE_SHARE_MIN = 1 / 4;
 
@@ -17,11 +18,14 @@ interface Reduction {
   readonly lost: "previous values" | "names";
   readonly heaviestWriter: string;
   readonly apply: (entries: readonly QueuedEntry[]) => readonly QueuedEntry[];
-  /** Returns about how much smaller a segment becomes; 0 if the reduction does not concern it. */
+  /** Estimates how many bytes the reduction saves in a segment. Returns 0 if the segment has nothing to reduce. */
   readonly savedBytesOf: (segment: Measured) => number;
 }
 
-/** Returns undefined if most of the data is summarized already, or belongs to many light writers. */
+/**
+ * Returns the next reduction. Returns undefined if no reduction helps, because most of the data is already summarized or belongs
+ * to many light writers.
+ */
 export function chooseReduction(segments: readonly Measured[]): Reduction | undefined {
   const totals = new Map<string, number>();
   for (const { usage = [] } of segments)
@@ -31,7 +35,8 @@ export function chooseReduction(segments: readonly Measured[]): Reduction | unde
   const [heaviestWriter = "", heaviestBytes = 0] = ranking[0] ?? [];
   if (sum(ranking, ([, bytes]) => bytes) <= sum(segments, (one) => one.sizeBytes) / 2)
     return undefined;
-  // Writers of a similar size are reduced together: the entries of two that take turns could not be merged otherwise.
+  // Only successive entries can be merged, so two writers that alternate could not be reduced one at a time. All writers with at
+  // least half the data of the heaviest writer are therefore reduced together.
   const writers = new Set(
     ranking.flatMap(([one, bytes]) => (bytes >= heaviestBytes / 2 ? one : [])),
   );

@@ -1,8 +1,9 @@
 /**
- * Records the changes of each command that this server applies, with its time and author. Applying never waits for it.
+ * Records the changes of each command that this server applies, with their time and author. The state machine never waits for the
+ * history.
  *
  * Invariants:
- *   1. Each change is in its journal once, or in a gap. A replay of the log adds only what a journal lacks.
+ *   1. Each change is either in its journal exactly once, or inside a range that the journal marks as a gap.
  *   2. An empty journal starts when the server has caught up with a leader. So it never gets a value that was replaced before this
  *      server first ran, or before a purge.
  */
@@ -25,7 +26,10 @@ import type { ChangeAuthor } from "./journal-format.ts";
 import { Journal, SEGMENT_AGE_SHARE, type JournalOptions } from "./journal.ts";
 
 const MIB = 1024 * 1024;
-/** Separate, so that a key that is written all the time displaces neither the failure of a node nor an intention. */
+/**
+ * Each group of kinds has its own journal, so that a key that is written all the time cannot displace the failure of a node or
+ * the change of an intention.
+ */
 const JOURNALS: readonly (readonly [name: string, maxBytes: number, readonly ChangeKind[]])[] = [
   ["keys", 128 * MIB, ["key", "session"]],
   ["catalog", 96 * MIB, ["node", "service", "check"]],
@@ -36,12 +40,12 @@ const FLUSH_DELAY_MS = 1000;
 const DISK_WAIT_MS = 5000;
 const TRIM_INTERVAL_MAX_MS = 3_600_000;
 
-/** Raft, as this server knows it. */
+/** The progress of Raft on this server. */
 interface AppliedLog {
   appliedIndex(): number;
   /** Index of the newest snapshot. */
   snapshotIndex(): number;
-  /** Whether the store has all entries that were committed a moment ago, and so the next command is new. */
+  /** Whether the store has applied all entries that were committed a moment ago. If so, the next command is new and not a replay. */
   isLive(): boolean;
 }
 
@@ -52,37 +56,37 @@ interface HistoryOptions {
   readonly log: AppliedLog;
   /** Name of this server. */
   readonly server: string;
-  /** Undefined for a server without files. */
+  /** Undefined for a server that stores nothing on disk. */
   readonly dataDir: string | undefined;
-  /** 0 keeps the history only in memory. */
+  /** How long changes are kept. With 0, the history stays in memory and is never written to disk. */
   readonly retentionMs: number;
   readonly excludePrefixes: readonly string[];
-  /** Versions of a key that `?versions` returns. 0 keeps no values of any kind. */
+  /** The number of versions of a key that `?versions` returns. With 0, the history keeps no previous values of any record. */
   readonly maxVersions: number;
 }
 
 export class History implements StoreObserver, AsyncDisposable {
   readonly journals: readonly Journal[];
   readonly options: HistoryOptions;
-  /** A reader that sees this change must discard what it has read. */
+  /** Counts how often the history was deleted. If the count changes during a read, the reader must discard its results. */
   clearCount = 0;
   readonly #files: JournalFiles | undefined;
   readonly #trimTimer: Disposable | undefined;
-  /** The authors since the last flush, by accessor and address. */
+  /** A cache of the authors since the last flush, by the accessor ID of their token and their address. */
   readonly #authors = new Map<string, ChangeAuthor>();
-  /** The time since which each check fails, by node and ID. */
+  /** The time since which each failing check has its status, by node and check ID. */
   readonly #failingSince = new Map<string, number>();
-  /** The stamps of the commands that have created the sessions with the behavior `delete`, by ID. */
+  /** Who created each session with the behavior `delete`: the stamp of the creating command, by session ID. */
   readonly #sessionStamps = new Map<string, CommandStamp>();
   #flushTimer: Disposable | undefined;
   #isOpen = false;
   #isClosed = false;
   #hasCaughtUp = false;
-  /** Index of the last command or snapshot. */
+  /** The Raft index of the last applied command or restored snapshot. */
   #appliedIndex = 0;
   #purgedIndex = 0;
   #leader: string | undefined;
-  /** Recorded at the next index without a command. */
+  /** A change of leader that is not recorded yet. An election is no command, so it gets the next Raft index that has no command. */
   #election: { readonly wallMs: number; readonly changes: readonly RecordedChange[] } | undefined;
 
   constructor(options: HistoryOptions) {
@@ -107,8 +111,8 @@ export class History implements StoreObserver, AsyncDisposable {
   }
 
   /**
-   * Continues the journals in the files. Call it before the first command. Files that are not loaded are deleted.
-   * @param minIndex a journal that ends before it belongs to another log
+   * Loads the journals from their files. Call it before the first command is applied. Files that are not loaded are deleted.
+   * @param minIndex a journal that ends before this index belongs to another Raft log, and is not loaded
    */
   async open(minIndex: number): Promise<void> {
     const { platform, retentionMs } = this.options;
@@ -146,7 +150,9 @@ export class History implements StoreObserver, AsyncDisposable {
       });
       if (described.length === 0) return isElected;
       const wallMs = stamp?.wallMs ?? (log.isLive() ? Math.floor(platform.clock.wallMs()) : 0);
-      // Otherwise an author would depend on whether it has made an earlier change, which a reader may not see.
+      // Cached authors contain a token's description and a node's name, which this command can change. An outdated author would
+      // reveal that the same caller made an earlier change, which a reader may have no permission to see. So the cache is
+      // cleared.
       if (described.some(({ Kind }) => Kind === "node" || Kind === "acl")) this.#authors.clear();
       const author = stamp && this.#authorOf(stamp, tables, changes);
       const creator = this.#trackSessions(tables, changes, stamp);
@@ -189,7 +195,7 @@ export class History implements StoreObserver, AsyncDisposable {
     this.#leader = name;
   }
 
-  /** Whether the changes of a key are neither recorded nor shown. */
+  /** Returns whether a key is excluded from the history, so that its changes are neither recorded nor shown. */
   isExcluded(key: string): boolean {
     return this.options.excludePrefixes.some((prefix) => key.startsWith(prefix));
   }
@@ -204,7 +210,10 @@ export class History implements StoreObserver, AsyncDisposable {
     return wallMs === undefined ? null : timeAt(wallMs);
   }
 
-  /** Writes how far the journals are complete. Call it when Raft takes a snapshot: a restart replays only the later commands. */
+  /**
+   * Writes to disk up to which index the journals are complete. Call it when Raft takes a snapshot, because a restart replays
+   * only the commands after the snapshot.
+   */
   checkpoint(): void {
     const index = this.options.log.appliedIndex();
     this.#beginIfLive(index);
@@ -212,7 +221,10 @@ export class History implements StoreObserver, AsyncDisposable {
     void this.#flush();
   }
 
-  /** Encodes and writes the queues after a delay, which collects more changes. Also frees the space on a full disk. */
+  /**
+   * Schedules encoding and writing the queued changes. The delay collects more changes into one write. If the disk is full, the
+   * flush deletes the files of the history instead.
+   */
   flushSoon(): void {
     if (this.#isClosed) return;
     this.#flushTimer ??= this.options.platform.clock.after(FLUSH_DELAY_MS, () => {
@@ -229,8 +241,9 @@ export class History implements StoreObserver, AsyncDisposable {
   }
 
   /**
-   * Deletes all changes, and never records those through an index.
-   * @returns whether the files are deleted; if not, later flushes continue with that
+   * Deletes all recorded changes. Changes up to `throughIndex` are not recorded later either, even if this server has yet to
+   * apply them.
+   * @returns whether the files are already deleted; if not, later flushes try again
    */
   async purge(throughIndex: number): Promise<boolean> {
     const { log, platform } = this.options;
@@ -243,7 +256,7 @@ export class History implements StoreObserver, AsyncDisposable {
     return isDeleted;
   }
 
-  /** Call it after Raft has stopped. */
+  /** Writes the last changes. Call it after Raft has stopped. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
     this.#flushTimer?.[Symbol.dispose]();
@@ -266,11 +279,11 @@ export class History implements StoreObserver, AsyncDisposable {
       while (journal.encodeNext()) await this.options.platform.scheduler.yield("bulk", "history");
     }
     if (this.#files === undefined) return true;
-    // Before `open`, all files would count as deleted segments.
+    // Before `open`, the journals have no segments, so a sync would delete all existing files.
     return this.#isOpen && this.#files.sync();
   }
 
-  /** Runs beside the flushes, because it reads files, which can take long. */
+  /** Shrinks a full journal. Flushes do not wait for this, because it reads files, which can take long. */
   #shrink(journal: Journal): Promise<void> {
     const { clock, scheduler } = this.options.platform;
     const sync = async (): Promise<void> => void (await this.#files?.sync());
@@ -288,7 +301,8 @@ export class History implements StoreObserver, AsyncDisposable {
   #beginIfLive(appliedIndex: number): void {
     if (this.#hasCaughtUp || !this.options.log.isLive()) return;
     this.#hasCaughtUp = true;
-    // After a recovery that has lost entries, other commands get their indexes.
+    // After a recovery that lost log entries, the journals are ahead of the log, and new commands reuse their indexes. The
+    // recorded changes no longer match the log, so they are deleted.
     if (this.lastIndex > appliedIndex) this.#clear();
     for (const journal of this.journals) journal.begin(Math.max(appliedIndex, this.#purgedIndex));
     this.flushSoon();
@@ -322,8 +336,9 @@ export class History implements StoreObserver, AsyncDisposable {
   }
 
   /**
-   * The leader ends an expired session without an author, but the creator of the session has chosen that its keys are deleted.
-   * @returns the stamp of that creator, if all such sessions that the command ends have the same one
+   * Remembers who creates sessions with the behavior `delete`. When such a session expires, the leader deletes its keys with a
+   * command that has no author. The history names the creator of the session instead, who chose this behavior.
+   * @returns the stamp of the creator, if all such sessions that the command ends have the same creator
    */
   #trackSessions(
     tables: Tables,

@@ -1,6 +1,7 @@
 /**
- * Makes the directory `history` equal to the segments of the journals, with one call of the disk at a time. A failure only leaves
- * segments in memory until the next attempt. Raft's log on disk does not fit here: it retries forever, and must never lose an entry.
+ * Keeps the files in the directory `history` equal to the segments of the journals, with one disk call at a time. After a
+ * failure, the segments stay in memory until the next attempt. The code of Raft's write-ahead log is not reused here, because it
+ * retries forever and must never lose an entry.
  */
 import { join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
@@ -15,7 +16,7 @@ import {
 import { decodeEntries } from "./journal-format.ts";
 import type { Journal, Segment } from "./journal.ts";
 
-/** With less free space, the files are deleted: Raft's log needs it more. */
+/** If the disk has less free space, the files of the history are deleted, because the Raft log needs the space more. */
 const FREE_BYTES_MIN = 64 * 1024 * 1024;
 const FILE_NAME = /^([a-z]+)-(\d{16})-(\d+)-(\d+)\.journal$/;
 
@@ -28,17 +29,17 @@ interface JournalFilesOptions {
   readonly meter: Meter;
   readonly dataDir: string;
   readonly journals: readonly Journal[];
-  /** If false, files are only deleted. */
+  /** If false, no files are written, and existing files are deleted. */
   readonly isDurable: boolean;
 }
 
 export class JournalFiles implements Disposable {
   readonly #options: JournalFilesOptions;
-  /** Without deadlines: a late write could bring back a purged value. */
+  /** A disk whose calls never time out. A write that timed out could still finish after a purge, and bring back a purged value. */
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #jobs = new KeyedQueue<boolean>();
-  /** The files that can exist; undefined until the directory was listed. */
+  /** The names of all journal files that may exist. Undefined until the directory has been listed. */
   #names: Set<string> | undefined;
   #hasFailed = false;
   #isClosed = false;
@@ -57,7 +58,8 @@ export class JournalFiles implements Disposable {
       const [offset = 0, afterIndex = 0, startMs = 0] = numbers.map(Number);
       if (of !== journal) continue;
       const previous = segments.at(-1);
-      // This is too much for a segment that was reduced. The journal measures the files before it deletes anything for its size.
+      // The difference of the offsets overestimates the size of a segment that was reduced. That is harmless, because the journal
+      // measures its files before it deletes anything to fit its size.
       if (previous !== undefined) previous.sizeBytes = offset - previous.offset;
       segments.push({
         offset,
@@ -84,7 +86,10 @@ export class JournalFiles implements Disposable {
     return (await reading.catch((error: unknown) => this.#fail(error))) ?? new Uint8Array();
   }
 
-  /** Deletes and writes files. Never rejects, but waits as long as the disk hangs. @returns whether no deleted segment has a file */
+  /**
+   * Deletes the files of deleted segments, and writes new data. Never rejects, but waits as long as the disk hangs.
+   * @returns whether the files of all deleted segments are gone
+   */
   sync(): Promise<boolean> {
     return this.#jobs.run("", async () => {
       const { dataDir, journals, isDurable } = this.#options;
@@ -104,7 +109,7 @@ export class JournalFiles implements Disposable {
     });
   }
 
-  /** Starts no further changes of files: another process can own the directory next. */
+  /** Stops all further changes of files, because another process may own the directory next. */
   [Symbol.dispose](): void {
     this.#isClosed = true;
   }
@@ -134,7 +139,7 @@ export class JournalFiles implements Disposable {
       await this.#disk.makeDirectory(this.#directory, { mode: 0o700 });
       this.#names?.add(fileNameOf(journal.name, segment));
       await using file = await this.#disk.open(this.#pathOf(journal.name, segment));
-      // Another program can have deleted or truncated the file.
+      // Another program may have deleted or truncated the file, so the write starts at the file's real end if that is earlier.
       const offset = Math.min(writtenBytes, file.sizeBytes);
       await file.write(offset, bytes.subarray(offset));
       await file.sync();

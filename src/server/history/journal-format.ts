@@ -15,18 +15,18 @@ export interface ChangeAuthor {
   readonly accessorId: string;
   readonly description: string;
   readonly address: string;
-  /** The only node with that address at that time; otherwise "". */
+  /** The name of the node that had this address at the time of the change; "" if no node or several nodes had it. */
   readonly node: string;
 }
 
 /**
- * Accounts for the indexes after `afterIndex`, through `index`. Unless it is a gap, only the last of them has changes. Each entry starts
- * where the previous one ends, so a reader detects every loss.
+ * An entry of a journal. It covers the Raft indexes after `afterIndex`, up to and including `index`. Unless the entry is a gap,
+ * all its changes happened at `index`. Each entry starts where the previous entry ends, so a reader detects every lost entry.
  */
 export interface JournalEntry {
   readonly afterIndex: number;
   readonly index: number;
-  /** 0 if unknown. */
+  /** The wall-clock time of the changes; 0 if unknown. */
   readonly wallMs: number;
   /** The reason why the changes at these indexes are missing; "" if none are. */
   readonly gap: string;
@@ -34,11 +34,14 @@ export interface JournalEntry {
   readonly changes: Iterable<RecordedChange>;
 }
 
-/** The initial value of each checksum: a block of another format counts as damaged. */
+/** The version of the format. It is the initial value of each checksum, so a block of an unknown format counts as damaged. */
 const FORMAT = 1;
-/** For a block in which a change has a count. Version 1.1.0 would misread it, and so must take it for damaged. */
+/**
+ * The format of a block that contains a summary with a count. Version 1.1.0 would misread such a block, so it must see a wrong
+ * checksum.
+ */
 const FORMAT_WITH_COUNTS = 2;
-/** Bounds the memory for the usage of a segment. */
+/** The number of writers whose usage a segment tracks. This bounds the memory for `Usage`. */
 const WRITERS_MAX = 16;
 const HEADER_BYTES = 8;
 const FIELD_COUNT = 5;
@@ -46,7 +49,10 @@ const DETAILS = ["Node", "Service", "ServiceID", "CheckID", "Before", "Status", 
 
 export type QueuedEntry = JournalEntry & { readonly changes: readonly RecordedChange[] };
 
-/** The bytes that each of the heaviest writers has in a segment, without gaps and without summaries that cannot be merged. `sizeBytes` includes `valueBytes`. */
+/**
+ * The bytes that each of the heaviest writers uses in a segment. Gaps, and summaries that cannot be merged further, are not
+ * counted. `sizeBytes` includes `valueBytes`.
+ */
 export type Usage = Map<string, { sizeBytes: number; valueBytes: number }>;
 
 /** Returns the name under which the data of an author is counted: its token, or its agent in a cluster without ACLs. */
@@ -55,13 +61,16 @@ export const writerOf = (author: ChangeAuthor | undefined): string =>
 
 export const valueBytesOf = ({ previous }: RecordedChange): number => previous?.Value?.length ?? 0;
 
-/** Encodes the first entries, until the block has `targetBytes`, and adds them to `usage`. Returns their number too. */
+/**
+ * Encodes entries from the start of the list until the block has `targetBytes`, and adds their sizes to `usage`. Returns the
+ * block and the number of entries in it.
+ */
 export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number, usage: Usage) {
   const writer = new MsgpackWriter();
   writer.bytes(new Uint8Array(HEADER_BYTES));
   const authors = new Map<ChangeAuthor | undefined, number>([[undefined, 0]]);
   let [count, format] = [0, FORMAT];
-  /** The last entry with changes, unless a loss follows it. */
+  /** The previous entry that has changes. Undefined if changes were lost between that entry and the current entry. */
   let neighbor: { readonly isSummary: boolean; readonly writer: string } | undefined;
   for (const { afterIndex, index, wallMs, gap, author, changes } of entries) {
     const startBytes = writer.lengthBytes;
@@ -81,7 +90,8 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
     if (isSummary) format = FORMAT_WITH_COUNTS;
     if (entries[count - 1]?.index !== afterIndex || (gap !== "" && !isSummary))
       neighbor = undefined;
-    // A writer beyond its budget gets a summary for each request. Unless these count as its data, they displace that of all others.
+    // A writer that exceeds its budget gets a summary for each request. If these summaries did not count as its data, they would
+    // displace the data of all other writers. So a summary counts if it can be merged with its neighbor.
     const canMerge = isSummary && (neighbor?.isSummary || neighbor?.writer === writerOf(author));
     const hasRows = gap === "" && changes.length > 0;
     if (hasRows || isSummary) neighbor = { isSummary, writer: writerOf(author) };
@@ -123,7 +133,7 @@ function writeChange(writer: MsgpackWriter, change: RecordedChange): void {
   if (count !== undefined) writer.integer(count);
 }
 
-/** Returns bytes that each file with a change of this name contains. */
+/** Returns a name as it is encoded in files. A file that lacks these bytes has no change of that name, and need not be decoded. */
 export function encodeName(name: string): Buffer {
   const writer = new MsgpackWriter();
   writer.text(name);

@@ -1,9 +1,11 @@
 /**
- * The changes of some kinds, in the order of their indexes. `JournalFiles` copies the segments to the disk; nothing here waits for that.
+ * A journal holds the changes of some kinds of records, ordered by Raft index. `JournalFiles` copies its segments to the disk;
+ * adding a change never waits for that.
  *
  *     add ─► write budget ─► queue of references ─► encodeNext ─► segments in memory ─► files
  *
- * All writers share a journal. When it is full, `shrink` replaces its oldest segments by ones with less data of the heaviest writers.
+ * All writers share a journal. When the journal is full, `shrink` rewrites its oldest segments with less data of the heaviest
+ * writers.
  */
 import type { ChangeKind } from "../../model/index.ts";
 import type { Clock, Logger, Meter } from "../../platform/index.ts";
@@ -19,12 +21,15 @@ import {
 } from "./journal-format.ts";
 import { WriteBudget } from "./write-budget.ts";
 
-/** A reader decodes a segment in one step. */
+/** The size at which a segment is closed. It is small, because a reader decodes a whole segment without yielding. */
 const SEGMENT_BYTES = 256 * 1024;
-/** Parts of a journal's size: the changes at once, which must fit into memory until they are written, and those in a minute. */
+/**
+ * The write budget, as shares of a journal's size. `BURST_SHARE` may arrive at once, and must fit into memory until it is
+ * written. `MINUTE_SHARE` may arrive per minute.
+ */
 const BURST_SHARE = 1 / 4;
 const MINUTE_SHARE = 1 / 2;
-/** The part of the retention after which a segment gets no further entries. */
+/** A segment gets no further entries once its age exceeds this share of the retention. */
 export const SEGMENT_AGE_SHARE = 1 / 16;
 /** While `shrink` is behind, for example on a slow disk, a journal can exceed its limits by this factor. */
 const OVERRUN_FACTOR = 2;
@@ -33,16 +38,16 @@ const WARNING_INTERVAL_MS = 3_600_000;
 const LOST = "a file of the history is damaged, or could not be written or read";
 
 export interface Segment {
-  /** Orders the files. It is about the original size of all earlier segments, also of deleted ones. */
+  /** Orders the files. It is about the sum of the original sizes of all earlier segments, including deleted segments. */
   readonly offset: number;
-  /** That of its first entry. */
+  /** The Raft index after which this segment starts. */
   readonly afterIndex: number;
   readonly startMs: number;
   sizeBytes: number;
-  /** Undefined if only its file has the content. */
+  /** The encoded entries. Undefined if they are only in the segment's file. */
   bytes: Uint8Array | undefined;
   writtenBytes: number;
-  /** Undefined for a file of an earlier process, until `shrink` has measured it. */
+  /** The bytes of each heavy writer. Undefined for a segment that was loaded at the start, until `shrink` has measured it. */
   usage: Usage | undefined;
 }
 
@@ -50,7 +55,7 @@ export interface JournalOptions {
   readonly name: string;
   readonly kinds: readonly ChangeKind[];
   readonly maxBytes: number;
-  /** 0: no limit. */
+  /** How long changes are kept; 0 sets no limit of age. */
   readonly retentionMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -62,7 +67,10 @@ export interface JournalOptions {
 interface ReadRange {
   readonly afterIndex: number;
   readonly throughIndex: number;
-  /** Skips most entries without a change of this name. The gaps are then meaningless. */
+  /**
+   * If set, segments without a change of this name are skipped. The reported gaps are then meaningless, because skipped segments
+   * look lost.
+   */
   readonly name?: string;
 }
 
@@ -71,7 +79,7 @@ export class Journal {
   readonly kinds: readonly ChangeKind[];
   /** Oldest first. */
   segments: Segment[] = [];
-  /** That of the last entry; undefined while the journal records nothing. */
+  /** The Raft index of the last entry. Undefined while the journal is not recording. */
   lastIndex: number | undefined;
   readonly #options: JournalOptions;
   #queue: QueuedEntry[] = [];
@@ -91,7 +99,7 @@ export class Journal {
     this.#budget = new WriteBudget(clock, maxBytes * BURST_SHARE, maxBytes * MINUTE_SHARE);
   }
 
-  /** The journal has no changes up to this index and time. */
+  /** The index and the time at which the journal starts. It has no earlier changes. */
   get start(): Pick<Segment, "afterIndex" | "startMs"> | undefined {
     const [first] = this.#queue;
     return this.segments[0] ?? (first && { afterIndex: first.afterIndex, startMs: this.#queuedMs });
@@ -118,7 +126,7 @@ export class Journal {
     this.lastIndex = undefined;
   }
 
-  /** Adds the changes of a command. Like the next two methods, it ignores an index that the journal has already. */
+  /** Adds the changes of a command. Like `advance` and `addGap`, it ignores an index that the journal already covers. */
   add({ index, wallMs, author, changes }: Omit<QueuedEntry, "afterIndex" | "gap">): void {
     const afterIndex = this.lastIndex ?? Infinity;
     if (index <= afterIndex) return;
@@ -132,12 +140,15 @@ export class Journal {
     this.#enqueue(admitted);
   }
 
-  /** Notes that no further changes happened through an index. */
+  /** Records that no further changes happened up to and including an index. */
   advance(index: number): void {
     if (index > (this.lastIndex ?? Infinity)) this.#push(index, "");
   }
 
-  /** @param changes those at `index` that are known all the same */
+  /**
+   * Records that the changes after `afterIndex`, up to and including `index`, are missing.
+   * @param changes the changes at `index` that are known despite the gap
+   */
   addGap(
     afterIndex: number,
     index: number,
@@ -154,7 +165,7 @@ export class Journal {
     const [first] = this.#queue;
     if (first === undefined) return false;
     let segment = this.segments.at(-1);
-    // A file of an earlier process can end with a torn write, and so is never extended.
+    // A file from before the restart can end with a torn write, which would hide all later blocks. So it is never extended.
     if (
       segment?.bytes === undefined ||
       segment.sizeBytes >= SEGMENT_BYTES ||
@@ -173,7 +184,10 @@ export class Journal {
     return this.#queue.length > 0;
   }
 
-  /** Deletes the segments that exceed the retention. While `shrink` is behind, also those far beyond the size or the memory. */
+  /**
+   * Deletes the segments that are older than the retention. While `shrink` is running, also deletes the oldest segments that
+   * exceed the limit of size or of memory by `OVERRUN_FACTOR`.
+   */
   trim(): void {
     const { retentionMs, clock } = this.#options;
     const maxBytes = this.#isShrinking ? this.#options.maxBytes * OVERRUN_FACTOR : Infinity;
@@ -191,9 +205,10 @@ export class Journal {
   }
 
   /**
-   * Makes the journal fit its size and its memory.
-   * @param pause called between the steps
-   * @param save writes the files. Replaced segments that piled up would exceed the memory, and a crash would lose all of them.
+   * Reduces or deletes segments until the journal fits its limits of size and of memory.
+   * @param pause called between the steps, to yield to other work
+   * @param save writes the files. It is called after each step, because rewritten segments that piled up would exceed the memory,
+   * and a crash would lose all of them.
    */
   async shrink(
     pause: () => Promise<void> | undefined,
@@ -217,19 +232,20 @@ export class Journal {
     await save();
   }
 
-  /** Deletes all other segments. */
+  /** Keeps only the given segments, and deletes all others. */
   retain(segments: Segment[]): void {
     this.segments = segments;
     const last = segments.at(-1);
-    // A restart finds the last index only in an entry. And the start of an idle journal must keep its distance from the present.
+    // A journal without a recent segment gets an empty entry, for two reasons. A restart can read the last index only from an
+    // entry. And when the old segments of an idle journal expire, its start would otherwise jump to the present.
     const needsEntry = last === undefined || this.#isOld(last, this.#options.clock.wallMs());
     if (needsEntry && this.#queue.length === 0 && this.lastIndex !== undefined)
       this.#push(this.lastIndex, "");
   }
 
   /**
-   * Returns the entries that overlap a range, with a gap for each loss, in batches. Each batch and its entries are older than the
-   * previous ones. A gap can end after the range.
+   * Yields the entries that overlap a range in batches, newest first, with a gap in place of any lost entries. A gap can end
+   * after the range.
    */
   async *read({ afterIndex, throughIndex, name }: ReadRange) {
     const wanted = name === undefined ? undefined : encodeName(name);
@@ -288,7 +304,10 @@ export class Journal {
     this.#options.meter.count("history.gaps", 1, [["journal", this.name]]);
   }
 
-  /** Returns the segments that together exceed the memory, or else the size; otherwise none. The last segment still grows, and is left out. */
+  /**
+   * Returns the segments to shrink: the unwritten segments if they exceed the limit of memory, all segments if the journal
+   * exceeds its size, and otherwise none. The last segment is always left out, because it still grows.
+   */
   #findExcess(): readonly Segment[] {
     const { maxBytes } = this.#options;
     const closed = this.segments.slice(0, -1);
@@ -303,7 +322,10 @@ export class Journal {
     encodeBlock(decodeAll(file), Infinity, (segment.usage = new Map()));
   }
 
-  /** Replaces the oldest of these segments that has data of the heaviest writers. If no writer is heavy, deletes the oldest. */
+  /**
+   * Rewrites the oldest of these segments that has data of the heaviest writers. If no writer is heavy, deletes the oldest
+   * segment.
+   */
   async #reduce(segments: readonly Segment[]): Promise<void> {
     const reduction = chooseReduction(segments);
     const message = "the history is full, and so is shorter than history.retention";
@@ -313,16 +335,17 @@ export class Journal {
     const target = segments.find((one) => reduction.savedBytesOf(one) > 0) as Segment;
     const at = this.segments.indexOf(target);
     const [previous, next] = [this.segments[at - 1], this.segments[at + 1] as Segment];
-    // The rest joins the previous segment if it fits. Otherwise, each large value would leave a tiny file.
+    // The remaining data joins the previous segment if it fits. Without this, each dropped large value would leave a tiny file.
     const isJoined =
       previous !== undefined &&
       segments.includes(previous) &&
       sizeOf([previous, target]) - reduction.savedBytesOf(target) <= SEGMENT_BYTES &&
-      // The retention deletes a segment by its start, so its entries must not be much newer.
+      // A segment expires by the time of its start, so much newer entries must not join it: they would expire too early.
       !this.#isOld(previous, next.startMs);
     const group = isJoined ? [previous, target] : [target];
     const files = await Promise.all(group.map((one) => this.#contentOf(one)));
-    // A purge must not be followed by a copy of what it has deleted.
+    // A purge may have deleted the segments while they were read. A reduced copy would bring the purged data back, so none is
+    // made.
     if (!group.every((one) => this.segments.includes(one))) return;
     const usage: Usage = new Map();
     const { block: bytes } = encodeBlock(
@@ -331,7 +354,7 @@ export class Journal {
       usage,
     );
     const [first = target] = group;
-    // Another offset gives the segment another file, so that no file has a mix of old and new bytes.
+    // The rewritten segment gets another offset, and so another file name. That way no file holds a mix of old and new bytes.
     const changed = { offset: first.offset + 1, sizeBytes: bytes.length, writtenBytes: 0 };
     const reduced = { ...first, ...changed, bytes, usage };
     this.segments = this.segments.toSpliced(this.segments.indexOf(first), group.length, reduced);

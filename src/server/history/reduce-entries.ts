@@ -1,17 +1,20 @@
-/** The smaller forms of entries: without their previous values, and with prefixes and counts in place of their names. */
+/** Makes entries smaller in two ways: by dropping their previous values, or by summarizing their names as prefixes with counts. */
 import { commonLengthOf, eventOf, type RecordedChange } from "../state/index.ts";
 import { writerOf, type QueuedEntry } from "./journal-format.ts";
 
-/** The reason of a gap that concerns only the names with the prefixes in its changes. */
+/** The reason of a gap that is a summary. Only changes of names that start with one of its prefixes are missing. */
 export const SUMMARIZED = "a heavy writer's changes are known only by prefixes";
-/** For each kind. With only one prefix, a writer of `a/` and `z/` would seem to have changed the keys of everybody. */
+/**
+ * The most prefixes in a summary, for each kind of record. With a single prefix, a writer of `a/` and `z/` would get the empty
+ * prefix, and so would seem to have changed everybody's keys.
+ */
 const PREFIXES_MAX = 8;
 const PREFIX_MAX_CHARS = 128;
 
 export const withoutValue = (change: RecordedChange): RecordedChange =>
   change.previous === undefined ? change : { ...change, previous: undefined };
 
-/** Returns a few changes with a `count`. Each name of `changes` starts with the name of one of them. */
+/** Summarizes changes as a few prefixes, each with a `count`. Every name in `changes` starts with one of the prefixes. */
 export function summarize(changes: readonly RecordedChange[]): RecordedChange[] {
   return [...new Set(changes.map(({ Kind }) => Kind))].flatMap((kind) => {
     const sorted = changes
@@ -33,7 +36,7 @@ export function summarize(changes: readonly RecordedChange[]): RecordedChange[] 
         last.IsRecursive ||= IsRecursive;
       }
     }
-    // Half of a surrogate pair could not be stored.
+    // A prefix can end in the middle of a surrogate pair. Half a pair cannot be stored as UTF-8, so it is removed.
     return groups.map(({ name, ...rest }) => ({
       ...eventOf(kind, "changed", name.replace(/[\ud800-\udbff]$/, "")),
       ...rest,
@@ -48,7 +51,10 @@ export const dropValues = (entries: readonly QueuedEntry[], writers: ReadonlySet
       : entry,
   );
 
-/** Replaces successive entries of these writers, and earlier summaries among them, by one summary with the time of the last entry. */
+/**
+ * Replaces each run of successive entries of these writers, including earlier summaries in the run, by one summary with the time
+ * of its last entry.
+ */
 export function mergeEntries(entries: readonly QueuedEntry[], writers: ReadonlySet<string>) {
   const isMerged = ({ gap, author, changes }: QueuedEntry): boolean =>
     gap === "" ? changes.length === 0 || writers.has(writerOf(author)) : gap === SUMMARIZED;

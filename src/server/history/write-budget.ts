@@ -1,8 +1,8 @@
 /**
- * Limits the bytes that enter a journal, and so its queue in memory and its writes to the disk.
+ * Limits the rate at which bytes enter a journal. This bounds the journal's queue in memory and its writes to the disk.
  *
- * The recent bytes of all writers leak away at a fixed rate. A writer's own bytes count twice, so the heavy writers reach their limit
- * while the others can still write (Choudhury and Hahne, "Dynamic queue length thresholds", 1998):
+ * The budget is a leaky bucket: the count of recent bytes decreases at a fixed rate. A writer's own bytes count twice, so heavy
+ * writers reach their limit while the others can still write (Choudhury and Hahne, "Dynamic queue length thresholds", 1998):
  *
  *     available = burst − (recent bytes of all writers + those of this writer) / 2
  */
@@ -31,14 +31,18 @@ export class WriteBudget {
     this.#bytesPerMinute = bytesPerMinute;
   }
 
-  /** Returns the entry itself if it fits. Otherwise drops its largest values, and summarizes it if its names alone do not fit. */
+  /**
+   * Returns the entry unchanged if it fits the budget. If not, drops its largest previous values, or summarizes it if even its
+   * names do not fit.
+   */
   admit(entry: QueuedEntry): QueuedEntry {
     this.#leak();
     const writer = writerOf(entry.author);
     const ownBytes = this.#recentBytes.get(writer) ?? 0;
     const availableBytes = this.#burstBytes - (this.#totalBytes + ownBytes) / 2;
     const admitted = fit(entry, Math.max(availableBytes, SMALL_REQUEST_BYTES));
-    // Small requests beyond the limit must not use up the budget of the other writers.
+    // Small requests are recorded even if their writer has no budget left. Charging them would use up the budget of the other
+    // writers, so the charge is at most what was available.
     const chargedBytes = Math.min(sizeOf(admitted.changes), Math.max(availableBytes, 0));
     this.#recentBytes.set(writer, ownBytes + chargedBytes);
     this.#totalBytes += chargedBytes;

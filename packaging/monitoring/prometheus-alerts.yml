@@ -147,6 +147,13 @@ groups:
         annotations:
           summary: "{{ $value }} agents get no direct answer from a live member of the {{ $labels.pool }} pool; `rollcall members` names the pairs"
           runbook: docs/runbooks/hidden-failures.md#some-requests-between-two-nodes-fail
+      - alert: RollcallWrongClock
+        expr: max(consul_members_wrong_clock) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "The clocks of {{ $value }} servers differ from the others by more than a minute; `rollcall members` names them"
+          runbook: docs/runbooks/hidden-failures.md#the-clock-of-a-server-is-wrong
       - alert: RollcallRpcErrors
         expr: (sum by (instance) (rate(consul_client_rpc_failed[5m])) or vector(0)) > 1
         for: 5m

@@ -2,7 +2,7 @@
 import type { RuntimeConfig } from "../config/index.ts";
 import { MILLISECOND } from "../go/index.ts";
 import type { SerfMember } from "../gossip/serf/index.ts";
-import { INDIRECT_TAG, SYNC_ERROR_TAG, SYNC_ERRORS } from "../model/index.ts";
+import { CLOCK_TAG, INDIRECT_TAG, SYNC_ERROR_TAG, SYNC_ERRORS } from "../model/index.ts";
 import { PRIORITIES, type Gauge, type Meter, type Platform } from "../platform/index.ts";
 import { poolLabels } from "./pools/gossip-pool.ts";
 import type { Pools } from "./pools/pools.ts";
@@ -70,6 +70,7 @@ function faultGauges(
       value: valuesOf(members, INDIRECT_TAG).length,
       labels: [["pool", pool]],
     })),
+    { name: "members.wrong_clock", value: valuesOf(lan, CLOCK_TAG).length },
   ];
 }
 

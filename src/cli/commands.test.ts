@@ -170,6 +170,8 @@ test("members shows the problems that live members report", async () => {
     { Name: "b", Status: 1, Tags: {} },
     { Name: "c", Status: 4, Tags: { sync_error: "no-server" } },
     { Name: "d", Status: 1, Tags: { conflict: "10.0.0.2:8301" } },
+    { Name: "e", Status: 1, Tags: { clock: "+1h" } },
+    { Name: "f", Status: 1, Tags: { clock: "-5m" } },
   ];
   const responses = [{ status: 200, body: JSON.stringify(members) }];
   const { stdout } = await runScripted({ args: ["members"], responses });
@@ -179,6 +181,8 @@ test("members shows the problems that live members report", async () => {
     "-",
     "-",
     "name conflict with the agent at 10.0.0.2:8301",
+    "clock is about 1h ahead of the other servers",
+    "clock is about 5m behind the other servers",
     "",
   ]);
 });

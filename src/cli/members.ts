@@ -1,6 +1,8 @@
 /** `rollcall members`: lists the members of the gossip pool. */
 import {
+  CLOCK_TAG,
   CONFLICT_TAG,
+  describeClockTag,
   INDIRECT_TAG,
   jsonDecoder,
   int,
@@ -43,8 +45,8 @@ Usage: rollcall members [options]
   member matches, the exit code is 2. "Build" is the version of Consul that a
   member reports. Unless the program is called as "consul", further columns have
   the versions of Rollcall, and the problems that members report: they cannot
-  update the catalog, get no direct answer from other members, or share their
-  name with another agent.
+  update the catalog, get no direct answer from other members, share their name
+  with another agent, or are servers whose clock differs from the others.
 
       $ rollcall members -status='failed|left'`,
   flags: [
@@ -110,11 +112,12 @@ const OWN_COLUMNS = {
     // A failed member keeps its last tags.
     if (statusOf(member) !== "alive") return "";
     const [reason, names] = [tag(member, SYNC_ERROR_TAG), tag(member, INDIRECT_TAG)];
-    const other = tag(member, CONFLICT_TAG);
+    const [other, clock] = [tag(member, CONFLICT_TAG), tag(member, CLOCK_TAG)];
     return [
       ...(other === "" ? [] : [`name conflict with the agent at ${other}`]),
       ...(reason === "" ? [] : [`cannot update the catalog: ${reason}`]),
       ...(names === "" ? [] : [`no direct answer from ${names}`]),
+      ...(clock === "" ? [] : [describeClockTag(clock)]),
     ].join("; ");
   },
 };

@@ -17,6 +17,21 @@ export type SyncError = (typeof SYNC_ERRORS)[number];
 /** Set while another running agent has this agent's name. The value is the gossip address of the other one. */
 export const CONFLICT_TAG = "conflict";
 
+/** Set while the clock of a server differs from those of most servers by more than a minute: `+1h` is ahead, and `-5m` behind. */
+export const CLOCK_TAG = "clock";
+
+/** Returns the value of `CLOCK_TAG`, in whole minutes, hours or days; "" for 0. */
+export function formatClockTag(offsetMs: number): string {
+  if (offsetMs === 0) return "";
+  const minutes = Math.round(Math.abs(offsetMs) / 60_000);
+  const [unit, size] = minutes >= 2880 ? ["d", 1440] : minutes >= 60 ? ["h", 60] : ["m", 1];
+  return `${offsetMs > 0 ? "+" : "-"}${Math.round(minutes / size)}${unit}`;
+}
+
+/** Returns the problem that a value of `CLOCK_TAG` stands for. */
+export const describeClockTag = (value: string): string =>
+  `clock is about ${value.slice(1)} ${value.startsWith("-") ? "behind" : "ahead of"} the other servers`;
+
 /** Lists the live members that do not answer the agent's pings: `app-1,app-2`. A last item such as `+3` counts further ones. */
 export const INDIRECT_TAG = "indirect";
 /** All tags of a member share 512 bytes. */

@@ -69,7 +69,7 @@ export {
 } from "./connection-dispatcher.ts";
 export { TRANSFER_LEADER } from "./operator-proto.ts";
 export { callAsNewClient } from "./new-client-call.ts";
-export { ipAddress, knownServer } from "./known-server.ts";
+export { ipAddress, isConsul, knownServer } from "./known-server.ts";
 export {
   dialServer,
   plaintextRpc,

@@ -180,5 +180,6 @@ export function raftStatsOf(
     LastIndex: consensus.lastIndex,
     Condition: isCurrent ? "" : kind,
     Reason: reason,
+    WallMs: 0,
   };
 }

@@ -17,6 +17,7 @@ import type {
   Snapshots,
 } from "../rpc/index.ts";
 import { catalogInstances, type CatalogInstances } from "./catalog-instances.ts";
+import { ClockComparison } from "./clock-comparison.ts";
 import type { Consensus } from "./consensus.ts";
 import { timeCalls } from "./call-timer.ts";
 import type { AnswerDns } from "./dataplane/index.ts";
@@ -61,6 +62,7 @@ export interface Server extends AsyncDisposable {
   /** Returns the token with all permissions that each leader creates for the servers; "" before, and beside Consul 1.8. */
   readonly serverToken: () => string;
   readonly gauges: readonly Gauge[];
+  readonly clockComparison: Pick<ClockComparison, "offsetMs">;
   /** Undefined if cluster peering is disabled. */
   readonly peerListener: PeerListener | undefined;
   readonly knownDatacenterCount: number;
@@ -199,9 +201,19 @@ async function start(setup: ServerSetup): Promise<Server> {
   // A development agent is the leader at once.
   if (!hasRaft) await established;
   const instances = catalogInstances(parts.store, consensus, platform.scheduler);
+  const clockComparison = scope.use(
+    new ClockComparison({
+      clock: platform.clock,
+      logger,
+      otherServers: () => lookup.all.filter(({ id }) => id !== nodeId),
+      wallMsOf: async (server, timeoutMs) =>
+        (await rpc.call(server, "Status.RaftStats", {}, { timeoutMs })).WallMs,
+    }),
+  );
 
   return {
     kind: "server",
+    clockComparison,
     delegate: requestLimits.wrap(timed),
     consensus,
     snapshots: parts.snapshots,

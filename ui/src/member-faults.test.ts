@@ -1,6 +1,12 @@
 import type { CatalogSummary } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { conflictTexts, indirectTexts, memberFaultsOf, unsyncedTexts } from "./member-faults.ts";
+import {
+  clockTexts,
+  conflictTexts,
+  indirectTexts,
+  memberFaultsOf,
+  unsyncedTexts,
+} from "./member-faults.ts";
 import { nodeHealths, nodesTitle } from "./nodes.ts";
 import { effectText, overviewOf, overviewTitle } from "./services-overview.ts";
 
@@ -63,4 +69,14 @@ test("a node whose name another agent has needs attention", () => {
     reason: "name conflict with the agent at 10.0.0.2:8301",
   });
   expect(["c", "a"].map((node) => conflictTexts(conflict, node).length)).toEqual([1, 0]);
+});
+
+test("a server with a wrong clock needs attention", () => {
+  const wrong = memberFaultsOf([{ Name: "c", Tags: { clock: "-5m" } }]);
+  expect(nodeHealths(summary, wrong)[0]).toMatchObject({
+    name: "c",
+    status: "warning",
+    reason: "clock is about 5m behind the other servers",
+  });
+  expect(["c", "a"].map((node) => clockTexts(wrong, node).length)).toEqual([1, 0]);
 });

@@ -3,7 +3,7 @@ import type { Member } from "@rollcall/client";
 
 /** Selects the live members that report a fault. */
 export const FAULTS_FILTER =
-  'Status == 1 and ("sync_error" in Tags or "indirect" in Tags or "conflict" in Tags)';
+  'Status == 1 and ("sync_error" in Tags or "indirect" in Tags or "conflict" in Tags or "clock" in Tags)';
 
 export interface MemberFaults {
   /** Why each of these nodes cannot update the catalog. */
@@ -12,6 +12,8 @@ export interface MemberFaults {
   readonly indirect: ReadonlyMap<string, string>;
   /** The address of another agent with the name of each of these nodes. */
   readonly conflicts: ReadonlyMap<string, string>;
+  /** How the clock of each of these servers differs from the others, as a text. */
+  readonly clocks: ReadonlyMap<string, string>;
   /** The names of the services on each unsynced node. */
   readonly services: ReadonlyMap<string, readonly string[]>;
 }
@@ -19,6 +21,7 @@ export const NO_FAULTS: MemberFaults = {
   unsynced: new Map(),
   indirect: new Map(),
   conflicts: new Map(),
+  clocks: new Map(),
   services: new Map(),
 };
 
@@ -43,6 +46,11 @@ export function memberFaultsOf(members: readonly Pick<Member, "Name" | "Tags">[]
     ...NO_FAULTS,
     unsynced: read("sync_error", (value) => SYNC_ERRORS[value] ?? "see its log"),
     conflicts: read("conflict", (address) => address),
+    clocks: read(
+      "clock",
+      (value) =>
+        `about ${value.slice(1)} ${value.startsWith("-") ? "behind" : "ahead of"} the other servers`,
+    ),
     indirect: read("indirect", (value) =>
       value.replaceAll(",", ", ").replace(/\+(\d+)$/, (_, count: string) => {
         return count === "1" ? "1 other node" : `${count} other nodes`;
@@ -52,11 +60,13 @@ export function memberFaultsOf(members: readonly Pick<Member, "Name" | "Tags">[]
 }
 
 /** Returns the faults of a node in short, for a list; "" without any. */
-export function faultReason({ unsynced, indirect, conflicts }: MemberFaults, node: string): string {
+export function faultReason(faults: MemberFaults, node: string): string {
+  const { unsynced, indirect, conflicts, clocks } = faults;
   return [
     ...(conflicts.has(node) ? [`name conflict with the agent at ${conflicts.get(node)}`] : []),
     ...(unsynced.has(node) ? [`cannot update the catalog: ${unsynced.get(node)}`] : []),
     ...(indirect.has(node) ? [`no direct answer from ${indirect.get(node)}`] : []),
+    ...(clocks.has(node) ? [`clock is ${clocks.get(node)}`] : []),
   ].join("; ");
 }
 
@@ -89,5 +99,13 @@ export function conflictTexts({ conflicts }: MemberFaults, node: string): string
   if (address === undefined) return [];
   return [
     `The agent at ${address} also has the name ${node}. Only one of the two can update the catalog: give the newer one another node_name.`,
+  ];
+}
+
+/** Returns a sentence if the clock of a server differs from those of the others. */
+export function clockTexts({ clocks }: MemberFaults, node: string): string[] {
+  if (!clocks.has(node)) return [];
+  return [
+    `The clock of ${node} is ${clocks.get(node)}, so tokens expire and certificates begin at the wrong time. Synchronize the clocks, for example with NTP.`,
   ];
 }

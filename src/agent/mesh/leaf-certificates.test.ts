@@ -123,6 +123,19 @@ test("a certificate that cannot be renewed is used until it expires", async () =
   await expect(agent.get()).rejects.toThrow("No cluster leader");
 });
 
+test("a certificate that is not valid yet is replaced, at most every 30 seconds", async () => {
+  using agent = await agentUnderTest();
+  agent.clock.jumpWall(HOUR_MS);
+  const { certificate } = await agent.get();
+  const waiting = agent.get({ minIndex: certificate.ModifyIndex });
+  await agent.clock.settle();
+  agent.clock.jumpWall(-HOUR_MS);
+  expect((await agent.get()).certificate).toBe(certificate);
+  const { ValidAfter } = (await agent.clock.until(waiting, 31_000)).certificate;
+  expect(wallMsOf(ValidAfter)).toBeLessThan(agent.clock.wallMs());
+  expect(agent.signed).toHaveLength(2);
+});
+
 test("a request without permission to renew fails at once", async () => {
   using agent = await agentUnderTest();
   await agent.get();

@@ -3,6 +3,7 @@
  *
  * The agent creates the private key, and a server signs the certificate. Both are kept in memory for the token that requested
  * them, until the certificate is renewed: after 60 to 90 % of its lifetime, or within 30 seconds after a rotation of the root.
+ * A certificate that is not valid yet comes from a server with a wrong clock, and is replaced after 30 seconds.
  */
 import { generateKeyPair } from "node:crypto";
 import { promisify } from "node:util";
@@ -54,6 +55,8 @@ interface Leaf {
   readonly issuedAt: number;
   readonly rootId: string;
   renewal: Deadline;
+  /** The time of the last request for this certificate, or for its successor. */
+  requestedAt: number;
 }
 interface Entry {
   leaf: Leaf | undefined;
@@ -96,7 +99,9 @@ export class LeafCertificates implements Disposable {
       const changed = new AbortController();
       const wake = (): void => changed.abort();
       entry.waiters.add(wake);
-      await leaf.renewal.wait(AbortSignal.any([signal, changed.signal]), leftMs);
+      // The wall clock can be set back meanwhile, to a time before the certificate begins.
+      const waitMs = Math.min(leftMs, RETRY_MS);
+      await leaf.renewal.wait(AbortSignal.any([signal, changed.signal]), waitMs);
       entry.waiters.delete(wake);
       signal.throwIfAborted();
     }
@@ -142,7 +147,11 @@ export class LeafCertificates implements Disposable {
   }
 
   #isCurrent(leaf: Leaf | undefined): leaf is Leaf {
-    return leaf !== undefined && leaf.renewal.leftMs > 0;
+    if (leaf === undefined || leaf.renewal.leftMs === 0) return false;
+    const { clock } = this.#options.platform;
+    const hasBegun = wallMsOf(leaf.certificate.ValidAfter) <= clock.wallMs();
+    // If this agent has the wrong clock, no new certificate has begun either. So the requests are spaced.
+    return hasBegun || clock.now() - leaf.requestedAt < RETRY_MS;
   }
 
   /** Concurrent requests share one renewal. */
@@ -159,6 +168,7 @@ export class LeafCertificates implements Disposable {
         if (isDenied) entry.leaf = undefined;
         throw error;
       }
+      leaf.requestedAt = clock.now();
       leaf.renewal = new Deadline(clock, Math.min(validMs, RETRY_MS * (0.5 + random.float())));
       return leaf;
     }
@@ -202,6 +212,7 @@ export class LeafCertificates implements Disposable {
     return {
       certificate: { ...issued, PrivateKeyPEM },
       issuedAt,
+      requestedAt: issuedAt,
       rootId,
       renewal: new Deadline(platform.clock, Math.max(RETRY_MS, lifetimeMs * share)),
     };

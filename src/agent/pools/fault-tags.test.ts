@@ -30,7 +30,13 @@ async function startDatacenter({ servers = 1, clients = 1, hcl = "", serverHcl =
   const machines = new Map(
     [...serverNames, ...clientNames].map((name) => {
       const own = simPlatform({ seed: name, hostname: name, beside: world });
-      return [name, { ...own, network: world.network.at(hostOf(name)) }];
+      const ownClock = {
+        now: () => clock.now(),
+        wallMs: () => world.network.links.wallMs(hostOf(name)),
+        after: clock.after.bind(clock),
+        stopDuring: clock.stopDuring.bind(clock),
+      } as typeof clock;
+      return [name, { ...own, clock: ownClock, network: world.network.at(hostOf(name)) }];
     }),
   );
   const agents = new Map<string, TestAgent>();
@@ -96,13 +102,15 @@ async function startDatacenter({ servers = 1, clients = 1, hcl = "", serverHcl =
       agents
         .get(at)!
         .lines.filter((line) => line.includes("EventMemberUpdate") && !linesOfStart.has(line)),
+    log: (at: string) => agents.get(at)!.lines.join("\n"),
     /** Returns the gauges of faults that are not 0. */
     gauges: async (at: string) => {
       type Gauges = { Name: string; Value: number; Labels: object }[];
       const { Gauges } = await send<{ Gauges: Gauges }>(at, "GET /v1/agent/metrics");
-      return Gauges.filter(({ Name, Value }) => /members\.(uns|ind)/.test(Name) && Value > 0).map(
-        ({ Name, Value, Labels }) =>
-          [Name.split(".").at(-1), Object.values(Labels), Value].join(" "),
+      return Gauges.filter(
+        ({ Name, Value }) => /members\.(uns|ind|wro)/.test(Name) && Value > 0,
+      ).map(({ Name, Value, Labels }) =>
+        [Name.split(".").at(-1), Object.values(Labels), Value].join(" "),
       );
     },
     createToken: async (Rules: string) => {
@@ -312,7 +320,8 @@ describe("in a pool of 1,000 members", () => {
         setTags: async (tags: Tags) => void (times.push(second()), (lan.local = { tags })),
       };
       const identity = { nameConflict: { liveAddress: "" } };
-      const core = { platform, scope: new DisposableScope(), pools: { lan, identity } };
+      const role = { kind: "client" };
+      const core = { platform, scope: new DisposableScope(), pools: { lan, identity }, role };
       announceFaults(core as never, {
         get failure() {
           return failsAt(second()) ? error : undefined;
@@ -358,6 +367,24 @@ test(
   },
 );
 
+test(
+  "only the server with a wrong clock reports it, once, and until the clock is corrected",
+  { tags: "slow" },
+  async () => {
+    await using dc = await startDatacenter({ servers: 3, hcl: ACL });
+    dc.links.jumpWall(hostOf("s2"), 60 * MINUTE_MS);
+    dc.links.jumpWall(hostOf("s3"), -50_000);
+    await dc.clock.run(3 * MINUTE_MS);
+    expect(await dc.tagged("clock", { at: "c1" })).toEqual(["s2 +1h"]);
+    expect(await dc.gauges("s1")).toEqual(["wrong_clock  1"]);
+    expect(dc.log("s2").match(/The clock of this server differs/g)).toHaveLength(1);
+    expect(dc.updates("c1")).toHaveLength(1);
+    dc.links.jumpWall(hostOf("s2"), -60 * MINUTE_MS);
+    await dc.clock.run(45_000);
+    expect(await dc.tagged("clock")).toEqual([]);
+  },
+);
+
 test("all tags fit beside those of a server with a datacenter name of 64 characters", async () => {
   const hcl = `datacenter = "${"d".repeat(64)}", read_replica = true, ports { grpc = 8502, grpc_tls = 8503 } ${TLS}`;
   const platform = simPlatform({ seed: 1 });
@@ -384,7 +411,8 @@ test("all tags fit beside those of a server with a datacenter name of 64 charact
   };
   await using scope = new DisposableScope();
   const pools = { lan, identity: { nameConflict } };
-  const core = { platform, logger: noLogger, scope, tls, pools };
+  const role = { kind: "server", clockComparison: { offsetMs: 0 } };
+  const core = { platform, logger: noLogger, scope, tls, pools, role };
   announceFaults(core as never, { failure: refused("No known Consul servers") });
   await platform.clock.run(MINUTE_MS);
   const named = { sync_error: "certificate-expired", indirect: `${lan.indirectMembers[0]},+15` };
@@ -393,7 +421,13 @@ test("all tags fit beside those of a server with a datacenter name of 64 charact
   nameConflict.liveAddress = conflict;
   await platform.clock.run(30_000);
   expect(lan.local.tags).toMatchObject({ ...named, indirect: "+16", conflict });
+  role.clockComparison.offsetMs = -20_000 * 86_400_000;
+  await platform.clock.run(MINUTE_MS);
+  expect(lan.local.tags).toMatchObject({ indirect: "+16", conflict, clock: "-20000d" });
   nameConflict.liveAddress = "";
+  await platform.clock.run(30_000);
+  expect(lan.local.tags).toMatchObject({ indirect: "+16", clock: "-20000d" });
+  role.clockComparison.offsetMs = 0;
   await platform.clock.run(30_000);
   expect(lan.local.tags).toMatchObject(named);
 });

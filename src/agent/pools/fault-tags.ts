@@ -7,7 +7,9 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Serf } from "../../gossip/serf/index.ts";
 import {
+  CLOCK_TAG,
   CONFLICT_TAG,
+  formatClockTag,
   formatIndirectTag,
   INDIRECT_TAG,
   SYNC_ERROR_TAG,
@@ -51,12 +53,23 @@ export function announceFaults(core: Core, antiEntropy: Pick<AntiEntropy, "failu
     read: () => nameConflict.liveAddress,
     delayMs: { announce: 0, withdraw: 0 },
   });
+  const { role } = core;
+  const readClock = (): string =>
+    role.kind === "server" ? formatClockTag(role.clockComparison.offsetMs) : "";
+  if (role.kind === "server") {
+    announceTag(core, lan, {
+      name: CLOCK_TAG,
+      read: readClock,
+      // Longer than one comparison, in which a server with the right time may not have responded.
+      delayMs: { announce: 35_000, withdraw: 0 },
+    });
+  }
   for (const pool of wan === undefined ? [lan] : [lan, wan]) {
     announceTag(core, pool, {
       name: INDIRECT_TAG,
-      // The 512 bytes of a server's tags have room for the names or for the address of a conflict, but not always for both.
+      // The 512 bytes of a server's tags have room for the names, or for a conflict and a clock, but not always for all of them.
       read: () =>
-        pool === lan && nameConflict.liveAddress !== ""
+        pool === lan && (nameConflict.liveAddress !== "" || readClock() !== "")
           ? formatIndirectTag([], pool.indirectMembers.length)
           : formatIndirectTag(pool.indirectMembers),
       // A single ack ends the fault, also on a link that loses most packets.

@@ -98,6 +98,7 @@ dns.ptr_query sample Time to answer a reverse DNS query, in ms.
 memberlist.health.score gauge 0 if the agent is healthy. Higher if its own probes fail, which indicates an overloaded agent or network.
 members.unsynced gauge Live agents that cannot update the catalog, by \`reason\`. A server counts all agents, a client agent only itself.
 members.indirect gauge Live agents that get no direct answer from another live member, by \`pool\`. A server counts all agents, a client agent only itself.
+members.wrong_clock gauge Live servers whose clock differs from those of most servers by more than a minute. Only servers report it.
 agent.sync.refused gauge Services, checks and node data of this agent that the servers refuse to update, for example because a token has expired.
 agent.tls.cert.expiry gauge Time until the certificate in \`cert_file\` expires, in seconds.
 api.http sample Time to answer an HTTP request, in ms, by \`method\` and \`path\`.

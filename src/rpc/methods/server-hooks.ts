@@ -17,6 +17,8 @@ export interface RaftStats {
   /** `behind`, `stalled` or `damaged`. Empty for a current server, and for Consul. */
   readonly Condition: string;
   readonly Reason: string;
+  /** The wall clock of the server, in milliseconds since 1970. 0 for Consul and Rollcall 1.1. */
+  readonly WallMs: number;
 }
 
 /** The request of a server for the index that it must apply before it answers reads. */

@@ -66,6 +66,7 @@ export const STATUS = {
           LastIndex: int(),
           Condition: extension(text()),
           Reason: extension(text()),
+          WallMs: extension(int()),
         }),
       ),
     ),

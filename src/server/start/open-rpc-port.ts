@@ -80,7 +80,10 @@ export function openRpcPort(
     ),
     hooks: {
       feed: (request, stream, signal) => feeds.push(request, stream, signal),
-      raftStats: () => raftStatsOf(raft.consensus, config.isReadReplica, quota.excess),
+      raftStats: () => ({
+        ...raftStatsOf(raft.consensus, config.isReadReplica, quota.excess),
+        WallMs: platform.clock.wallMs(),
+      }),
       // A new leader writes the first tokens and config entries before it is ready. Until then, followers forward their reads.
       // So does a follower with a wrong state that it cannot repair.
       readIndex: ({ ID: follower, Term: term, Consistent }) =>

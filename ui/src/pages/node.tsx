@@ -7,6 +7,7 @@ import { client } from "../connection.ts";
 import { polled, useLive } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
 import {
+  clockTexts,
   conflictTexts,
   indirectTexts,
   NO_FAULTS,
@@ -91,6 +92,7 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
           ...conflictTexts(reported, name),
           ...unsyncedTexts(reported, [name]),
           ...indirectTexts(reported, name),
+          ...clockTexts(reported, name),
         ]}
       />
       <Section tab="health-checks" title="Checks" count={checks.length}>

@@ -6,6 +6,7 @@ const BASE = ["errors", "platform"];
 const MODULES = {
   errors: [],
   collections: [],
+  "health-rules": [],
   platform: ["errors"],
   msgpack: ["errors"],
   limits: ["msgpack", ...BASE],
@@ -277,6 +278,7 @@ const MODULES = {
   embed: ["agent", "config", ...BASE],
   "embed/testing": ["embed", "agent", "config", "model", "go", ...BASE],
   cli: [
+    "health-rules",
     "http-client",
     "address-template",
     "agent",
@@ -304,7 +306,7 @@ const MODULES = {
 
 // All modules above `limits` may read its table.
 for (const [name, imports] of Object.entries(MODULES)) {
-  if (![...BASE, "collections", "msgpack", "limits"].includes(name))
+  if (![...BASE, "collections", "health-rules", "msgpack", "limits"].includes(name))
     MODULES[name] = [...imports, "limits"];
 }
 // All modules may use `collections`, which imports nothing.
@@ -377,7 +379,7 @@ module.exports = {
       severity: "error",
       comment: "These modules use no Node builtins, except for one SHA-256",
       from: {
-        path: "^src/(collections|errors|go|model|hcl|acl|server/state)/",
+        path: "^src/(collections|errors|go|health-rules|model|hcl|acl|server/state)/",
         pathNot: [TESTS, "^src/model/ca-provider-id\\.ts$"],
       },
       to: { dependencyTypes: ["core"] },
@@ -392,16 +394,17 @@ module.exports = {
     {
       name: "the-web-ui-uses-only-the-client",
       severity: "error",
-      comment: "The web UI uses only the public HTTP API",
+      comment:
+        "The web UI uses only the public HTTP API, and the rules that interpret its responses",
       from: { path: "^ui/src/" },
-      to: { path: "^(src|client/src)/" },
+      to: { path: "^(src|client/src)/", pathNot: "^src/health-rules/index\\.ts$" },
     },
     {
       name: "only-embedding-uses-the-client",
       severity: "error",
       comment: "Rollcall calls its own functions, not its HTTP API",
       from: { path: "^src/", pathNot: ["^src/embed/", "^src/index\\.ts$", "\\.(test|sim)\\.ts$"] },
-      to: { path: "^client/|@rollcall/client" },
+      to: { path: "^client/|@rollcall/client", dependencyTypesNot: ["type-only"] },
     },
     {
       name: "no-cycles",

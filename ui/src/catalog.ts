@@ -10,9 +10,9 @@ import {
   FAULTS_FILTER,
   memberFaultsOf,
   NO_FAULTS,
+  overviewOf,
   type MemberFaults,
-} from "./member-faults.ts";
-import { overviewOf } from "./services-overview.ts";
+} from "../../src/health-rules/index.ts";
 
 const query = new LiveQuery<CatalogSummary>((options) =>
   client.peek().call("GET /v1/internal/ui/summary", options),

@@ -2,7 +2,12 @@
 import type { HistoryGap, StateChange } from "@rollcall/client";
 import { parseTimeMs } from "./browser.ts";
 import type { Page } from "./routes.ts";
-import { isMaintenanceCheck, isUnreachable, outputLine, type Status } from "./status.ts";
+import {
+  isMaintenanceCheck,
+  isUnreachable,
+  outputLine,
+  type Status,
+} from "../../src/health-rules/index.ts";
 import { momentOf } from "./time.ts";
 
 /** The changes that the agent recorded, or that this tab has observed. */

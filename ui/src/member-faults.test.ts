@@ -3,12 +3,14 @@ import { expect, test } from "vitest";
 import {
   clockTexts,
   conflictTexts,
+  effectText,
   indirectTexts,
   memberFaultsOf,
+  overviewOf,
+  overviewTitle,
   unsyncedTexts,
-} from "./member-faults.ts";
+} from "../../src/health-rules/index.ts";
 import { nodeHealths, nodesTitle } from "./nodes.ts";
-import { effectText, overviewOf, overviewTitle } from "./services-overview.ts";
 
 const faults = memberFaultsOf([
   { Name: "a", Tags: { sync_error: "certificate-expired" } },

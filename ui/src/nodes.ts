@@ -1,8 +1,13 @@
 /** The nodes of the datacenter, from the summary of the catalog. */
 import type { CatalogSummary } from "@rollcall/client";
-import { faultReason, NO_FAULTS } from "./member-faults.ts";
-import { sinceMsOf } from "./services-overview.ts";
-import { compareStatus, reasonOf, type Status } from "./status.ts";
+import {
+  compareStatus,
+  faultReason,
+  NO_FAULTS,
+  reasonOf,
+  sinceMsOf,
+  type Status,
+} from "../../src/health-rules/index.ts";
 
 export interface NodeHealth {
   readonly name: string;

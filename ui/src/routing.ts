@@ -5,7 +5,7 @@ import type {
   DiscoveryRoute,
   DiscoveryTarget,
 } from "@rollcall/client";
-import { STATUSES, statusOfChecks, type Status } from "./status.ts";
+import { STATUSES, statusOfChecks, type Status } from "../../src/health-rules/index.ts";
 
 export interface RouteCard {
   readonly id: string;

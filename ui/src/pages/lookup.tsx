@@ -20,7 +20,7 @@ import {
   type LookupRequest,
   type LookupResult,
 } from "../lookup.ts";
-import { NO_FAULTS, unsyncedTexts } from "../member-faults.ts";
+import { NO_FAULTS, STATUS_WORDS, unsyncedTexts } from "../../../src/health-rules/index.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
 import { Findings } from "../parts/findings.tsx";
@@ -29,7 +29,6 @@ import { StatusIcon } from "../parts/status-icon.tsx";
 import { isAllowed } from "../permission.ts";
 import { inDatacenter, type Page } from "../routes.ts";
 import { useSidecars } from "../sidecars.ts";
-import { STATUS_WORDS } from "../status.ts";
 
 export function LookupPage({ page }: { readonly page: Extract<Page, { name: "lookup" }> }) {
   const as = queryValue("as", "passing") as AskAs;

@@ -10,10 +10,14 @@ import {
   clockTexts,
   conflictTexts,
   indirectTexts,
+  isMaintenanceCheck,
+  isUnreachable,
   NO_FAULTS,
+  statusOfChecks,
   unsyncedTexts,
+  worstOf,
   type MemberFaults,
-} from "../member-faults.ts";
+} from "../../../src/health-rules/index.ts";
 import { Maintenance } from "../parts/agent-form.tsx";
 import { Checks } from "../parts/checks.tsx";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
@@ -25,7 +29,6 @@ import { Failure, Loading, Notice } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { distancesFrom, type Distance } from "../round-trip.ts";
 import type { Page } from "../routes.ts";
-import { isMaintenanceCheck, isUnreachable, statusOfChecks, worstOf } from "../status.ts";
 
 export function NodePage({ page }: { readonly page: Extract<Page, { name: "node" }> }) {
   const { dc, node } = page;

@@ -9,7 +9,7 @@ import { Rows } from "../parts/rows.tsx";
 import { Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
 import { Since } from "../parts/since.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
-import { STATUS_WORDS } from "../status.ts";
+import { STATUS_WORDS } from "../../../src/health-rules/index.ts";
 
 export function NodesPage() {
   const dc = datacenter.value;

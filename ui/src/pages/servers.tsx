@@ -14,7 +14,12 @@ import { StatusIcon } from "../parts/status-icon.tsx";
 import { TopCallers } from "../parts/top-callers.tsx";
 import { programOf } from "../programs.ts";
 import { serverHealth } from "../server-state.ts";
-import { isReadReplica, noLeaderTitle, serverMembers, serversTitle } from "../servers.ts";
+import {
+  isReadReplica,
+  noLeaderTitle,
+  serverMembers,
+  serversTitle,
+} from "../../../src/health-rules/index.ts";
 import { duration } from "../time.ts";
 
 /** After an election, the new leader reports all servers as unhealthy until it has asked them. */

@@ -19,7 +19,13 @@ import {
 } from "../instances.ts";
 import { useLive } from "../live-query.ts";
 import { hrefOf, urlOf } from "../location.ts";
-import { NO_FAULTS, unsyncedTexts } from "../member-faults.ts";
+import {
+  isMaintenanceCheck,
+  NO_FAULTS,
+  STATUS_WORDS,
+  unsyncedTexts,
+  worstOf,
+} from "../../../src/health-rules/index.ts";
 import { Checks } from "../parts/checks.tsx";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
@@ -32,7 +38,6 @@ import { Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import type { InstanceKey, Page, ServiceTab } from "../routes.ts";
 import { useSidecars } from "../sidecars.ts";
-import { isMaintenanceCheck, STATUS_WORDS, worstOf } from "../status.ts";
 import { timeOfDay } from "../time.ts";
 import { LookupPage } from "./lookup.tsx";
 

@@ -22,12 +22,13 @@ import {
   effectText,
   overviewDetail,
   overviewTitle,
+  STATUS_WORDS,
+  STATUSES,
   worstFirst,
   type NodeProblem,
   type Overview,
   type ServiceHealth,
-} from "../services-overview.ts";
-import { STATUSES, STATUS_WORDS } from "../status.ts";
+} from "../../../src/health-rules/index.ts";
 
 /** A group of the list. `attention` also has the lines of failing nodes. */
 type Group = "attention" | "maintenance" | "healthy";

@@ -8,7 +8,7 @@ import { CopyButton } from "../parts/copy-button.tsx";
 import { Command, Failure, Loading, withCode } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import type { Page } from "../routes.ts";
-import type { Status } from "../status.ts";
+import type { Status } from "../../../src/health-rules/index.ts";
 import "./troubleshoot.css";
 
 interface Question {

@@ -3,7 +3,7 @@ import { writeObstacle } from "../connection.ts";
 import { setFailOpen, useFailOpen } from "../fail-open.ts";
 import type { Instance } from "../instances.ts";
 import { useAllowed } from "../permission.ts";
-import { statusOfChecks } from "../status.ts";
+import { statusOfChecks } from "../../../src/health-rules/index.ts";
 import { say, sayChanged } from "./messages.tsx";
 
 interface NoticeProps {

@@ -9,9 +9,8 @@ import { checkConnection, connection, connectionSinceMs, datacenter } from "../c
 import { hrefOf, open, page } from "../location.ts";
 import { inDatacenter, type Page } from "../routes.ts";
 import { serverHealth } from "../server-state.ts";
-import { conditionNotices, serversTitle } from "../servers.ts";
+import { conditionNotices, overviewTitle, serversTitle } from "../../../src/health-rules/index.ts";
 import { isKeyListOpen, isSearchOpen, KEY_LIST } from "../shortcuts.ts";
-import { overviewTitle } from "../services-overview.ts";
 import { timeOfDay } from "../time.ts";
 import { token } from "../token.ts";
 import { Dialog } from "./dialog.tsx";

@@ -1,12 +1,6 @@
 import type { CatalogSummary, FailingCheck, ServiceState } from "@rollcall/client";
 import { expect, test } from "vitest";
-import {
-  effectText,
-  overviewDetail,
-  overviewOf,
-  overviewTitle,
-  type Overview,
-} from "./services-overview.ts";
+import { effectText, overviewDetail, overviewOf, overviewTitle, type Overview } from "./index.ts";
 
 /** `web Passing 2 Critical 1` */
 function service(text: string): ServiceState {

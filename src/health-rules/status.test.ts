@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { reasonOf } from "./status.ts";
+import { reasonOf } from "./index.ts";
 
 const URL = "http://127.0.0.1:6379/health";
 const check = { Node: "n1", CheckID: "c", Status: "critical", ServiceName: "redis" };

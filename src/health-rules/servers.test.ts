@@ -1,6 +1,6 @@
 import type { Member, OperatorHealthReply, ServerHealth } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { conditionNotices, noLeaderTitle, serverMembers, serversTitle } from "./servers.ts";
+import { conditionNotices, noLeaderTitle, serverMembers, serversTitle } from "./index.ts";
 
 const health = (states: readonly boolean[], FailureTolerance: number): OperatorHealthReply => ({
   Healthy: !states.includes(false),

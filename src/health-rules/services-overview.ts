@@ -3,7 +3,6 @@
  * problem is a failing node appears as part of that node.
  */
 import type { CatalogSummary, FailingCheck, NodeState, ServiceState } from "@rollcall/client";
-import { parseTimeMs } from "./browser.ts";
 import { NO_FAULTS, type MemberFaults } from "./member-faults.ts";
 import {
   compareStatus,
@@ -185,7 +184,8 @@ export function worstFirst(a: ServiceHealth, b: ServiceHealth): number {
 
 const isProblem = (status: Status): boolean => status === "critical" || status === "warning";
 export const sinceMsOf = (check: FailingCheck | undefined): number =>
-  typeof check?.Since === "string" ? parseTimeMs(check.Since) : 0;
+  // oxlint-disable-next-line no-restricted-globals -- Parsing reads no clock.
+  typeof check?.Since === "string" ? Date.parse(check.Since) : 0;
 
 /** Returns the failing checks of each service: its own, then those of its nodes. */
 function causesOf(

@@ -48,8 +48,8 @@ jobs:
           REGISTRY: ${{ vars.REGISTRY }}
           REGISTRY_USER: ${{ vars.REGISTRY_USER }}
           REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
-      - run: gh release create "$GITHUB_REF_NAME" release/* --notes "See the [release notes]($NOTES)."
+      - run: gh release create "$GITHUB_REF_NAME" release/* --notes "See the [changelog]($NOTES)."
         env:
-          NOTES: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}/docs/release-notes.md
+          NOTES: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}/CHANGELOG.md
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

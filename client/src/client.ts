@@ -38,6 +38,7 @@ import { Sessions } from "./resources/session.ts";
 import { Snapshots } from "./resources/snapshot.ts";
 import { Status } from "./resources/status.ts";
 import { runTxn, type Operation, type TxnOutcome } from "./resources/txn.ts";
+import { Usage } from "./resources/usage.ts";
 import { systemRuntime, type Runtime } from "./runtime.ts";
 import { createServiceFetch, type ServiceFetch } from "./service-fetch.ts";
 import { Transport, type Answer } from "./transport.ts";
@@ -85,6 +86,7 @@ export class Client {
   readonly session: Sessions;
   readonly snapshot: Snapshots;
   readonly status: Status;
+  readonly usage: Usage;
 
   /** @param addressOrOptions for example `http://10.0.0.1:8500` */
   constructor(addressOrOptions: string | ClientOptions = {}) {
@@ -119,6 +121,7 @@ export class Client {
     this.session = new Sessions(transport);
     this.snapshot = new Snapshots(transport);
     this.status = new Status(transport);
+    this.usage = new Usage(transport);
   }
 
   /**

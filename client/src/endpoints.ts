@@ -906,6 +906,64 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: HistoryPurge;
   };
+  /** List who has looked up a service. */
+  "GET /v1/usage/service/:name": {
+    readonly query: DcQuery & {
+      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      readonly since?: string;
+    };
+    readonly body: undefined;
+    readonly answer: UsageReport;
+  };
+  /** List who has read or written the keys with a prefix. */
+  "GET /v1/usage/key/:name": {
+    readonly query: DcQuery & {
+      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      readonly since?: string;
+    };
+    readonly body: undefined;
+    readonly answer: UsageReport;
+  };
+  /** List the uses of the token with an accessor ID. */
+  "GET /v1/usage/token/:id": {
+    readonly query: DcQuery & {
+      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      readonly since?: string;
+    };
+    readonly body: undefined;
+    readonly answer: UsageReport;
+  };
+  /** List the uses of the tokens that have a policy, directly or through a role. */
+  "GET /v1/usage/policy/:id": {
+    readonly query: DcQuery & {
+      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      readonly since?: string;
+    };
+    readonly body: undefined;
+    readonly answer: UsageReport;
+  };
+  /** List tokens, services and keys with their last use, and say which are unused. */
+  "GET /v1/usage/list": {
+    readonly query: DcQuery & {
+      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      readonly since?: string;
+      /** Comma-separated: token, service, key; default: all */
+      readonly kind?: string;
+      /** Lists only the keys with this prefix */
+      readonly prefix?: string;
+    };
+    readonly body: undefined;
+    readonly answer: UsageReport;
+  };
+  /** List which services and nodes look up which services. */
+  "GET /v1/usage/graph": {
+    readonly query: DcQuery & {
+      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      readonly since?: string;
+    };
+    readonly body: undefined;
+    readonly answer: UsageReport;
+  };
   /** Get the state of all services and nodes, and the failing checks. */
   "GET /v1/internal/ui/summary": {
     readonly query: ReadQuery;
@@ -4942,6 +5000,82 @@ export interface Usage {
   readonly NotModified: boolean;
   readonly Backend: number;
   readonly ResultsFilteredByACLs: boolean;
+}
+
+export interface UsageEdge {
+  /** `service` if the token has the identity of one service, or the node runs one service. Otherwise `node` */
+  readonly FromKind: string;
+  /** The service or node that has made the lookups, as `Node` of a use */
+  readonly From: string;
+  /** The service that was looked up */
+  readonly To: string;
+  /** The time of the last lookup, to the minute */
+  readonly LastUse: string;
+  /** Whether a blocking query or a subscription waits right now */
+  readonly IsWatching: boolean;
+  /** The number of days (UTC) with a lookup, at most `PeriodDays` */
+  readonly DaysUsed: number;
+}
+
+export interface UsageReport {
+  /** One for the record in the path, one for each record of a list, none for the graph */
+  readonly Verdicts: readonly UsageVerdict[] | null;
+  /** The uses of the record in the path during the period, latest first */
+  readonly Uses: readonly Use[] | null;
+  /** The edges of the graph during the period */
+  readonly Edges: readonly UsageEdge[] | null;
+  /** The end of the period, by the clock of the server */
+  readonly Now: string;
+  /** The length of the period in days, rounded up */
+  readonly PeriodDays: number;
+  /** The time at which the first server has begun to record */
+  readonly RecordedSince: string;
+  /** The servers whose records are in this report */
+  readonly Servers: readonly string[] | null;
+  /** The number of servers in the datacenter */
+  readonly ServerCount: number;
+  /** The reasons why uses in the period may be missing. With one, nothing is `unused` */
+  readonly Gaps: readonly string[] | null;
+}
+
+export interface UsageVerdict {
+  /** `service`, `key`, `token` or `policy` */
+  readonly Kind: string;
+  /** The name of a service, the accessor ID of a token, the ID of a policy, or the first two segments of keys, such as `app/config/` */
+  readonly Name: string;
+  /** The description of a token, or the name of a policy */
+  readonly Description: string;
+  /** `used` or `unused` in the period, or `unknown` if a use may be missing */
+  readonly Verdict: string;
+  /** Why the verdict is `unknown`; otherwise empty */
+  readonly Reason: string;
+  /** The last recorded use, to the minute. It can be before the period. Null if there is none */
+  readonly LastUse: string | null;
+  /** The `Node` of the last use */
+  readonly LastNode: string;
+}
+
+export interface Use {
+  /** `service`, `key` or `query`; empty for the calls that concern none of these */
+  readonly Kind: string;
+  /** The service, the prepared query, or the first two segments of the keys. `(others)` if rows were merged, `(hidden)` without read permission */
+  readonly Name: string;
+  /** Whether the call has read all keys that start with `Name` */
+  readonly IsPrefix: boolean;
+  /** The node that has made the call, or its IP address if no single agent has that address. `(many)` if rows were merged, `(hidden)` without `node:read` */
+  readonly Node: string;
+  /** The token of the call. Empty if ACLs are disabled, `(many)` if deleted tokens were merged, `(hidden)` without `acl:read` */
+  readonly AccessorID: string;
+  /** The description of that token, or `(deleted)` */
+  readonly TokenDescription: string;
+  /** `DNS` if the server has recognized the last call as a DNS query, otherwise `API` */
+  readonly Via: string;
+  /** The time of the last call, to the minute */
+  readonly LastUse: string;
+  /** Whether a blocking query or a subscription waits right now */
+  readonly IsWatching: boolean;
+  /** The number of days (UTC) with a call, at most `PeriodDays` */
+  readonly DaysUsed: number;
 }
 
 export interface UserEvent {

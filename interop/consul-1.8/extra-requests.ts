@@ -51,6 +51,10 @@ export const EXTRA_REQUESTS: ReadonlyArray<
   ["PUT", "/v1/internal/service-virtual-ip", { Service: "fx", ManualVIPs: [] }],
   ["GET", "/v1/operator/autopilot/state"],
   ["GET", "/v1/operator/usage"],
+  ["GET", "/v1/usage/service/fx"],
+  ["GET", "/v1/usage/key/fx"],
+  ["GET", "/v1/usage/list"],
+  ["GET", "/v1/usage/graph"],
   ["GET", "/v1/history"],
   ["DELETE", "/v1/history"],
   ["GET", "/v1/internal/ui/summary"],
@@ -70,6 +74,9 @@ export const EXTRA_REQUESTS: ReadonlyArray<
 /** Operations with their own tests, because they need other programs or servers, or do not end. */
 export const TESTED_ELSEWHERE: ReadonlySet<string> = new Set([
   "GET /v1/agent/metrics/stream",
+  // These need ACLs.
+  "GET /v1/usage/token/{id}",
+  "GET /v1/usage/policy/{id}",
   "GET /v1/internal/federation-state/{datacenter}",
   "GET /v1/internal/ui/metrics-proxy/{path}",
   "POST /v1/peering/establish",

@@ -77,5 +77,6 @@ export {
 } from "../msgpack/index.ts";
 export { reportingUnknownFields, unknownFieldsOf, withUnknownFieldsOf } from "./unknown-fields.ts";
 export * from "./top.ts";
+export * from "./usage-report.ts";
 export * from "./verification.ts";
 export { legacyProviderIdOf, providerIdOf } from "./ca-provider-id.ts";

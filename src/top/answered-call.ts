@@ -1,5 +1,5 @@
 /** A call as a recording sees it. Of its arguments only the subject is kept: the others can contain secrets. */
-import type { TxnOp } from "../model/index.ts";
+import { keyGroupOf, type TxnOp } from "../model/index.ts";
 
 export interface AnsweredCall {
   /** `api`: HTTP and DNS. `agent`: port 8300. `server`: the same, from a server that has recorded the call itself, or makes its own. */
@@ -21,8 +21,7 @@ export interface AnsweredCall {
 export function subjectOf(resource: "key" | "service" | "node", name: unknown): string {
   if (typeof name !== "string") return "";
   if (resource !== "key") return name === "" ? "" : `${resource} ${name}`;
-  const end = name.indexOf("/", name.indexOf("/") + 1);
-  return `key ${end === -1 ? name : name.slice(0, end + 1)}`;
+  return `key ${keyGroupOf(name)}`;
 }
 
 type Named = Readonly<Partial<Record<"Key" | "Prefix" | "ServiceName" | "Node", unknown>>>;

@@ -29,6 +29,7 @@ import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { operatorRoutes } from "./operator.ts";
 import { usageRoutes } from "./usage.ts";
+import { usageReportRoutes } from "./usage-report.ts";
 import { queryRoutes } from "./query.ts";
 import { sessionRoutes } from "./session.ts";
 import { snapshotRoutes } from "./snapshot.ts";
@@ -63,6 +64,7 @@ const API_ROUTES: readonly Route[] = [
   ...topRoutes,
   ...keyringRoutes,
   historyRoute,
+  ...usageReportRoutes,
   ...uiRoutes,
   ...federationStateRoutes,
   ...snapshotRoutes,

@@ -26,6 +26,7 @@ import { SESSION } from "./session.ts";
 import { REPLICA, STATUS } from "./status.ts";
 import type { CallTraits, Rate, Routing } from "./traits.ts";
 import { TXN } from "./txn.ts";
+import { USAGE } from "./usage.ts";
 
 const DEFINITIONS = {
   ...STATUS,
@@ -41,6 +42,7 @@ const DEFINITIONS = {
   ...OPERATOR,
   ...REPLICA,
   ...TXN,
+  ...USAGE,
   ...ACL,
   ...CONFIG_ENTRY,
   ...INTENTION,

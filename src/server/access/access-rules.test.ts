@@ -218,6 +218,8 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Internal.RecentChanges": ALL_CHANGES,
   "Internal.PurgeHistory": { Index: 0 },
   "Internal.PurgeOwnHistory": { Index: 0 },
+  "Internal.Usage": { Question: "service", Name: "web", Kinds: null, PeriodMs: 1 },
+  "Internal.ExchangeUsage": { Question: "", Name: "", Table: "" },
   "Internal.CatalogOverview": {},
   "Internal.CatalogSummary": {},
   "Internal.NodeDump": {},
@@ -531,6 +533,8 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     Internal.RecentChanges: acl = "read"; mesh = "read"; key_prefix "" read; node_prefix "" read; service_prefix "" read; session_prefix "" read
     Internal.PurgeHistory: acl = "write"
     Internal.PurgeOwnHistory: acl = "write"
+    Internal.Usage: service "web" read
+    Internal.ExchangeUsage: acl = "write"
     Internal.CatalogOverview: operator = "read"
     Internal.CatalogSummary: node_prefix "" read; service_prefix "" read
     Internal.NodeDump: node_prefix "" read; service_prefix "" read

@@ -20,6 +20,7 @@ import { summarizeAfterOthers } from "./catalog-summary.ts";
 import { requireDeregistration, requireRegistration } from "./affected-records.ts";
 import { filterValue, type AccessRules, type ReplyFilter } from "./access-rule.ts";
 import { historyFilterOf } from "./history.ts";
+import { requireUsageAccess } from "./usage.ts";
 
 export const canReadNode = ({ authorizer }: ResolvedToken, node: string): boolean =>
   authorizer.allows("node", node, "read");
@@ -283,6 +284,8 @@ export const internalAccess: AccessRules<"Internal"> = {
   "Internal.RecentChanges": (caller, filter) => historyFilterOf(caller, filter),
   "Internal.PurgeHistory": requireAclWrite,
   "Internal.PurgeOwnHistory": requireAclWrite,
+  "Internal.Usage": requireUsageAccess,
+  "Internal.ExchangeUsage": requireAclWrite,
   "Internal.AssignManualServiceVIPs": (caller) => {
     requireAccess(caller, "mesh", "", "write");
     return undefined;

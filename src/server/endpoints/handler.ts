@@ -9,6 +9,9 @@ import type {
   StorageUsage,
   Top,
   TopRequest,
+  UsageExchange,
+  UsageReport,
+  UsageRequest,
   Verification,
   Command,
   HistoryPurge,
@@ -104,6 +107,10 @@ export interface EndpointContext {
     signal?: AbortSignal,
     caller?: ResolvedToken,
   ) => Promise<Top>;
+  readonly usage: {
+    report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport>;
+    exchange(request: UsageExchange): Promise<string>;
+  };
   /** Compares the state of all servers. */
   readonly verifyReplicas: (token: string) => Promise<Verification>;
   readonly sessionTimers: SessionTimers;

@@ -119,6 +119,8 @@ export const internalHandlers: Handlers<"Internal"> = {
   "Internal.CatalogSummary": summaryHandler,
   "Internal.ExportedServicesForPeer": exportedServicesForPeer,
   "Internal.RecentChanges": listChanges,
+  "Internal.Usage": ({ usage }, ...call) => usage.report(...call),
+  "Internal.ExchangeUsage": ({ usage }, args) => usage.exchange(args),
   "Internal.PurgeHistory": ({ purgeServers }, { Token }) => purgeServers(Token),
   "Internal.PurgeOwnHistory": async ({ history }, { Index }) => {
     const names = [history.options.server];

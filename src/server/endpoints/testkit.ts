@@ -7,6 +7,7 @@ import {
   DEFAULT_SERVICE,
   NO_BACKUPS,
   Top,
+  UsageReport,
   zeroValue,
   struct,
   HISTORY_FILTER,
@@ -147,6 +148,7 @@ export function endpointsUnderTest(
     storageUsage: () => ({ SizeBytes: store.sizeBytes, QuotaBytes: 0 }),
     verifyReplicas: async () => ({ Index: 0, Tables: [], Servers: [] }),
     recordServers: async () => zeroValue(Top),
+    usage: { report: async () => zeroValue(UsageReport), exchange: async () => "" },
     sessionTimers: { renew: () => {} },
     coordinates: {
       update: (coordinate) => void apply({ type: "CoordinateBatchUpdate", body: [coordinate] }),

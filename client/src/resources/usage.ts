@@ -1,0 +1,46 @@
+/** Who uses a service, a key or a token (`/v1/usage`). Consul records no usage. */
+import type { UsageReport } from "../endpoints.ts";
+import type { Options } from "../request.ts";
+import type { Transport } from "../transport.ts";
+
+/** `since` is the length of the period, such as `7d`. Default: `30d`. */
+type UsageOptions = Options<"GET /v1/usage/graph">;
+
+export class Usage {
+  readonly #transport: Transport;
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  /** Returns the lookups of a service in `Uses`, and its verdict. */
+  async service(name: string, options: UsageOptions = {}): Promise<UsageReport> {
+    return (await this.#transport.call("GET /v1/usage/service/:name", { ...options, name })).value;
+  }
+
+  /** Returns the reads and writes of the keys with a prefix in `Uses`, and one verdict for them. */
+  async key(prefix: string, options: UsageOptions = {}): Promise<UsageReport> {
+    const request = { ...options, name: prefix };
+    return (await this.#transport.call("GET /v1/usage/key/:name", request)).value;
+  }
+
+  /** Returns the uses of the token with an accessor ID in `Uses`, and its verdict. */
+  async token(id: string, options: UsageOptions = {}): Promise<UsageReport> {
+    return (await this.#transport.call("GET /v1/usage/token/:id", { ...options, id })).value;
+  }
+
+  /** Returns the uses of all tokens that have the policy with an ID in `Uses`, and one verdict for them. */
+  async policy(id: string, options: UsageOptions = {}): Promise<UsageReport> {
+    return (await this.#transport.call("GET /v1/usage/policy/:id", { ...options, id })).value;
+  }
+
+  /** Returns the last use of each token, service and key prefix in `Verdicts`. */
+  async list(options: Options<"GET /v1/usage/list"> = {}): Promise<UsageReport> {
+    return (await this.#transport.call("GET /v1/usage/list", options)).value;
+  }
+
+  /** Returns which services and nodes look up which services, in `Edges`. */
+  async graph(options: UsageOptions = {}): Promise<UsageReport> {
+    return (await this.#transport.call("GET /v1/usage/graph", options)).value;
+  }
+}

@@ -1,0 +1,101 @@
+/** `/v1/usage`: who uses a service, a key or a token (`rollcall usage`). Consul does not have these endpoints. */
+import { RollcallError } from "../../errors/index.ts";
+import { goQuote, MILLISECOND, parseDuration } from "../../go/index.ts";
+import { DAY_MS, USAGE_DAYS, UsageReport, type UsageRequest } from "../../model/index.ts";
+import { BLOCKED_TEXT, blockedChangeKinds } from "../blocked-endpoints.ts";
+import { DC_PARAMETERS, tokenOf } from "../query-options.ts";
+import { badRequest, type HttpRequest } from "../request.ts";
+import { jsonBody, respond, type HttpResponse } from "../response.ts";
+import { defineRoute, type Parameters, type Route } from "../route.ts";
+
+type Question = UsageRequest["Question"];
+
+const LISTED_KINDS = ["token", "service", "key"] as const;
+/** A report can name records of these kinds, whatever its question. */
+const NAMED_KINDS: ReadonlySet<string> = new Set(["key", "service", "node", "acl"]);
+
+const reportBody = jsonBody(UsageReport);
+
+function periodMsOf({ query }: HttpRequest): number {
+  const text = query.get("since") || "30d";
+  const periodMs = /^\d+d$/.test(text)
+    ? Number.parseInt(text, 10) * DAY_MS
+    : Math.ceil((parseDuration(text) ?? 0) / MILLISECOND);
+  if (periodMs > 0 && periodMs <= USAGE_DAYS * DAY_MS) return periodMs;
+  throw badRequest(`Invalid since: use a duration such as 12h or 30d, at most ${USAGE_DAYS}d`);
+}
+
+function kindsOf({ query }: HttpRequest): UsageRequest["Kinds"] {
+  if (query.get("kind") === "") return null;
+  const names = query.get("kind").split(",");
+  const unknown = names.find((name) => !LISTED_KINDS.some((kind) => kind === name));
+  if (unknown === undefined) return LISTED_KINDS.filter((kind) => names.includes(kind));
+  throw badRequest(`Invalid kind ${goQuote(unknown)}: use ${LISTED_KINDS.join(", ")}`);
+}
+
+async function report(Question: Question, request: HttpRequest): Promise<HttpResponse> {
+  const { config, context, query, pathParameter, signal } = request;
+  if (blockedChangeKinds(config.http.blockEndpoints, "").some((kind) => NAMED_KINDS.has(kind)))
+    throw new RollcallError("request/forbidden", BLOCKED_TEXT);
+  if (pathParameter === "" && ["service", "token", "policy"].includes(Question))
+    throw badRequest(`Missing ${Question}: add it to the path`);
+  const args = {
+    Datacenter: query.get("dc"),
+    Token: tokenOf(request),
+    Question,
+    Name: Question === "list" ? query.get("prefix") : pathParameter,
+    Kinds: Question === "list" ? kindsOf(request) : null,
+    PeriodMs: periodMsOf(request),
+  };
+  return respond(reportBody(await context.delegate.call("Internal.Usage", args, { signal })));
+}
+
+function usageRoute(path: string, summary: string, needs: string, more: Parameters = {}): Route {
+  const question = path.replace(/\/.*/, "") as Question;
+  return defineRoute(`/v1/usage/${path}`, "Usage", {
+    GET: {
+      summary,
+      description: `${needs} The token of a use is shown with \`acl:read\`, and its node with \`node:read\`. Consul does not have this endpoint.`,
+      permission: "by-server",
+      query: {
+        ...DC_PARAMETERS,
+        since: {
+          description: "Length of the period, such as 12h or 7d; default: 30d, maximum: 90d",
+          type: "text",
+        },
+        ...more,
+      },
+      responses: { 200: { description: "The records of all servers", schema: UsageReport } },
+      handle: (request) => report(question, request),
+    },
+  });
+}
+
+export const usageReportRoutes = [
+  usageRoute("service/:name", "List who has looked up a service", "Needs `service:read`."),
+  usageRoute(
+    "key/:name",
+    "List who has read or written the keys with a prefix",
+    "Needs `key:read` for all keys that share the first two segments of the prefix.",
+  ),
+  usageRoute("token/:id", "List the uses of the token with an accessor ID", "Needs `acl:read`."),
+  usageRoute(
+    "policy/:id",
+    "List the uses of the tokens that have a policy, directly or through a role",
+    "Needs `acl:read`.",
+  ),
+  usageRoute(
+    "list",
+    "List tokens, services and keys with their last use, and say which are unused",
+    "The list has only the records that the caller may read.",
+    {
+      kind: { description: "Comma-separated: token, service, key; default: all", type: "text" },
+      prefix: { description: "Lists only the keys with this prefix", type: "text" },
+    },
+  ),
+  usageRoute(
+    "graph",
+    "List which services and nodes look up which services",
+    "The graph has only the services that the caller may read.",
+  ),
+];

@@ -60,16 +60,16 @@ function partsOf({ sizing, mix, start, fleet }) {
         Memory: (nodes) => `≈ ${format(memoryGB(nodes), "GB")}`,
         Disk: (nodes) => `≈ ${format(2 * memoryGB(nodes), "GB")}`,
       }),
-      `A client agent needs ${format(figureOf(start, "idle-client"), "MB")} while it is idle. In the production mix, it needs ` +
+      `A client agent needs ${format(figureOf(start, "idle-client"), "MB")} while it is idle. Under the benchmark's production mix, a steady load of health checks, lookups and writes, it needs ` +
         `${format(figureOf(mix, "mix-client-memory"), "MB")} and ${format(figureOf(mix, "mix-cpu", "client"), "%")} of a core.`,
       ...(warning === undefined
         ? []
         : [`**${warning}** The figures of this page are preliminary.`]),
     ].join("\n\n"),
     measurements: tableByNodes("One server", {
-      "Data, as the quota counts it": megabytes("dataMB"),
+      "Size of the data, as the storage quota counts it": megabytes("dataMB"),
       "Resident memory": megabytes("value"),
-      "Resident memory, peak with a restore": megabytes("peakMB"),
+      "Peak of resident memory during a restore": megabytes("peakMB"),
       "Data directory, with one snapshot": megabytes("diskMB"),
       "File of `snapshot save`": megabytes("snapshotMB"),
       "Time of a restore": (nodes) => format(measured(nodes, "restoreMs") / 1000, "s"),
@@ -78,18 +78,18 @@ function partsOf({ sizing, mix, start, fleet }) {
       tableByNodes(
         "Three servers with agents",
         {
-          "CPU of the leader, of one core": (nodes) =>
+          "CPU of the leader, as a share of one core": (nodes) =>
             format(
               withAgents(nodes, ({ cpu }) => cpu[0]),
               "%",
             ),
-          "CPU of a follower, of one core": (nodes) => format(followerCpu(nodes), "%"),
+          "CPU of a follower, as a share of one core": (nodes) => format(followerCpu(nodes), "%"),
           "Resident memory of a follower": (nodes) => format(withAgents(nodes, largestMB), "MB"),
         },
         fleetSizes,
       ),
-      `After a deployment and the loss of a follower, the other follower of the largest fleet had ${format(withAgents(fleetSizes.at(-1), largestMB, "loss"), "MB")}. ` +
-        `The processor was: ${fleet?.run.machine.cpu ?? "(not measured)"}.`,
+      `In the largest of these clusters, the benchmark then deploys a service and kills one of the two followers. The remaining follower, which takes over its agents, used ${format(withAgents(fleetSizes.at(-1), largestMB, "loss"), "MB")} of memory. ` +
+        `The benchmark ran on this processor: ${fleet?.run.machine.cpu ?? "(not measured)"}.`,
     ].join("\n\n"),
   };
 }

@@ -426,7 +426,7 @@ export const AGENTS: Rows = {
     subject: "Address templates",
     consul: "read the interfaces from the kernel, and the default route from `ip`",
     rollcall:
-      "select the same addresses, except in [a few cases](../deploy/addresses.md#differences-from-consul)",
+      "select the same addresses, except in [a few cases](../reference/address-templates.md#differences-from-consul)",
     reason: "Node has no access to netlink",
     noDetector: "It depends on the interfaces of each machine",
   },

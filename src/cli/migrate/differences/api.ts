@@ -39,7 +39,7 @@ export const API = {
   },
   "hidden-names": {
     text: "Responses do not tell a token whether a record exists that it may not read. Names in ACL rules ignore case",
-    reason: "See the [security model](../SECURITY.md)",
+    reason: "See the [security model](../../SECURITY.md)",
     detectedBy: "acl-case",
   },
   "foreign-identities": {

@@ -222,7 +222,8 @@ async function reportReady({ platform, notifySystemd }: CliHost, log: LineLogger
 
 async function stop(running: Agent, reason: StopReason, log: LineLogger): Promise<void> {
   if (LEAVES.has(reason)) await running.leave();
-  // Otherwise the other servers would notice the loss of their leader only after seconds, and calls of clients would fail.
+  // A leader hands over its leadership before it stops. Without that, the other servers would notice its loss only after seconds,
+  // and calls of clients would fail meanwhile.
   if (reason === "immediate") await running.handOver();
   if (reason === "graceful") log.info("Graceful exit completed");
   log.info("Requesting shutdown");

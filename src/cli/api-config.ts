@@ -14,7 +14,7 @@ export interface ApiConfig {
   readonly pathPrefix: string;
   readonly remote: IpAddress | SocketPath;
   readonly tls: TlsOptions | undefined;
-  /** Those of the flags and variables, also if the address has no TLS. */
+  /** The certificates from the flags and environment variables. They are set even if the address does not use TLS. */
   readonly certificates: TlsContext;
   readonly headers: Readonly<Record<string, string>>;
   /** Query parameters of every request, from `-datacenter`, `-namespace` and `-partition`. */

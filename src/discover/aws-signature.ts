@@ -21,7 +21,7 @@ export interface UnsignedRequest {
 
 export interface SigningScope {
   readonly region: string;
-  /** Such as `ec2`. */
+  /** The name of the AWS service, such as `ec2`. */
   readonly service: string;
   readonly credentials: AwsCredentials;
 }

@@ -4,7 +4,7 @@ import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { discover } from "./providers.ts";
 
 export interface SentRequest {
-  /** Such as `GET api.example.com/v1/servers`, without the query. */
+  /** The method, host and path without the query, such as `GET api.example.com/v1/servers`. */
   readonly route: string;
   readonly query: Readonly<Record<string, string>>;
   readonly headers: IncomingMessage["headers"];

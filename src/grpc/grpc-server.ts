@@ -39,7 +39,8 @@ export class GrpcServer implements Disposable {
     socket.on("error", () => {});
     if (this.#isClosed || socket.destroyed) return void socket.destroy();
     const { clock, scheduler, memory, callsMax } = this.#options;
-    // Otherwise `#awaitCaller` counts the connection.
+    // With `closesUnaccepted`, `#awaitCaller` charges the connection to the memory budget. Without it, the connection is charged
+    // here.
     const isCounted = this.#options.closesUnaccepted === true;
     if (!isCounted && !new StreamMemory(memory, socket, from).add(CONNECTION_BYTES)) return;
     const unsent = memory.open("replies", from, () => void socket.destroy());

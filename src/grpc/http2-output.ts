@@ -47,7 +47,7 @@ export class Http2Output {
   #partsBytes = 0;
   /** The streams that have data, in the order of their turns. */
   readonly #ready = new Set<Outgoing>();
-  /** Those that wait for their own window. */
+  /** The streams that wait for their own flow-control window. */
   readonly #blocked = new Set<Outgoing>();
   #window = DEFAULT_WINDOW_BYTES;
   #initialWindow = DEFAULT_WINDOW_BYTES;

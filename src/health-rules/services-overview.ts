@@ -36,7 +36,7 @@ export interface NodeProblem {
   /** Of the worst check; "" for an unreachable node. */
   readonly reason: string;
   readonly services: readonly string[];
-  /** Those of its services that clients get no instance of. */
+  /** The subset of `services` for which clients get no instance at all. */
   readonly down: readonly string[];
   readonly sinceMs: number;
 }

@@ -15,7 +15,7 @@ test.each([
   const wait = () => new Promise<never>((resolve) => waiting.push(resolve as () => void));
   await using server = await startTestServer({
     platform,
-    // Such requests may use 12.3 MB of it.
+    // Waiting requests may use 12.3 MB of this memory.
     memory: testMemoryWith("requests", 20_500_000),
     config: { limits: { ...TEST_CONFIG.limits, httpMaxConnsPerClient: 0 } },
     handlers: { "Catalog.Register": wait, "KVS.Apply": wait },

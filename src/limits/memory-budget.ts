@@ -150,7 +150,7 @@ class Ledger {
 class Client extends Ledger {
   /** The number of its accounts that are not empty. */
   accountCount = 0;
-  /** Those of them that can be evicted, the oldest first. */
+  /** The non-empty accounts that can be evicted, oldest first. */
   readonly evictable = new Set<PoolAccount>();
 }
 

@@ -1,4 +1,4 @@
-/** Derives the condition of a server and the age of its state from its parts. */
+/** Computes a server's condition (current, behind, stalled or damaged) and the age of its state, from Raft's components. */
 import { messageOf } from "../errors/index.ts";
 import type { RaftOptions } from "./api.ts";
 import type { Applier } from "./applier.ts";
@@ -11,7 +11,7 @@ import { saveLastContact, type LastContact } from "./last-contact.ts";
 import type { Request } from "./messages.ts";
 import type { Repair } from "./repair.ts";
 
-/** A state that lacks entries of this age, in election timeouts, is behind. */
+/** A server counts as behind if its state is older than this many election timeouts. */
 const OLD_TIMEOUTS = 2;
 const STALL_TEXTS = { full: "its disk is full", failed: "its disk fails or hangs" } as const;
 
@@ -19,21 +19,24 @@ export interface TrackedParts {
   readonly core: RaftCore;
   readonly applier: Pick<Applier<unknown>, "applied" | "failure" | "hasState">;
   readonly repair: Pick<Repair, "damage" | "isStateWrong">;
-  /** The last contact with a leader before this start. */
+  /** The last contact with a leader before the server was restarted, as stored on disk. */
   readonly earlierContact: LastContact | undefined;
 }
 
 export class ConditionTracker {
-  /** A cause of a stall outside of Raft. */
+  /** The reason why the server is stalled, if the cause is outside of Raft, such as a full heap. */
   stall: string | undefined;
-  /** The server has stopped for a repair, which resets its state. */
+  /** Whether the server has stopped Raft for a repair, which resets its state. */
   isRestarting = false;
   readonly #options: RaftOptions<unknown>;
   readonly #parts: TrackedParts;
   readonly #catchUp: CatchUp;
-  /** Whether this server has found no leader for an election timeout since its start. */
+  /**
+   * Whether this server has tried to start an election since its start, which means that it found no leader for an election
+   * timeout.
+   */
   #hasCampaigned = false;
-  /** The last `ledUntil` of the core that `#catchUp` knows. */
+  /** The last value of the core's `ledUntil` (when a majority last accepted this server as leader) that was passed to `#catchUp`. */
   #ledUntil = Number.NEGATIVE_INFINITY;
 
   constructor(options: RaftOptions<unknown>, parts: TrackedParts) {
@@ -53,7 +56,7 @@ export class ConditionTracker {
     });
   }
 
-  /** The core knows about lost entries itself. */
+  /** The fault that the Raft core must be told about. Lost log entries are not reported here, because the core tracks them itself. */
   get impairment(): Impairment | undefined {
     const { applier, repair } = this.#parts;
     if (repair.isStateWrong || applier.failure !== undefined) return "damaged";
@@ -79,24 +82,27 @@ export class ConditionTracker {
     const { core, applier } = this.#parts;
     const { state } = core;
     const now = clock.now();
-    // A new leader can lack writes that its predecessor has acknowledged, until it has applied its own first entry.
+    // Followers use the time at which their state was last known to be current. So does a new leader until it has applied its own
+    // first entry, because until then it can lack writes that the previous leader acknowledged.
     if (state.leadership === undefined || applier.applied.index < state.leadership.firstIndex) {
       const at = this.#catchUp.currentAt(applier.applied.index);
       return at === undefined ? this.#msSinceEarlierContact() : now - at;
     }
-    // A leader that was paused has not noticed yet that it may have lost its majority.
+    // A leader that was paused may have lost its majority without having noticed. So if its heartbeat is overdue, its state
+    // counts as aging, instead of having the age 0.
     const isLate =
       now - state.leadership.heartbeatAt > heartbeatTimeoutMs / 2 && state.voters.length > 1;
     return isLate ? now - Math.max(state.acceptedAt, state.leadership.since) : 0;
   }
 
-  /** A request counts also if the core refuses its entries. */
+  /** Notes how far the leader has committed, from one of its requests. The request counts even if the core refuses its entries. */
   onRequest(request: Request): void {
     if (request.kind !== "appendEntries" && request.kind !== "installSnapshot") return;
     if (request.term < this.#parts.core.term) return;
     const { index } = this.#parts.applier.applied;
     const now = this.#options.clock.now();
-    // Later entries can have been committed since the snapshot.
+    // The leader may have committed further entries since it took the snapshot, so a snapshot does not prove that the state is
+    // current.
     if (request.kind === "installSnapshot") this.#catchUp.report(request.lastIndex, index, now);
     else this.#catchUp.receive(request.readIndex ?? request.commitIndex, index, now);
   }
@@ -111,7 +117,9 @@ export class ConditionTracker {
     const { ledUntil, commitIndex, log } = core.state;
     if (ledUntil > this.#ledUntil) {
       this.#ledUntil = ledUntil;
-      // A leader acknowledges a write only after it has applied it. The next committed entry may never apply.
+      // This server has stopped leading. It acknowledged writes only after applying them, so its applied state was current until
+      // then. If that state has reached the term of the commit index, the remaining committed entries are not awaited, because
+      // they may never be applied.
       const { index, term } = applier.applied;
       this.#catchUp.confirm(
         term === log.termAt(commitIndex) ? index : commitIndex,
@@ -124,7 +132,10 @@ export class ConditionTracker {
     void this.saveLastContact();
   }
 
-  /** Keeps the earlier file if there was no contact since the start, or the server has not caught up. */
+  /**
+   * Stores when this server's state was last current, so that it can report the age of its state after a restart. Keeps the
+   * existing file if the server has had no contact with a leader since its start, or has not caught up.
+   */
   async saveLastContact(): Promise<void> {
     const { clock, logger } = this.#options;
     const { role, lastContactAt, commitIndex, state } = this.#parts.core;
@@ -145,7 +156,10 @@ export class ConditionTracker {
     return state === "ok" || state.kind === "corrupt" ? this.stall : STALL_TEXTS[state.kind];
   }
 
-  /** A server that has stopped applying leaves stale reads to its leader, as long as there is one. */
+  /**
+   * Whether reads may be answered from the local state. A server that has stopped applying the log does not answer them while
+   * there is a leader, because the leader can answer stale reads with newer data.
+   */
   get #hasState(): boolean {
     const { core, applier } = this.#parts;
     const { index } = applier.applied;
@@ -156,7 +170,10 @@ export class ConditionTracker {
     return !hasLeader || this.#catchUp.isApplying(index);
   }
 
-  /** Returns undefined while a leader may still respond, or the state of that time is not restored yet. */
+  /**
+   * Returns the time since the last contact with a leader before the restart. Returns undefined while a leader may still respond,
+   * or until the server has applied the log as far as it was committed at that contact.
+   */
   #msSinceEarlierContact(): number | undefined {
     const { earlierContact: contact, applier } = this.#parts;
     if (contact === undefined || !this.#hasCampaigned) return undefined;

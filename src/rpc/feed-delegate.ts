@@ -76,7 +76,7 @@ interface FeedState {
 interface Service {
   /** From the latest event of any subscription. The next subscription resumes from it. */
   state: FeedState;
-  /** Those that have received an event. */
+  /** The subscriptions that have received at least one event. */
   readonly subscriptions: Set<Subscription>;
 }
 const NO_STATE: FeedState = { list: { items: [], selections: new Map() }, index: 0 };

@@ -79,7 +79,8 @@ export async function callWithLeaderRetry<M extends MethodName>(
       const { MinQueryIndex = 0 } = args as Partial<QueryOptions>;
       const mayHaveBlocked =
         MinQueryIndex > 0 && (outcomeOf(error) === "unknown" || clock.now() >= deadline);
-      // Such an attempt can use up the time, so that no other server would be tried.
+      // An attempt that blocked, or met a silent server, can use up all the time for retries, so that no other server would be
+      // tried. The time therefore starts again, once.
       if (!hasRestarted && (mayHaveBlocked || isSilence(error))) {
         hasRestarted = true;
         args = returningEarly(args);

@@ -38,7 +38,10 @@ const SHARED_CALLS_MAX = 32;
 const CONNECTIONS_MAX = 4096;
 /** The goal for all client agents together, while they only wait for changes. With 5,000 agents, the usual pings would outnumber all calls. */
 const IDLE_PINGS_PER_S = 128;
-/** Such an agent still leaves a silent server within the 15 s of docs/internals/guarantees.md. */
+/**
+ * The longest silence before an idle agent pings its server. With this bound, the agent still leaves a silent server within the
+ * 15 s of docs/internals/guarantees.md.
+ */
 const IDLE_SILENCE_MAX_MS = 8000;
 
 interface PooledConnection {
@@ -60,7 +63,7 @@ export class RpcPool implements AsyncDisposable {
   );
   /** The most recent key. Joining and hashing a new one takes longer than the rest of the search. */
   #lastKey: Readonly<{ name: string; address: string; isBulk: boolean; key: string }> | undefined;
-  /** Those that are not established yet. */
+  /** The replacement connections that are not established yet. */
   readonly #replacements = new Set<ClientConnection>();
   readonly #incomplete: IncompleteReplies;
   #isClosed = false;

@@ -90,7 +90,7 @@ export interface ServerStreamOptions {
   readonly from: string;
   /** False if the client's certificate shows that it is not a server of this datacenter. */
   readonly canBeServer: boolean;
-  /** Those of the stream's connection. */
+  /** The memory accounts of the stream's connection. */
   readonly memory: StreamMemory;
   readonly replies: ReplyQueue;
   readonly onRequest: () => void;

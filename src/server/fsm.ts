@@ -172,7 +172,10 @@ export function skipTypes(types: readonly number[], logger: Logger): SkipsType {
   };
 }
 
-/** Such commands have no maps and no free-form values, so they stay within the limits of the decoder. */
+/**
+ * Returns whether a command only concerns keys. Commands on keys have no maps and no free-form values, so they stay within the
+ * limits of the decoder.
+ */
 const hasOnlyKeys = ({ type, body }: Command): boolean =>
   type === "KVS" || (type === "Txn" && (body.Ops ?? []).every(({ KV }) => KV !== null));
 

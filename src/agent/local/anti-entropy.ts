@@ -275,7 +275,8 @@ export class AntiEntropy implements Disposable {
       );
     }
     const info = node();
-    // Otherwise the first registration would include the node, and need a token with access to it.
+    // The node is registered first, with the agent's token. If it were not, the first registration of a service would include the
+    // node, and that service's token would need access to the node.
     const hasOwnToken = this.#options.config().tokens.agent !== "";
     if (hasOwnToken && !this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
     const { removedServices, removedChecks, unsyncedServices, unsyncedChecks } = state;

@@ -226,7 +226,8 @@ export class LeafCertificates implements Disposable {
     try {
       return await this.#options.delegate.call("ConnectCA.Sign", args);
     } catch (error) {
-      // Otherwise, each queued request would wait for the timeouts of all before it.
+      // In an outage, all queued requests fail at once. If they stayed queued, each would wait for the timeouts of all requests
+      // before it.
       if (isOutage(error)) for (const { reject } of this.#queued.splice(0)) reject(error);
       throw error;
     } finally {

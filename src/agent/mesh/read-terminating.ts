@@ -56,7 +56,7 @@ export function readTerminating(
     const subsets = read(key, subsetsSource(context, entry.Name, Token));
     if (proxy === undefined || chain === undefined || subsets === undefined) return [];
     const own = readServiceSettings(context, { Name: entry.Name, Token, isSidecar: false }, read);
-    // That of the chain can be the protocol of another service, to which it redirects.
+    // The service's own protocol comes first, because the chain can have the protocol of another service to which it redirects.
     const Protocol = own?.protocol || chain.Protocol;
     return [
       {

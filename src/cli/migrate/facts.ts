@@ -23,7 +23,10 @@ export interface CheckedConfig {
   readonly warnings: readonly string[];
   /** Undefined if the files cannot be loaded. */
   readonly settings: RuntimeConfig | undefined;
-  /** That of this process. An agent on this machine has the same, unless its container or unit has another. */
+  /**
+   * The memory limit of this process. An agent on this machine has the same limit, unless its container or systemd unit sets
+   * another.
+   */
   readonly memoryLimitBytes: number;
 }
 

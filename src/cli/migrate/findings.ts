@@ -7,7 +7,7 @@ import type { Facts } from "./facts.ts";
 export type Severity = "blocker" | "wait" | "difference";
 
 export interface Finding {
-  /** That of the row. */
+  /** The ID of the row in the table of differences that this finding belongs to. */
   readonly ID: string;
   readonly Severity: Severity;
   readonly Text: string;

@@ -126,7 +126,8 @@ function policySets(state: ReadView): Iterable<readonly NamedPolicy[]> {
       const policies = policiesOfToken(state.acl, token, datacenter);
       sets.set(policies.map(({ id }) => id).join(), policies);
     } catch (error) {
-      // Such a token has no permissions. The rows `policies` and `acl_rules_size` report it.
+      // A token whose policies cannot be loaded has no permissions, so it is skipped. The rows `policies` and `acl_rules_size`
+      // report it.
       if (!(error instanceof RollcallError)) throw error;
     }
   }

@@ -24,7 +24,7 @@ export interface ClusterDirectory {
 }
 
 export interface IssuedCertificate {
-  /** Such as `server-1`, `client` or `operator`. */
+  /** The name of the certificate's holder, such as `server-1`, `client` or `operator`. */
   readonly name: string;
   /** The directory with `certificate.pem`, `key.pem` and `ca.pem`. */
   readonly path: string;

@@ -77,7 +77,8 @@ function protectHttp(proxy: ProxySnapshot, clients: Clients, settings: Message):
     changeHttpFilters(normalized, (all) => all.toSpliced(clients.isCustom ? 0 : -1, 0, ...first)),
     {
       ...header.settings,
-      // Otherwise, `//admin` would pass a refusal of `/admin`. Some services need such paths, so that this is not the default.
+      // Unless repeated slashes are merged, `//admin` bypasses a permission that denies `/admin`. Some services need such paths,
+      // so slashes are merged only if the proxy has permissions to check.
       ...(isAuthorized && hasPermissions(proxy) && { merge_slashes: true }),
     },
   );
@@ -135,7 +136,7 @@ function withNormalization({ mesh }: ProxySnapshot, settings: Message): Message 
   const { PathWithEscapedSlashesAction: slashes, HeadersWithUnderscoresAction: underscores } =
     given ?? {};
   const normalized = withFields(settings, {
-    // Otherwise, `/a/../admin` would pass a permission or a route for `/a`.
+    // Unless paths are normalized, `/a/../admin` matches a permission or a route for `/a`.
     ...(given?.InsecureDisablePathNormalization !== true && { normalize_path: true }),
     ...(given?.MergeSlashes ? { merge_slashes: true } : {}),
     ...(slashes ? { path_with_escaped_slashes_action: slashes } : {}),

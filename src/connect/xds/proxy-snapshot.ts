@@ -48,7 +48,10 @@ export interface ProxySnapshot {
   readonly authorizers?: ReadonlyMap<string, string>;
   /** Whether a transparent proxy passes connections without TLS to its service. */
   readonly isPermissive?: boolean;
-  /** That of the service that a terminating gateway represents. Other proxies have it in their `Config`. */
+  /**
+   * The limit for request headers of the service that a terminating gateway represents. Other proxies have the limit in their
+   * `Config`.
+   */
   readonly maxRequestHeadersKb?: number | undefined;
   /** The checks that the agent runs through the proxy. */
   readonly checks?: { readonly paths: readonly ExposedPath[]; readonly agentAddress: string };
@@ -101,7 +104,7 @@ export interface PeeredTarget {
   readonly roots: readonly string[];
   /** The certificate of the server must have one of these SPIFFE IDs. */
   readonly ids: readonly string[];
-  /** That of the service in the peer. */
+  /** The protocol that the service has in the peered cluster. */
   readonly protocol: string;
   /** See `namedHosts`. */
   readonly hosts: readonly ServiceAddress[] | undefined;
@@ -110,7 +113,7 @@ export interface PeeredTarget {
 /** A service that a transparent proxy reaches at one of its addresses. */
 export interface DialedService {
   readonly upstream: UpstreamSnapshot;
-  /** Those of the service itself, even if its chain leads to others. */
+  /** The instances of the service itself, even if its discovery chain leads to other services. */
   readonly instances: readonly CheckServiceNode[];
 }
 
@@ -120,7 +123,7 @@ export interface LinkedService {
   readonly proxy: ProxySnapshot;
   readonly chain: DiscoveryChain;
   readonly instances: readonly CheckServiceNode[];
-  /** That of the service itself, also if it redirects clients to another one. */
+  /** The resolver of the service itself, even if that resolver redirects clients to another service. */
   readonly resolver: ServiceResolver | null;
   /** The instances that match the filter of each subset, by its name. */
   readonly subsets: ReadonlyMap<string, readonly CheckServiceNode[]>;
@@ -139,7 +142,7 @@ export interface GatewayDestination {
   readonly datacenter: string;
   readonly instances: readonly CheckServiceNode[];
   readonly onlyPassing: boolean;
-  /** That of a local service. */
+  /** The resolver of the service, if it is a local service. */
   readonly resolver?: ServiceResolver | undefined;
   /** Only of servers, which have statistics of their own: those of this datacenter, for peers, or of a peer. */
   readonly servers?: "local_server" | "local_peering_server" | "remote_peering_servers";

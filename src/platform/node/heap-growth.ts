@@ -63,7 +63,7 @@ function flagsOf(state: HeapState): readonly string[] {
   const isLarge = state.usedBytes > LARGE_HEAP_BYTES;
   return [
     ...flags,
-    // Otherwise each 64 MB of buffers cause a full collection.
+    // Without this flag, every 64 MB of buffers cause a full garbage collection.
     "--external-memory-accounted-in-global-limit",
     `--${isLarge ? "no-" : ""}memory-reducer-favors-memory`,
     // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms. Earlier collections are shorter.

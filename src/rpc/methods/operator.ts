@@ -352,7 +352,7 @@ export const OPERATOR = {
     ),
     reply: NO_REPLY,
     fallback: async (_, { Datacenter, ID, Token = "" }, server) => {
-      // That method has no datacenter: the leader of the wrong one would step down.
+      // Consul's method has no argument for the datacenter, so it would make the leader of the wrong datacenter step down.
       if (Datacenter !== "" && Datacenter !== server.datacenter) {
         throw refused(`The request reached a Consul server. Send it to an agent in ${Datacenter}`);
       }

@@ -6,7 +6,7 @@ export type Rate = "read" | "write" | "exempt";
 /** The traits of all methods, also of those that servers call on each other. */
 export interface CallTraits {
   readonly rate: Rate;
-  /** Such a call starts before other waiting calls, and a server with a full heap accepts it. */
+  /** A call with the priority `liveness` starts before other waiting calls, and even a server with a full heap accepts it. */
   readonly priority?: "liveness" | undefined;
   /** HTTP aborts such a call when its client disconnects. A `bulk` call also has a connection of its own, where it delays no other reply. */
   readonly replySize?: "large" | "bulk";

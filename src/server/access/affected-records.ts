@@ -67,7 +67,8 @@ export function requireRegistration(
   const { Node: node, Service, Check, Checks } = request;
   const { view, pending } = records;
   const known = view.node(node);
-  // Otherwise any caller could fill the log with fields that are skipped.
+  // `SkipNodeUpdate` waives the permission for the node only if the request also writes a service or check. Without that
+  // condition, any caller could fill the log with requests that need no permission, because all their fields are skipped.
   const isSkipped = request.SkipNodeUpdate && (Service ?? Check ?? Checks?.[0]) !== undefined;
   // The outcome would confirm a guessed address of a hidden node. An ID is too long to guess.
   const canCompare = (): boolean =>

@@ -119,7 +119,8 @@ export function validateVaultChange(next: Config, current: CaConfiguration, ofFi
   const isSameLogin =
     stored.address === given.address && sameRecord(stored.authMethod ?? {}, given.authMethod ?? {});
   const permitted = credentialsOf(authMethodIn(ofFiles));
-  // Otherwise `operator:write` could send any secret of the leader to any address.
+  // A new login may use only the credentials that the configuration files name. Without this rule, a token with `operator:write`
+  // could send any secret of the leader to any address.
   const secret = credentialsOf(given.authMethod).find((one) => !permitted.includes(one));
   if (secret !== undefined && !isSameLogin) {
     throw invalid(

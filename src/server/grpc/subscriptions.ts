@@ -72,7 +72,8 @@ export class Subscriptions implements StoreObserver {
       signal.throwIfAborted();
     }
     const secret = args.Token || ANONYMOUS_SECRET;
-    // Otherwise, each spelling would keep a copy of the instances. A token can be denied some spellings.
+    // Spellings of a name that differ only in case share a feed, so that they do not each keep a copy of the instances. An empty
+    // result keeps its spelling, because a token can be denied some spellings and not others.
     const name = state.instances.length === 0 ? args.ServiceName : foldCase(args.ServiceName);
     const key = JSON.stringify([method, args.Datacenter, args.PeerName, name]);
     const feeds = this.#feeds.get(secret) ?? new Map<string, HealthFeed>();

@@ -19,7 +19,7 @@ export interface Jws {
 /** Returns the public key for the header of a token. */
 export type KeySet = (header: JWSHeaderParameters) => Promise<CryptoKey>;
 
-/** Those that `JWTSupportedAlgs` can contain. */
+/** The signature algorithms that `JWTSupportedAlgs` can contain. */
 export const CONFIGURABLE_ALGORITHMS: ReadonlySet<string> = new Set(
   ["RS", "PS", "ES"].flatMap((family) => [256, 384, 512].map((bits) => `${family}${bits}`)),
 );

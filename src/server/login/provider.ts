@@ -16,7 +16,7 @@ export interface ProviderRequest extends Pick<TextRequest, "url" | "headers" | "
 }
 
 export interface ProviderResponse {
-  /** Such as `200 OK`. */
+  /** The HTTP status with its text, such as `200 OK`. */
   readonly status: string;
   /** The parsed JSON; undefined if it is invalid. */
   readonly document: unknown;

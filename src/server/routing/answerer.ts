@@ -8,13 +8,16 @@ export interface IncomingCall {
   readonly consistency: QueryOptions["Consistency"] | undefined;
   /** The index that the client already has; 0 unless the query blocks. */
   readonly minQueryIndex: number;
-  /** This server is `unready` as the leader until it has applied the writes that a caller may have seen. */
+  /**
+   * Who leads: this server (`ready` or `unready`), another server (`remote`), or nobody. A leader is `unready` until it has
+   * applied all writes that a caller may already have seen.
+   */
   readonly leader: "ready" | "unready" | "remote" | "none";
   readonly condition: Pick<Condition, "kind" | "hasState">;
-  /** False after a restart, while a leader may still respond. */
+  /** Whether this server knows how old its state is. After a restart, it does not know as long as a leader may still respond. */
   readonly knowsStateAge: boolean;
   readonly appliedIndex: number;
-  /** The highest index that this server has passed on from the leader, in an answer to a stale query. */
+  /** The highest index that this server has returned for a stale query that it forwarded to the leader. */
   readonly forwardedIndex: number;
 }
 
@@ -28,7 +31,8 @@ export function answererOf(call: IncomingCall): "local" | "leader" | "wait" {
   const routing = routingOf(call.method);
   if (routing === "any-server") return "local";
   const isBehind = appliedIndex < call.forwardedIndex;
-  // A client that has a newer state from the leader would miss changes if it got the older one.
+  // A client may already have a newer result, which this server forwarded from the leader. An older local result would make that
+  // client miss changes, so this server does not answer it from its own store.
   const wouldGoBack = isBehind && call.minQueryIndex > appliedIndex;
   const mayAnswerStale =
     consistency === "stale" && condition.hasState && call.knowsStateAge && !wouldGoBack;

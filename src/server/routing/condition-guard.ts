@@ -1,6 +1,7 @@
 /**
- * Makes reads of this server's store obey its condition also after they have started. A change of the condition wakes every blocking
- * query once, and discards the results of all reads in progress: they are routed again.
+ * Keeps a read from returning local data if the server's condition has changed since the read started, for example to `damaged`.
+ * A change of the condition wakes every blocking query once, and discards the results of all reads in progress, which are then
+ * routed again.
  */
 import type { Clock } from "../../platform/index.ts";
 import {
@@ -13,12 +14,15 @@ import {
 } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus.ts";
 
-/** An ordinary election ends before the state has this age, times `raft_multiplier`. Until then, queries continue to block. */
+/**
+ * An ordinary election ends within this time, multiplied by `raft_multiplier`. A server that falls behind wakes its blocking
+ * queries only once its state is that old, so that an election does not wake them all.
+ */
 const ELECTION_MS = 3000;
 
 export const CONDITION_CHANGED = unknownOutcome("the condition of the server has changed");
 
-/** Whether this server uses its own store where old data is acceptable. Otherwise the leader must answer. */
+/** Returns whether this server uses its own store for reads that accept old data. If it does not, the leader must answer them. */
 export function usesOwnState(
   consensus: Pick<Consensus, "condition" | "isLeader" | "leader">,
 ): boolean {
@@ -51,7 +55,8 @@ export class ConditionGuard implements Disposable {
 
   /**
    * Handles a call with this server's store.
-   * @param instead replaces a result or an error after a change of the condition. Default: throws `CONDITION_CHANGED`
+   * @param instead called in place of returning the result or error, if the condition changed during the call. By default, it
+   * throws `CONDITION_CHANGED`.
    */
   call<M extends MethodName>(
     method: M,
@@ -64,7 +69,7 @@ export class ConditionGuard implements Disposable {
     const condition = this.#condition;
     return replying.then(
       (reply) => (condition === this.#condition ? reply : instead()),
-      // A store without the state does not know the token either.
+      // Errors are replaced too, because a store that has lost its state would wrongly report the caller's token as unknown.
       (error: unknown) =>
         condition === this.#condition || options?.signal?.aborted === true
           ? Promise.reject(error)

@@ -1,6 +1,6 @@
 /**
- * Routing to other datacenters (Consul: agent/router, `forwardDC` in agent/consul/rpc.go): the servers of all
- * datacenters as the WAN pool reports them, and requests to one of them.
+ * Tracks the servers of all datacenters, as the WAN pool reports them, and forwards requests for another datacenter to one of its
+ * servers (Consul: agent/router, `forwardDC` in agent/consul/rpc.go).
  */
 import { getOrCreate } from "../../collections/index.ts";
 import { distanceNs, type NetworkCoordinate, type NodeCoordinate } from "../../model/index.ts";
@@ -28,7 +28,10 @@ import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 interface DatacenterRouterOptions {
   /** This server's datacenter. */
   readonly own: string;
-  /** Whether mesh gateways select the servers of other datacenters. Their addresses do not matter then. */
+  /**
+   * Whether calls to other datacenters go through mesh gateways, which select a server by its name. The servers' addresses then
+   * do not matter.
+   */
   readonly isRoutedByName?: boolean;
   readonly random: Random;
   /** Members of the WAN pool, in any status. */
@@ -44,9 +47,9 @@ interface DatacenterRouterOptions {
 export class DatacenterRouter implements Disposable {
   readonly #options: DatacenterRouterOptions;
   readonly #subscription: Disposable;
-  /** By datacenter, without servers that left. Computed on demand, and discarded when the pool changes. */
+  /** The servers of each datacenter, except servers that left. Computed on demand, and discarded when the pool changes. */
   #servers: ReadonlyMap<string, DatacenterServers> | undefined;
-  /** By datacenter: the position of the server to call. It moves on when a server fails. */
+  /** For each datacenter, the position of the server to call in its list of servers. The position advances when that server fails. */
   readonly #offsets = new Map<string, number>();
 
   constructor(options: DatacenterRouterOptions) {
@@ -80,7 +83,7 @@ export class DatacenterRouter implements Disposable {
   /** Returns the server to call in a datacenter; undefined if none is alive. */
   serverIn(datacenter: string): RemoteServer | undefined {
     const alive = this.#byName().get(datacenter)?.alive ?? [];
-    // Clients can send any name: only existing datacenters get an entry in `#offsets`.
+    // Clients can send any datacenter name. Returning here keeps invented names from growing `#offsets` without a bound.
     if (alive.length === 0) return undefined;
     return alive[this.#offsetOf(datacenter) % alive.length];
   }
@@ -100,7 +103,7 @@ export class DatacenterRouter implements Disposable {
         .get(datacenter)
         ?.alive.map(({ name }) => name) ?? [];
     let names = aliveNames();
-    // The subscription of the constructor is earlier, so it has discarded the outdated servers by now.
+    // The constructor subscribed first, so its listener has already discarded the outdated `#servers` when this listener runs.
     return this.#options.subscribe(() => {
       const before = names;
       names = aliveNames();
@@ -108,7 +111,10 @@ export class DatacenterRouter implements Disposable {
     });
   }
 
-  /** Moves on to the datacenter's next server, if this is the current one: many calls can fail together. */
+  /**
+   * Switches to the datacenter's next server, but only if the failed server is still the selected server. Many calls can fail
+   * together, and would otherwise each skip one more server.
+   */
   markFailed(datacenter: string, { name }: RemoteServer): void {
     if (this.serverIn(datacenter)?.name !== name) return;
     this.#offsets.set(datacenter, this.#offsetOf(datacenter) + 1);
@@ -116,7 +122,7 @@ export class DatacenterRouter implements Disposable {
 
   #offsetOf(datacenter: string): number {
     const { random } = this.#options;
-    // Random, to spread the requests of this datacenter's servers.
+    // The first position is random, so that the servers of this datacenter do not all call the same remote server.
     return getOrCreate(this.#offsets, datacenter, () => Math.floor(random.float() * 2 ** 16));
   }
 
@@ -132,7 +138,10 @@ interface DatacenterServers {
   readonly alive: KnownServer[];
 }
 
-/** A server of another datacenter with the address of one in `own` is not alive: requests for it would return here endlessly. */
+/**
+ * Groups the servers of the WAN pool by datacenter. If a server of another datacenter has the address of a server in this
+ * datacenter, requests for it would come back here in an endless loop. It therefore does not count as alive.
+ */
 function groupByDatacenter({
   members,
   own,
@@ -232,7 +241,7 @@ export function datacenterForwardingDelegate(
 
 /**
  * Calls the datacenter's servers one after the other, each once, until one of them handles the request.
- * @param repetition of a request whose outcome is unknown
+ * @param repetition whether it is harmless to send the request again if the outcome of an attempt is unknown
  * @throws {RollcallError} `dc/unknown`; `request/refused` if no server is reachable; the error of the server that
  *   responded
  */
@@ -262,7 +271,7 @@ export async function forwardToDatacenter<R>(
       });
       datacenters.markFailed(datacenter, server);
       const mayRepeat = outcome === "not sent" || repetition === "harmless";
-      // Each server would wait for a leader again.
+      // If the datacenter has no leader, no other server is tried, because each server would wait for a leader again.
       if (!mayRepeat || isNoLeader(error) || attemptsLeft <= 1) throw error;
     }
   }
@@ -278,8 +287,9 @@ interface KeyringForwardingOptions extends ForwardingContext {
 }
 
 /**
- * Applies a keyring request in all datacenters, even if it names one (Consul: `Internal.KeyringOperation`). An
- * unreachable datacenter is reported as an error: it would be disconnected if only the others changed their key.
+ * Applies a keyring request in all datacenters, even if the request names only one (Consul: `Internal.KeyringOperation`). An
+ * unreachable datacenter is reported as an error, because it would be cut off if only the other datacenters changed their gossip
+ * key.
  */
 export async function forwardKeyringRequest(
   forwarding: KeyringForwardingOptions,

@@ -1,7 +1,7 @@
 /**
  * Forwards calls to the leader (Consul: `forward` in agent/consul/rpc.go). The leader handles writes, and the reads that
- * this server cannot answer itself (answerer.ts, local-reads.ts). Equal blocking queries are forwarded once. Without a leader, callers
- * wait for one, up to `rpc_hold_timeout`.
+ * this server cannot answer itself (answerer.ts, local-reads.ts). Identical blocking queries share one forwarded call. If there
+ * is no leader, callers wait for an election, for up to `rpc_hold_timeout`.
  */
 import { RollcallError } from "../../errors/index.ts";
 import {
@@ -38,10 +38,16 @@ import { answererOf, type IncomingCall } from "./answerer.ts";
 import { CONDITION_CHANGED, usesOwnState, type ConditionGuard } from "./condition-guard.ts";
 import type { LocalReads } from "./local-reads.ts";
 
-/** Followers apply an entry up to about 50 ms after the leader has committed it. */
+/**
+ * How long the answer to a forwarded blocking query waits for this server to catch up. Followers apply an entry up to about 50 ms
+ * after the leader has committed it.
+ */
 const APPLY_WAIT_MS = 200;
 const APPLY_POLL_MS = 10;
-/** A follower forwards coordinates together, so that they wake the leader once. The leader collects them for seconds anyway. */
+/**
+ * A follower forwards all updates of network coordinates at this interval, so that they wake the leader only once. The delay is
+ * harmless, because the leader collects coordinates for seconds before it stores them.
+ */
 const COORDINATES_EVERY_MS = 1000;
 
 interface ForwardingOptions {
@@ -69,7 +75,7 @@ interface ForwardingOptions {
   readonly waitUntilReady: (signal: AbortSignal | undefined) => Promise<void>;
   /** Creates the error for callers that waited too long for a leader. */
   readonly noLeader: () => RollcallError;
-  /** Whether this server is leaving: callers do not wait for a leader then. */
+  /** Whether this server is leaving the cluster. Calls then fail at once instead of waiting for a leader. */
   readonly isLeaving: () => boolean;
 }
 
@@ -80,7 +86,8 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     ...forwarding,
     faultOf: (error) => {
       if (isLeaderRateLimited(error)) return "not sent";
-      // The leader is still the same, or the call would have been interrupted. A client agent can try another server.
+      // A call to a silent leader is not retried here: a change of leader would have interrupted the call, so a retry would go to
+      // the same leader. The error is returned instead, and a client agent can try another server.
       return isSilence(error) ? undefined : interruptionOf(error);
     },
     isOverloaded: isLeaderRateLimited,
@@ -108,14 +115,15 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     const preparing = localReads.prepare(method, Consistency);
     if (preparing === undefined) return callLeader.call(method, args, options);
     return preparing.then((isCurrent) => {
-      // A repair can begin during the waits.
+      // A repair of this server can start while the read waits, so `hasState` is checked just before the call.
       const call = () =>
         (isCurrent && consensus.condition.hasState ? localReads : callLeader).call(
           method,
           args,
           options,
         );
-      // All reads of one read index continue together.
+      // All reads that waited for the same read index become ready at once. They go through the scheduler, so that they do not
+      // block the event loop together.
       const turn = scheduler.yield(priorityOf(method, args), clientOfToken(Token), options.signal);
       return turn === undefined ? call() : turn.then(call);
     });
@@ -139,8 +147,8 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     forwardedIndex = Math.max(forwardedIndex, meta?.Index ?? 0);
   };
   /**
-   * Delays the answer of a blocking query until this server has applied its index. Otherwise, the client's next query
-   * and all later ones would go to the leader.
+   * Delays the answer to a forwarded blocking query until this server has applied the index of that answer. Without the delay,
+   * the client's next query would be ahead of this server and be forwarded too, and so would all its later queries.
    */
   const waitUntilApplied = async <R>(reply: R): Promise<R> => {
     const end = clock.now() + APPLY_WAIT_MS;
@@ -213,7 +221,10 @@ function leaderOf(
   return leader() === undefined ? "none" : "remote";
 }
 
-/** Calls that have waited for the same event, such as an election, would otherwise all continue without a pause. */
+/**
+ * Waits for a time slice of the scheduler. Calls that have waited for the same event, such as an election, would otherwise all
+ * continue at once and block the event loop.
+ */
 function waitForTurn(
   { scheduler }: ForwardingOptions,
   method: MethodName,
@@ -224,7 +235,10 @@ function waitForTurn(
   return scheduler.wait(priorityOf(method, args), clientOfToken(Token), signal);
 }
 
-/** Followers may have applied the committed entries already. A default read on the leader must not return an older state than theirs. */
+/**
+ * Returns whether the leader must apply its committed entries before it answers a default read. Followers may have applied these
+ * entries already, and the leader must not return an older state than they do.
+ */
 const mustApplyFirst = (
   { appliedIndex, commitIndex }: Consensus,
   method: MethodName,
@@ -243,7 +257,8 @@ async function callAsLeader<M extends MethodName>(
   const { Consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
   const isApplying = mustApplyFirst(consensus, method, Consistency);
   const mustWait = isRetry || isApplying || !forwarding.isReady() || Consistency === "consistent";
-  // A new leader has not applied all committed entries yet. Writes wait too: they check sessions and lock delays.
+  // A new leader has not applied all committed entries yet, so calls wait for that. Writes wait too, because they check sessions
+  // and lock delays against the state.
   await waitUntilReady(options.signal);
   if (Consistency === "consistent") await consensus.confirm();
   else if (isApplying) await consensus.confirm("lease");

@@ -1,6 +1,7 @@
 /**
- * Answers default and consistent reads on a server that does not lead: it applies the leader's read index, and reads its own store.
- * Blocking queries wait here too, also during an election. Most of them need no request of their own: see `blockUnprepared`.
+ * Answers default and consistent reads on a follower. The follower asks the leader for its read index (the index up to which
+ * writes are committed), applies the log up to that index, and reads its own store. Blocking queries wait on the follower too,
+ * even during an election. Most blocking queries need no request to the leader of their own: see `blockUnprepared`.
  */
 import { every, type Clock } from "../../platform/index.ts";
 import {
@@ -17,7 +18,10 @@ import {
 import type { Consensus } from "../consensus.ts";
 import type { Store } from "../state/index.ts";
 
-/** While queries block, the server asks for a read index at this interval. That makes the leader send its commit indexes without delay. */
+/**
+ * While blocking queries wait, the server asks the leader for a read index at this interval. These requests also make the leader
+ * send each new commit index without delay.
+ */
 const READ_INDEX_MS = 1000;
 
 interface LocalReadsOptions {
@@ -27,9 +31,12 @@ interface LocalReadsOptions {
   /** Handles calls with this server's own store, and fails them after a change of its condition. */
   readonly local: Delegate;
   readonly queryTimes: Readonly<{ defaultQueryTimeMs: number; maxQueryTimeMs: number }>;
-  /** Whether the current leader returns read indexes. */
+  /** Whether the current leader supports requests for a read index. A Consul leader does not. */
   readonly hasReadIndex: () => boolean;
-  /** Whether the store has the tokens. If not, the leader's cache of them must outlast an outage of the primary datacenter. */
+  /**
+   * Whether this server's store has the ACL tokens. If not, reads go to the leader, so that the leader's cache of tokens is
+   * filled and can serve during an outage of the primary datacenter.
+   */
   readonly hasTokens: () => boolean;
 }
 
@@ -37,7 +44,10 @@ export class LocalReads {
   readonly #options: LocalReadsOptions;
   #blockingCount = 0;
   #timer: Disposable | undefined;
-  /** The next periodic request, if the last one has succeeded. Both fields are Infinity until the store has applied its read index. */
+  /**
+   * The result of the next periodic request for a read index: the applied index, and the time at which it was reached. Both are
+   * Infinity until then. Undefined unless the previous request succeeded.
+   */
   #nextRequest: { index: number; appliedAt: number } | undefined;
 
   constructor(options: LocalReadsOptions) {
@@ -46,7 +56,7 @@ export class LocalReads {
 
   /**
    * Resolves to true once the store has all writes that were acknowledged before this call; to false if the leader must answer.
-   * @returns undefined if the leader must answer, and that is known at once
+   * @returns undefined if it is already certain that the leader must answer
    */
   prepare(
     method: MethodName,
@@ -57,11 +67,12 @@ export class LocalReads {
   }
 
   /**
-   * Lets a default read block without `prepare`. The next periodic request is sent after this call, so its read index covers all writes
-   * that were acknowledged before. A result was evaluated after the store had applied them if it has at least that index, or if it is
-   * that of a later timeout.
+   * Lets a blocking query in the default mode wait without calling `prepare`, which saves a request to the leader. The next
+   * periodic request is sent after this call, so its read index covers all writes that were acknowledged before the call. The
+   * result is therefore current if its index is at least that read index, or if the query timed out after the store had applied
+   * that read index.
    *
-   * @param instead replaces any other result, and any error that may follow from an old state
+   * @param instead called in place of returning a result that may not be current, or an error that an old state may have caused
    * @returns undefined if the call needs `prepare`
    */
   blockUnprepared<M extends MethodName>(
@@ -127,7 +138,7 @@ export class LocalReads {
     return consensus.condition.kind === "current" ? withoutAge(reply) : reply;
   }
 
-  /** Asks for read indexes periodically, until the result is disposed. Dispose it once. */
+  /** Asks the leader for a read index periodically, until the returned value is disposed. Dispose it exactly once. */
   requestCommits(): Disposable {
     this.#blockingCount += 1;
     this.#timer ??= every(
@@ -151,7 +162,8 @@ export class LocalReads {
   async #requestPeriodically(): Promise<void> {
     const { clock, consensus } = this.#options;
     const request = this.#nextRequest;
-    // A server that does not keep up must not keep new queries from the leader.
+    // Until this request succeeds, new queries cannot use `blockUnprepared`. So if this server does not keep up with the log,
+    // they go to the leader instead of waiting here.
     this.#nextRequest = undefined;
     if (consensus.isLeader || !(await this.#isCurrent("lease"))) return;
     if (request !== undefined)
@@ -159,7 +171,10 @@ export class LocalReads {
     if (this.#timer !== undefined) this.#nextRequest ??= { index: Infinity, appliedAt: Infinity };
   }
 
-  /** This server can be elected while a query blocks. */
+  /**
+   * Returns whether the store has all acknowledged writes. It also handles a leader, because this server can be elected while a
+   * query blocks.
+   */
   async #isCurrent(safety: "lease" | "round"): Promise<boolean> {
     const { consensus, hasReadIndex } = this.#options;
     if (consensus.isLeader) return safety === "lease";
@@ -172,7 +187,10 @@ const indexOf = (reply: unknown): number =>
 
 const notCurrent = (): Error => unknownOutcome("this server does not receive the leader's log");
 
-/** The result is as recent as the leader's. Clients compare `X-Consul-LastContact` with their limit for stale results. */
+/**
+ * Sets the age of a result to 0, because it is as recent as the leader's. Clients compare the age, `X-Consul-LastContact`, with
+ * their limit for stale results.
+ */
 function withoutAge<R>(reply: R): R {
   const { meta } = (reply ?? {}) as Partial<Answer<object>>;
   return meta?.KnownLeader === true ? { ...reply, meta: { ...meta, LastContactMs: 0 } } : reply;

@@ -15,7 +15,10 @@ interface SecondaryState {
   readonly allowsLocalTokens: boolean;
 }
 
-/** Returns the arguments for the primary datacenter; undefined: this datacenter handles the call. */
+/**
+ * Returns the arguments with which a call is forwarded to the primary datacenter, or undefined if this datacenter handles the
+ * call.
+ */
 type ForwardingRule<M extends MethodName> = (
   args: Methods[M]["args"],
   state: SecondaryState,
@@ -27,7 +30,10 @@ const forwardIfNoTokens = <A>(args: A, { hasTokens }: SecondaryState): A | undef
 const isLocal = ({ acl }: SecondaryState, accessor: string): boolean =>
   acl.token(accessor)?.Local === true;
 
-/** The auth methods of a secondary datacenter are its own, and so are the tokens of their logins. */
+/**
+ * Refuses a login that a secondary datacenter cannot handle. Logins are never forwarded, because a secondary datacenter has its
+ * own auth methods, and creates only local tokens with them.
+ */
 function checkLocalLogin(
   { Auth }: { readonly Auth: { readonly AuthMethod: string } | null },
   { acl, allowsLocalTokens }: SecondaryState,
@@ -42,7 +48,8 @@ function checkLocalLogin(
 type Rules = { readonly [M in MethodName]?: ForwardingRule<M> };
 
 const MESH_RULES: Rules = {
-  // The entry applies only to the primary datacenter, which is not the one that the request names.
+  // A forwarded `exported-services` entry would apply only to the primary datacenter, although the caller addressed this
+  // datacenter. So the write is refused.
   "ConfigEntry.Apply": (args) => {
     if (args.Entry?.Kind !== "exported-services") return args;
     throw refused("exported-services writes must not target secondary datacenters.");

@@ -17,16 +17,16 @@ import {
   type LimitedCall,
 } from "../../rpc/index.ts";
 
-/** A burst can have the calls of this many seconds. */
+/** A burst may contain as many calls as the rate allows in this many seconds. */
 const BURST_S = 10;
-/** All invented tokens count as this one. */
+/** All tokens that do not exist count as this one caller, so that inventing tokens does not get a caller more calls. */
 const UNKNOWN_TOKEN = "unknown";
 
 interface RequestLimitsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly meter: Meter;
-  /** Returns the settings since the last reload. */
+  /** Returns the current settings, which a reload can change. */
   readonly limits: () => RuntimeConfig["requestLimits"];
   readonly isLeader: () => boolean;
   readonly isUnknownToken: (secret: string) => boolean;
@@ -68,7 +68,7 @@ export class RequestLimits {
     return serverRateLimited(kind === "write" && isLeader() ? "later" : "elsewhere");
   }
 
-  /** Makes a call, or rejects with its refusal. */
+  /** Runs a call, or rejects with the error of the rate limit if the call exceeds it. */
   run<R>(limited: LimitedCall, call: () => Promise<R>, caller = callerOf({})): Promise<R> {
     const { name, rate } =
       typeof limited === "string" ? { name: limited, rate: METHODS[limited].rate } : limited;
@@ -76,7 +76,7 @@ export class RequestLimits {
     return refusal === undefined ? call() : Promise.reject(refusal);
   }
 
-  /** Limits the calls of this server's own agent. Port 8300 asks `refusalOf`. */
+  /** Limits the calls that come from this server's own agent. Calls that arrive on port 8300 are checked with `refusalOf` instead. */
   wrap(next: Delegate): Delegate {
     const limit: Delegate["call"] = (method, args, options) =>
       this.run(

@@ -20,8 +20,8 @@ export class ServerLookup {
   readonly #byId = new Map<string, ServerEntry>();
   readonly #aliveById = new Map<string, Set<ServerEntry>>();
   /**
-   * Also contains servers that left, until they are reaped: the leader must still send them the configuration without
-   * them.
+   * The address of each server, by ID. Servers that left stay here until they are reaped, because the leader must still send them
+   * the Raft configuration that removes them.
    */
   readonly #addresses = new Map<string, string>();
 
@@ -59,9 +59,10 @@ export class ServerLookup {
     return this.#addresses.has(id);
   }
 
-  /** Whether a server has this IP address; any server if the ID is undefined. */
+  /** Returns whether the server with this ID has the IP address `host`. If the ID is undefined, any server counts. */
   hasAddress(id: string | undefined, host: string): boolean {
-    // For connections to a loopback address, the kernel selects another one as source.
+    // For a connection to a loopback address, the kernel can select a different loopback address as the source, so all of them
+    // are accepted.
     if (isLoopback(host)) return true;
     const addresses = id === undefined ? this.#addresses.values() : [this.#addresses.get(id) ?? ""];
     return [...addresses].some((address) => ipAddress(address).host === host);
@@ -101,7 +102,8 @@ export class ServerLookup {
     if (alive?.delete(server) === true && alive.size === 0) this.#aliveById.delete(server.id);
     if (this.#byId.get(server.id) !== server) return;
     this.#byId.delete(server.id);
-    // A forged message can give a server the ID of another one, which has no event when that is corrected.
+    // Forged gossip can give a server the ID of another server. When the forgery is corrected, there is no event for the real
+    // owner of the ID, so its entry is restored here.
     const [owner] = alive ?? [];
     if (owner === undefined) return;
     this.#byId.set(owner.id, owner);
@@ -110,8 +112,8 @@ export class ServerLookup {
 }
 
 /**
- * Returns `No cluster leader`. If too few voters are alive for a quorum, appends the missing servers and the duration
- * of their state.
+ * Returns the error text `No cluster leader`. If too few voters are alive for a quorum, appends the missing servers, and how long
+ * each has had its gossip status.
  */
 export function noLeaderText(
   members: readonly RaftMember[],

@@ -34,7 +34,7 @@ export interface ServerOptions {
   readonly currentConfig?: () => RuntimeConfig;
   readonly nodeId: string;
   readonly pool: ServerPool;
-  /** That of the agent, which also counts HTTP and DNS. Default: a new one. */
+  /** The agent's recorder of callers, which also counts HTTP and DNS requests. By default, the server creates its own recorder. */
   readonly recorder?: CallRecorder;
   /** Default: no TLS. */
   readonly tls?: RpcTls;

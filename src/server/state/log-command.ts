@@ -63,7 +63,7 @@ import { setManualVirtualIps } from "./virtual-ip-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 type BodyCodec<T> = Pick<Codec<T>, "read" | "write"> & {
-  /** Such a body extends to the end of the command, so no stamp can follow it. */
+  /** A protobuf body extends to the end of the command, so no stamp can follow it. */
   readonly isProtobuf?: true;
 };
 

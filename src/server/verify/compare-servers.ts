@@ -1,12 +1,13 @@
 /**
- * Compares the states of all servers once. Any Rollcall server can coordinate this, also under a Consul leader.
+ * Compares the replicated state of all servers once. Any Rollcall server can coordinate this, even under a Consul leader.
  *
  * 1. All Rollcall servers start to record their changes, and report their indexes.
- * 2. Each hashes its state at the highest of these.
+ * 2. Each server hashes its state as it was at the highest of these indexes.
  * 3. The coordinator compares each state with its own, and reads the records of the pages that differ.
- * 4. It compares a stale snapshot of each Consul server with its own state at the index of that snapshot.
+ * 4. The coordinator compares a stale snapshot of each Consul server with its own state at the index of that snapshot.
  *
- * Consul servers cannot be read at a chosen index. So two servers count as equal if they differ from the coordinator in the same way.
+ * Consul servers cannot be read at a chosen index, so they cannot be compared with each other directly. Two servers therefore
+ * count as equal if they differ from the coordinator in the same way.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import type { ReplicaRequest, SkipsType, TableHashes } from "../../model/index.ts";
@@ -31,7 +32,7 @@ export interface VerifiedServer extends RemoteServer {
   readonly id: string;
   readonly isVoter: boolean;
   readonly runsConsul: boolean;
-  /** Whether its snapshots lack auth methods that its state has. */
+  /** Whether the server's snapshots leave out auth methods that its state contains. */
   readonly omitsAuthMethods: boolean;
 }
 
@@ -45,7 +46,7 @@ export interface CompareRequest {
   readonly self: VerifiedServer;
   readonly others: readonly VerifiedServer[];
   readonly request: ReplicaRequest;
-  /** For the snapshots of Consul servers. */
+  /** The ACL token with which the snapshots of Consul servers are requested. */
   readonly token: string;
   readonly signal: AbortSignal;
 }
@@ -53,24 +54,30 @@ export interface CompareRequest {
 export interface ComparedServer {
   readonly server: VerifiedServer;
   readonly index: number;
-  /** From the first compared server. */
+  /** The first record in which this server differs from the first compared server; undefined if their states are equal. */
   readonly difference: Difference | undefined;
-  /** Equal for servers with equal states. Undefined if the difference does not show which servers are wrong. */
+  /**
+   * A fingerprint that is the same for servers with equal states. Undefined if the server's difference does not show which side
+   * is wrong.
+   */
   readonly group: string | undefined;
-  /** Undefined for a Consul server, which has another index. */
+  /** The hashes of the server's tables. Undefined for a Consul server, because it is compared at another index. */
   readonly tables: readonly TableHashes[] | undefined;
 }
 
 export interface Comparison {
-  /** The index of the Rollcall servers. */
+  /** The Raft index at which the Rollcall servers were compared. */
   readonly index: number;
-  /** Starts with the coordinator, unless that has no state. */
+  /** The servers that could be compared. The coordinator is the first, unless it has no usable state. */
   readonly compared: readonly ComparedServer[];
   readonly failures: readonly { readonly server: VerifiedServer; readonly error: string }[];
 }
 
 export const CALL_TIMEOUT = { timeoutMs: 10_000 } as const;
-/** A Consul server can be behind the start of the recording. */
+/**
+ * A Consul server can lag behind, so that its snapshot is older than the start of the recording. The snapshot is then requested
+ * again.
+ */
 const SNAPSHOT_ATTEMPTS = 3;
 const SNAPSHOT_DELAY_MS = 300;
 
@@ -87,7 +94,7 @@ export async function compareServers(
 ): Promise<Comparison> {
   const { scheduler } = options;
   const failures: Comparison["failures"][number][] = [];
-  /** Returns the results of the servers that do not fail. */
+  /** Runs a step for all servers. Returns the results of those that succeed, and adds the others to `failures`. */
   const forAll = async <T extends Pick<Replica, "server">, R>(
     all: readonly T[],
     run: (one: T) => Promise<R>,
@@ -120,7 +127,8 @@ export async function compareServers(
   const compared = await forAll(hashed, async ({ server, state }): Promise<ComparedServer> => {
     const base = hashed[0]?.state ?? state;
     const { tables } = state;
-    // At one index, the hashes of the pages suffice. That saves a call for each page that differs.
+    // Without Consul servers, all states have the same index, so the hashes of their pages identify them. That saves one call for
+    // each page that differs.
     const group =
       consuls.length === 0
         ? hashOf(tables.map(({ Name, Pages }) => `${Name} ${(Pages ?? []).join()}`).join())
@@ -128,10 +136,10 @@ export async function compareServers(
     return { server, index, difference: await firstDifference(base, state), group, tables };
   });
   for (const server of rollcalls) {
-    // A session that stays open expires.
+    // A failure is ignored, because a session that stays open expires.
     options.call(server, "Replica.Close", request, CALL_TIMEOUT).catch(() => {});
   }
-  // One after the other: each needs memory for a whole state.
+  // Consul servers are compared one at a time, because each comparison needs memory for a whole state.
   for (const server of consuls) {
     const results = await forAll([{ server }], async () => {
       if (compared[0]?.server !== self) throw refused(`${self.name} has no state to compare with`);
@@ -193,7 +201,7 @@ async function compareSnapshot(
       const state = await hashState(content.tables, scheduler, hashing);
       const difference = await firstDifference(own, state);
       const differences = await hashDifferences(own, state, scheduler);
-      // The other Rollcall servers do not report the indexes of their nodes.
+      // The other Rollcall servers do not report the indexes of their nodes, so these indexes cannot count toward a majority.
       differences.delete(NODE_INDEXES);
       const isUnclear =
         (difference !== undefined && differences.size === 0) ||

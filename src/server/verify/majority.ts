@@ -1,9 +1,12 @@
-/** Decides which servers of a comparison are wrong: only those that differ from a majority of all voters. Pure. */
+/** Decides which servers of a comparison are wrong: only the servers that differ from a majority of all voters. It does no I/O. */
 import { ReplicaResult, zeroValue, type Verification } from "../../model/index.ts";
 import type { ComparedServer, Comparison } from "./compare-servers.ts";
 import { hashOf, type Difference } from "./state-hashes.ts";
 
-/** Returns the servers with the state of a majority of all voters, including those that were not compared; none without a majority. */
+/**
+ * Returns the servers whose state a majority of the voters shares, or an empty list if there is no such majority. Voters that
+ * could not be compared count toward the total.
+ */
 function majorityOf({ compared, failures }: Comparison): readonly ComparedServer[] {
   const countVoters = (all: readonly Pick<ComparedServer, "server">[]): number =>
     all.filter(({ server }) => server.isVoter).length;
@@ -25,13 +28,16 @@ export function outvotedIn(comparison: Comparison): readonly string[] {
 
 const OPPOSITE = { missing: "extra", extra: "missing", changed: "changed" } as const;
 
-/** Returns the result for operators. Each server that differs has the verdict `no-majority`. */
+/**
+ * Returns the result that operators see. Each server that differs gets the verdict `no-majority`, which the verifier replaces for
+ * the servers that a majority contradicts.
+ */
 export function verificationOf(comparison: Comparison): Verification {
   const { index, compared, failures } = comparison;
   const [base] = compared;
   const majority = majorityOf(comparison);
   const [correct] = majority;
-  /** The server with which those that equal the first one are contrasted. */
+  /** The server to compare with if the coordinator itself is in the minority, or if there is no majority. */
   const opponent = correct ?? compared.find(({ difference }) => difference !== undefined);
   const contrast = (one: ComparedServer): [ComparedServer | undefined, Difference | undefined] => {
     if (majority.includes(one)) return [correct, undefined];

@@ -1,6 +1,9 @@
 /**
- * The part of a verification that runs on each other server. Its replies name keys, and the daily verification has no token. So a server
- * first asks the coordinator, at its address in the Raft configuration, whether the verification's random ID is its own.
+ * The part of a verification that runs on each server other than the coordinator.
+ *
+ * The replies contain the names of keys, but the daily verification has no ACL token that could authorize them. So before it
+ * answers, a server calls the coordinator at its address in the Raft configuration, and asks it to confirm the verification's
+ * random ID.
  */
 import { refused } from "../../errors/index.ts";
 import type { RecordHash, ReplicaRequest, TableHashes } from "../../model/index.ts";
@@ -18,20 +21,23 @@ interface Session {
   state?: HashedState;
 }
 
-/** For a coordinator that fails. A recording keeps every change in memory, a state only the records that were replaced since. */
+/**
+ * Sessions expire, in case their coordinator fails. A recording expires sooner, because it keeps every change in memory, while a
+ * hashed state keeps only the records that were replaced since it was hashed.
+ */
 const RECORDING_TTL_MS = 30_000;
 export const STATE_TTL_MS = 600_000;
 
 export class ReplicaSessions implements Disposable {
   readonly #options: ReplicaSessionsOptions;
-  /** By the ID of the verification. */
+  /** The open sessions, by the ID of their verification. */
   readonly #sessions = new Map<string, Session>();
 
   constructor(options: ReplicaSessionsOptions) {
     this.#options = options;
   }
 
-  /** Starts to record. @returns the lowest index that `hashes` accepts */
+  /** Starts to record this server's changes. @returns the lowest index that `hashes` accepts */
   async open(request: ReplicaRequest): Promise<number> {
     await this.#options.confirm(request);
     this.close(request);

@@ -1,12 +1,14 @@
 /**
  * Hashes of a state, by table and by page of records, and the search for the first record in which two states differ.
  *
- * The hash of a record is the same whether a server has applied its commands, or restored it from a snapshot of Rollcall or Consul.
- * So it leaves out what snapshots do not keep: the order of maps, empty fields, and the localities of nodes.
- * It also ignores the indexes for blocking queries, which Consul raises at other writes, and the case of the node of a check or
- * coordinate, which Consul keeps as it was written.
+ * A record must have the same hash whether a server has applied its commands or restored it from a snapshot of Rollcall or
+ * Consul. So the hash leaves out what snapshots do not preserve: the order of maps, empty fields, and the localities of nodes. It
+ * also ignores two things in which correct Consul servers differ from Rollcall: the indexes for blocking queries, which Consul
+ * raises at other writes, and the upper and lower case of the node name in a check or coordinate, which Consul keeps as it was
+ * written.
  *
- * Servers of different releases compare these hashes during an upgrade, so a change of them would report correct servers as different.
+ * Servers of different releases compare these hashes during an upgrade. Do not change how they are computed, or correct servers
+ * are reported as different.
  */
 import { createHash } from "node:crypto";
 import { compareKeys } from "../../go/index.ts";
@@ -25,13 +27,13 @@ type Row = readonly [key: string, record: unknown];
 interface ComparedTable {
   /** Returns the rows from a key on, in the order of their keys. */
   readonly rowsFrom: (key: string) => Iterable<Row>;
-  /** Returns the part of a record that is compared; undefined if none is. */
+  /** Returns the part of a record that is compared; undefined if the record is not compared at all. */
   readonly contentOf?: (row: Row) => unknown;
-  /** For tables whose keys are secrets. */
+  /** Returns the name under which a record appears in reports. Tables whose keys are secrets need it. */
   readonly nameOf?: (row: Row) => string;
 }
 
-/** Rows of the index table that decide the result of later commands. */
+/** The only rows of the index table that are compared. They are counters that decide the result of later commands. */
 const COUNTERS: ReadonlySet<string> = new Set([indexRow.aclBootstrap, indexRow.caSerial]);
 const NO_INDEXES = { CreateIndex: 0, ModifyIndex: 0 };
 const SHOWN_ID_CHARS = 8;
@@ -41,7 +43,7 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
   nodes: { contentOf: ([, node]) => ({ ...(node as object), Locality: null, ...NO_INDEXES }) },
   checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
   coordinates: { contentOf: ([key, coordinate]) => ({ ...(coordinate as object), Node: key }) },
-  // A restore of Consul 1.16.4 changes the hash of `proxy-defaults`.
+  // Consul 1.16.4 changes the field `Hash` of `proxy-defaults` when it restores a snapshot, so that field is not compared.
   configEntries: {
     contentOf: ([key, entry]) =>
       key.startsWith("proxy-defaults") ? { ...(entry as object), Hash: 0 } : entry,
@@ -53,13 +55,19 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
 };
 
 export interface HashOptions {
-  /** Adds the table `NODE_INDEXES`. Only for states that one server hashes itself: other servers leave them out. */
+  /**
+   * Also hashes the Raft indexes of nodes, as the table `NODE_INDEXES`. Use it only if this server hashes both compared states
+   * itself, because other servers leave that table out.
+   */
   readonly hasNodeIndexes?: boolean;
 }
 
 export const NODE_INDEXES = "indexes of nodes";
 
-/** Servers also compare the names and the order of the tables. So that the previous release agrees, a new table follows these, and only if it has records. */
+/**
+ * The tables that the previous release compares, in its order. Servers also compare the names and the order of their tables, so a
+ * newer table would make them differ from that release. A newer table therefore comes after these, and only if it has records.
+ */
 const ALWAYS_COMPARED =
   `nodes services checks kv tombstones sessions preparedQueries coordinates autopilot
   systemMetadata virtualIps freeVirtualIps peerings peeringSecrets trustBundles resources
@@ -95,7 +103,7 @@ const nodeIndexesOf = ({ nodes }: Tables): ComparedTable => ({
   },
 });
 
-/** A page ends with the record that reaches one of these sizes. Hashing it takes about a millisecond. */
+/** A page ends when it has this many records, or `PAGE_CHARS` characters. Hashing one page takes about a millisecond. */
 const PAGE_RECORDS = 256;
 const PAGE_CHARS = 256 * 1024;
 
@@ -108,7 +116,7 @@ function* pagesOf({ rowsFrom, contentOf }: ComparedTable, firstKey: string): Gen
     const content = contentOf === undefined ? row[1] : contentOf(row);
     if (content === undefined) continue;
     const text = canonicalText(content);
-    // The iterator reuses its pair.
+    // The iterator reuses one array for all rows, so the row is copied.
     page.push({ row: [row[0], row[1]], text });
     sizeChars += text.length;
     if (page.length < PAGE_RECORDS && sizeChars < PAGE_CHARS) continue;
@@ -118,7 +126,10 @@ function* pagesOf({ rowsFrom, contentOf }: ComparedTable, firstKey: string): Gen
   if (page.length > 0) yield page;
 }
 
-/** Returns "" for a zero value of Go. @param keepsEmpty for metadata, where a key with an empty value matters */
+/**
+ * Returns a text that is the same for equal values, whatever the order of their fields. Go's zero values give "".
+ * @param keepsEmpty keeps fields with empty values. Metadata needs this, because a key with an empty value differs from no key.
+ */
 function canonicalText(value: unknown, keepsEmpty = false): string {
   if (!value) return "";
   if (typeof value === "number" || typeof value === "bigint") return String(value);
@@ -144,7 +155,7 @@ export const hashOf = (text: string): string =>
 const SHOWN_KEY_CHARS = 512;
 const shownKey = ([key]: Row): string => key.slice(0, SHOWN_KEY_CHARS).replaceAll("\0", "/");
 
-/** Hashes tables that do not change, and yields to the scheduler. */
+/** Hashes a state, and yields to the scheduler between pages. The tables must not change meanwhile. */
 export async function hashState(
   state: Tables,
   scheduler: Scheduler,
@@ -235,7 +246,10 @@ export async function firstDifference(
   return undefined;
 }
 
-/** Names the record with the lower key: the other state does not have it. */
+/**
+ * Describes the first mismatch of two sorted lists of records. If the keys differ, the record with the lower key is the one that
+ * the other state lacks.
+ */
 function describeMismatch(
   wanted: RecordHash | undefined,
   found: RecordHash | undefined,

@@ -1,6 +1,8 @@
 /**
- * Returns the state of a server at an index that is chosen later. Servers apply the log at different moments, so they first start to
- * record, and then agree on an index that all recordings contain. This needs no log command, and so works with any leader.
+ * Reconstructs the state of a server at an index that is chosen later.
+ *
+ * Servers apply the log at different moments. So each server first starts to record its changes, and the servers then agree on an
+ * index that all recordings contain. This needs no log command, and so also works under a Consul leader.
  */
 import { refused } from "../../errors/index.ts";
 import { paced, pause, type Clock, type Scheduler } from "../../platform/index.ts";
@@ -25,7 +27,7 @@ function listTables(tables: Tables): readonly AnyTable[] {
   return Object.values(others);
 }
 
-/** Yields each table of a state with the same table of a copy. */
+/** Yields each table of the live state together with the corresponding table of its copy. */
 function* pairTables(live: Tables, copy: Tables): Generator<[AnyTable, AnyTable | undefined]> {
   const copies = listTables(copy);
   for (const [at, table] of listTables(live).entries()) yield [table, copies[at]];
@@ -65,7 +67,7 @@ export class StateRecording implements Disposable {
   }
 
   /**
-   * Waits until the server has applied the index, and ends the recording.
+   * Waits until the server has applied the index, ends the recording, and returns the state as it was at that index.
    * @throws {RollcallError} `request/refused` if it does not reach the index in time, or the recording has ended
    */
   async stateAt(index: number): Promise<Tables> {

@@ -1,5 +1,6 @@
 /**
- * Verifies the replicas on request and daily, and lets a server that differs from a majority of the voters repair itself.
+ * Compares the state of all servers, on request and daily, and tells a server that differs from a majority of the voters to
+ * repair itself.
  *
  * Similar checks: etcd's corruption detection, CockroachDB's consistency checker.
  */
@@ -32,13 +33,19 @@ export interface VerifierOptions extends CompareOptions {
   readonly markDamaged: (reason: string) => Promise<void>;
 }
 
-/** Leaders can change more often than daily. */
+/**
+ * A new leader verifies soon after its election. If it waited a day, a cluster whose leader changes more often would never be
+ * verified.
+ */
 const FIRST_DELAY_MS = 600_000;
 const INTERVAL_MS = 24 * 3_600_000;
-/** Callers without permissions can read it, so it names no record. */
+/** Callers without permissions can read why a server is damaged, so this text names no record. */
 const DAMAGE_REASON = "its state differs from that of a majority of the voters";
 
-/** The ID of a comparison is known to all servers, and so must not confirm a repair. */
+/**
+ * Returns the ID that confirms an order to repair. All servers learn the ID of a comparison, so if that ID were enough, any of
+ * them could order a repair.
+ */
 const repairId = (id: string): string => `repair ${id}`;
 
 export class Verifier implements Disposable {
@@ -46,11 +53,11 @@ export class Verifier implements Disposable {
   readonly #sessions: ReplicaSessions;
   readonly #stopped = new AbortController();
   #running: Promise<Verification> | undefined;
-  /** The IDs that this server confirms to others. */
+  /** The IDs of this server's running comparisons and repairs. Other servers ask it to confirm an ID before they act on a request. */
   readonly #openIds = new Set<string>();
-  /** By server ID: the verdict of its last comparison, if it differed. */
+  /** The verdict of each server that differed in its last comparison, by server ID. */
   readonly #verdicts = new Map<string, string>();
-  /** The records for which this server has repaired itself since its start. */
+  /** The differing records that have already made this server repair itself since its start. */
   readonly #repairedRecords = new Set<string>();
   #unverifiedCount = 0;
   /** Handles the calls of other servers. */
@@ -78,12 +85,12 @@ export class Verifier implements Disposable {
     };
   }
 
-  /** Whether the server differed from a majority when it was last compared, and does not repair itself. */
+  /** Returns whether a server differed from a majority in its last comparison, and is not repairing itself. */
   isWrong(id: string): boolean {
     return this.isDifferent(id) && this.#verdicts.get(id) !== "no-majority";
   }
 
-  /** Whether the server differed from another one when it was last compared, and does not repair itself. */
+  /** Returns whether a server differed from any other server in its last comparison, and is not repairing itself. */
   isDifferent(id: string): boolean {
     return (this.#verdicts.get(id) ?? "repairing") !== "repairing";
   }
@@ -95,7 +102,7 @@ export class Verifier implements Disposable {
 
   /**
    * Compares all servers, starts repairs, and logs the result. Concurrent callers share one verification.
-   * @param token for the snapshots of Consul servers
+   * @param token the ACL token with which the snapshots of Consul servers are requested
    */
   verify(token: string): Promise<Verification> {
     this.#running ??= this.#verify(token).finally(() => {
@@ -105,7 +112,10 @@ export class Verifier implements Disposable {
     return this.#running;
   }
 
-  /** Verifies daily until the result is disposed. Discards earlier results, since servers may have been replaced under other leaders. */
+  /**
+   * Verifies daily until the returned value is disposed. Discards the results of earlier verifications, because servers may have
+   * been replaced while another server was the leader.
+   */
   startDaily(token: () => string): Disposable {
     const { clock, logger, otherServers } = this.#options;
     this.#verdicts.clear();
@@ -137,7 +147,8 @@ export class Verifier implements Disposable {
     let comparison = await compare();
     let outvoted = outvotedIn(comparison);
     if (outvoted.length > 0 && others.some(({ runsConsul }) => runsConsul)) {
-      // Consul servers are compared later than the others. A write that removes a difference in between can feign a majority.
+      // Consul servers are compared later than the Rollcall servers. If a write removes a difference in between, the wrong side
+      // can appear to be the majority. So a server counts as wrong only if a second comparison agrees.
       comparison = await compare();
       const again = outvotedIn(comparison);
       outvoted = outvoted.filter((id) => again.includes(id));
@@ -164,7 +175,7 @@ export class Verifier implements Disposable {
   async #requestRepair(server: VerifiedServer, { Table, Record }: ReplicaResult): Promise<Verdict> {
     const { call, logger, self } = this.#options;
     if (server.runsConsul) return "replace";
-    // Only this server receives the new ID.
+    // The repair gets a new ID, which only the server to be repaired receives.
     const request = { ...this.#newRequest(), Table, Record };
     this.#openIds.add(repairId(request.ID));
     try {
@@ -182,13 +193,13 @@ export class Verifier implements Disposable {
     }
   }
 
-  /** Starts the repair of this server, unless an earlier one has not removed this difference. */
+  /** Starts the repair of this server. Returns false, and does nothing, if the same record still differs after an earlier repair. */
   #repair({ Table, Record }: ReplicaRequest): boolean {
     const { logger, markDamaged } = this.#options;
     const record = `${Table} ${Record}`;
     if (this.#repairedRecords.has(record)) return false;
     this.#repairedRecords.add(record);
-    // The disk can hang.
+    // The mark is not awaited, because writing it never ends if the disk hangs.
     markDamaged(DAMAGE_REASON).catch((error: unknown) =>
       logger.error("Cannot mark this server as damaged", { error: messageOf(error) }),
     );

@@ -36,7 +36,7 @@ test.each(TABLE)("selects the answerer of %s, with each kind of leader", (_, cal
   expect(answerers).toEqual(expected.split(/ +/));
 });
 
-// Such a server is never a ready leader.
+// A server without the state is never a ready leader, so the test leaves out that case.
 test("a server without the state answers no stale read", () => {
   const call = { ...STALE_READ, condition: { kind: "behind", hasState: false } } as const;
   const answerers = LEADERS.slice(1).map((leader) => answererOf({ ...call, leader }));

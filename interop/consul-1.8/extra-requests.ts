@@ -32,6 +32,7 @@ export const EXTRA_REQUESTS: ReadonlyArray<
   ["GET", "/v1/operator/replication"],
   ["GET", "/v1/operator/backup"],
   ["GET", "/v1/operator/storage"],
+  ["GET", "/v1/operator/reports"],
   ["GET", "/v1/operator/features"],
   ["GET", "/v1/operator/top?duration=1ms"],
   ["GET", "/v1/agent/top?duration=1ms"],

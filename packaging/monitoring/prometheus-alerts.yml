@@ -30,6 +30,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} hangs, fails or is full, or its heap is full"
           runbook: docs/runbooks/server-conditions.md#a-server-is-stalled
+      - alert: RollcallDiskNearlyFull
+        expr: min by (instance) (consul_disk_free_bytes - 2 * consul_state_size_bytes) < 1e9
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has less free space than 1 GB plus twice the size of its data"
+          runbook: docs/runbooks/server-conditions.md#a-disk-is-nearly-full
       - alert: RollcallServerBehind
         expr: max by (instance) (consul_server_condition{condition="behind"}) > 0
         for: 5m

@@ -28,7 +28,7 @@ import type { AutoConfig, CertificateRenewal, NewClientOptions } from "./auto-co
 import type { CaRootsCache } from "./mesh/ca-roots.ts";
 import { checkDnsAccess } from "./dns-access.ts";
 import { startGrpcListeners } from "./mesh/grpc-listeners.ts";
-import { CollectorMetrics, readGauges } from "./gauges.ts";
+import { CollectorMetrics, DiskGauge, readGauges } from "./gauges.ts";
 import type { PoolName } from "./pools/gossip-pool.ts";
 import { recordLastSeen, validateLastSeen } from "./last-seen.ts";
 import { restoreRegistrations } from "./local/load-registrations.ts";
@@ -156,6 +156,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     ...shared,
     recorder,
     tls: tls.rpc,
+    tlsFiles: () => tls.current.rpc,
     gateways,
     currentConfig,
     meter: metrics,
@@ -194,10 +195,12 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const { nameConflict } = pools.identity;
   const local = { state, store, memberCount, checkTls, nameConflict };
   const registrations = createRegistrations({ ...core, ...local });
+  const diskGauge = isDurableServer ? scope.use(new DiskGauge(platform, dataDir)) : undefined;
   setGauges(() => [
     ...readGauges(platform, pools, role, config, consulVersionOf(config.http.apiCompatibility)),
     ...memory.gauges(),
     ...expiryGauges(platform, tls),
+    ...(diskGauge?.read() ?? []),
     { name: "agent.sync.refused", value: registrations.antiEntropy.refusedCount },
   ]);
   scope.use(registrations.antiEntropy);

@@ -3,7 +3,13 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { MILLISECOND } from "../go/index.ts";
 import type { SerfMember } from "../gossip/serf/index.ts";
 import { CLOCK_TAG, INDIRECT_TAG, SYNC_ERROR_TAG, SYNC_ERRORS } from "../model/index.ts";
-import { PRIORITIES, type Gauge, type Meter, type Platform } from "../platform/index.ts";
+import {
+  everyAligned,
+  PRIORITIES,
+  type Gauge,
+  type Meter,
+  type Platform,
+} from "../platform/index.ts";
 import { poolLabels } from "./pools/gossip-pool.ts";
 import type { Pools } from "./pools/pools.ts";
 import type { Role } from "./role.ts";
@@ -82,6 +88,36 @@ function memberGauges(lan: Pools["lan"], datacenter: string): readonly Gauge[] {
     { name: "members.servers", value: serverCount, labels },
     { name: "members.clients", value: alive.length - serverCount, labels },
   ];
+}
+
+const DISK_EVERY_MS = 30_000;
+
+/** Measures the free space of a directory in the background, because a report of the gauges cannot wait for the disk. */
+export class DiskGauge implements Disposable {
+  readonly #timer: Disposable;
+  #freeBytes: number | undefined;
+
+  constructor({ clock, disk }: Platform, directory: string) {
+    let isMeasuring = false;
+    const measure = async (): Promise<void> => {
+      if (isMeasuring) return;
+      isMeasuring = true;
+      // A disk that fails has no value. The condition of the server reports the failure.
+      this.#freeBytes = await disk.freeBytes(directory).catch(() => undefined);
+      isMeasuring = false;
+    };
+    void measure();
+    this.#timer = everyAligned(clock, DISK_EVERY_MS, () => void measure());
+  }
+
+  read(): readonly Gauge[] {
+    const value = this.#freeBytes ?? Number.NaN;
+    return Number.isFinite(value) ? [{ name: "disk.free_bytes", value }] : [];
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer[Symbol.dispose]();
+  }
 }
 
 /** Measures the pauses of the garbage collector from the first report on, so that only an agent with monitoring pays for it. */

@@ -9,6 +9,7 @@ import { NEW_LEADER_EVENT, serfNameOfEvent } from "../rpc/wire/index.ts";
 import type * as external from "../server/external/index.ts";
 import type * as server from "../server/index.ts";
 import type { Server, ServerRules, ServerPool } from "../server/index.ts";
+import type { TlsFiles } from "../tls/index.ts";
 import type { CallRecorder } from "../top/index.ts";
 import { startClient, type Client } from "./client.ts";
 import { poolNodeName } from "./pools/gossip-pool.ts";
@@ -29,6 +30,7 @@ export interface RoleOptions {
   readonly nodeId: string;
   readonly pools: Pools;
   readonly tls: RpcTls;
+  readonly tlsFiles: () => TlsFiles;
   readonly gateways?: server.GatewayRoutes | undefined;
   readonly rpcRate: RpcRate;
   readonly recorder: CallRecorder;
@@ -58,6 +60,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
       nodeId,
       pool,
       tls,
+      tlsFiles: options.tlsFiles,
       gateways: options.gateways,
       recorder: options.recorder,
       importedIndex: options.importedIndex ?? 0,

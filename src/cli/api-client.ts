@@ -36,6 +36,7 @@ export interface ApiResponse {
   readonly body: string;
   /** X-Consul-Index, or 0 if it is missing. Indexes of events use all 64 bits. */
   readonly index: bigint;
+  readonly headers: HttpResponse["headers"];
 }
 
 export class ApiClient implements Disposable {
@@ -67,7 +68,7 @@ export class ApiClient implements Disposable {
         response = await this.#open(next, redirectTarget(response));
         body = await readText(response);
       }
-      return { status: response.status, body, index: indexOf(response) };
+      return { status: response.status, body, index: indexOf(response), headers: response.headers };
     });
   }
 
@@ -172,7 +173,7 @@ export class ApiClient implements Disposable {
     try {
       signal?.throwIfAborted();
       signal?.addEventListener("abort", abort);
-      connection = await this.#connect(proxy);
+      connection = await this.#connect(proxy, signal);
       signal?.throwIfAborted();
       const response = await connection.send({
         method,
@@ -190,12 +191,12 @@ export class ApiClient implements Disposable {
   }
 
   /** Returns an idle connection, or a new one. */
-  async #connect(proxy: ApiProxy | undefined): Promise<HttpConnection> {
+  async #connect(proxy: ApiProxy | undefined, signal?: AbortSignal): Promise<HttpConnection> {
     for (const connection of this.#connections) {
       if (connection.reserve()) return connection;
       if (connection.isClosed) this.#connections.delete(connection);
     }
-    const opened = new HttpConnection(await dial(this.#config, this.#platform, proxy));
+    const opened = new HttpConnection(await dial(this.#config, this.#platform, proxy, signal));
     this.#connections.add(opened);
     return opened;
   }
@@ -328,10 +329,12 @@ async function dial(
   { remote, tls }: ApiConfig,
   { clock, network }: Platform,
   proxy: ApiProxy | undefined,
+  ofRequest: AbortSignal | undefined,
 ): Promise<Duplex> {
   const abort = new AbortController();
   using _timer = clock.after(DIAL_TIMEOUT_MS, () => abort.abort(failed("i/o timeout")));
-  const { signal } = abort;
+  const signal =
+    ofRequest === undefined ? abort.signal : AbortSignal.any([abort.signal, ofRequest]);
   if (proxy !== undefined) return await proxy.connect(signal);
   return await network.connect(remote, { signal, ...(tls === undefined ? {} : { tls }) });
 }

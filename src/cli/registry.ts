@@ -478,6 +478,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Saves the state of the servers to a file",
     load: async () => (await import("./snapshot/save.ts")).snapshotSave,
   },
+  status: {
+    synopsis: "Says whether the cluster is healthy, and lists its problems",
+    load: async () => (await import("./status/status.ts")).status,
+  },
   "tls ca create": {
     synopsis: "Creates a certificate authority",
     load: async () => (await import("./tls/ca-create.ts")).tlsCaCreate,

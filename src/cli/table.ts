@@ -23,6 +23,9 @@ export function formatTable(rows: readonly (readonly string[])[]): string {
     .join("\n");
 }
 
+/** Replaces control characters. Other users choose names and outputs of checks, and must not control the terminal. */
+export const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Cf}]/gu, "?");
+
 /** Spaces after the widest cell of a column. */
 const TAB_PADDING = 6;
 

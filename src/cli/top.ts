@@ -4,7 +4,7 @@ import { createApiClient } from "./api-client.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "./command.ts";
 import { flag } from "./flags.ts";
-import { formatTable } from "./table.ts";
+import { formatTable, printable } from "./table.ts";
 
 const decodeTop = jsonDecoder(Top, { unknown: "ignore" });
 
@@ -73,6 +73,3 @@ function formatTop(top: Top, by: string): string {
   }
   return `${lines.join("\n")}\n`;
 }
-
-/** Callers choose the names, and must not control the terminal. */
-const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Cf}]/gu, "?");

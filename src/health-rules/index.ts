@@ -3,3 +3,4 @@ export * from "./member-faults.ts";
 export * from "./servers.ts";
 export * from "./services-overview.ts";
 export * from "./status.ts";
+export * from "./storage.ts";

@@ -125,7 +125,7 @@ export const LIMITS = {
     code: "storage/full",
     key: "limits.storage_max_bytes",
     reason:
-      "Estimated memory of all data of the servers. Plain keys and imports stop at 90 %; [the rest is a reserve](../runbooks/full-cluster.md) for locks, the catalog and ACLs.",
+      "Estimated memory of all data of the servers. Plain keys and imports stop at 90 %; [the rest is a reserve](../reference/storage-quota.md#the-reserve) for locks, the catalog and ACLs.",
   },
 
   // Memory and connections. The budget is a quarter of the memory limit by default; caches get the rest of it.

@@ -48,6 +48,7 @@ export * from "./remote-exec.ts";
 export * from "./same-record.ts";
 export * from "./schema.ts";
 export * from "./member-faults.ts";
+export * from "./server-report.ts";
 export * from "./service-config.ts";
 export * from "./transparent-proxy.ts";
 export * from "./service-ports.ts";

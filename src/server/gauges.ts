@@ -122,23 +122,30 @@ export function stateGauges(store: Store, config: Datacenters, wallMs: number): 
   ];
 }
 
-function caGauges(
+function caGauges(store: Store, config: Datacenters, wallMs: number): readonly Gauge[] {
+  const left = meshExpiries(store, config, wallMs);
+  if (left === undefined) return [];
+  return [
+    { name: "mesh.active-root-ca.expiry", value: left.rootS },
+    { name: "mesh.active-signing-ca.expiry", value: left.signingS },
+  ];
+}
+
+/** Returns the seconds until the certificates of the mesh's CA expire; undefined without a CA. */
+export function meshExpiries(
   store: Store,
   { datacenter, primaryDatacenter }: Datacenters,
   wallMs: number,
-): readonly Gauge[] {
+): Readonly<Record<"rootS" | "signingS", number>> | undefined {
   const { ca } = store.view();
   const root = ca.roots().find(({ Active }) => Active);
-  if (root === undefined) return [];
+  if (root === undefined) return undefined;
   const signsItself = datacenter === primaryDatacenter && ca.configuration()?.Provider !== "vault";
   const intermediate = signsItself ? undefined : root.IntermediateCerts?.at(-1);
   const rootEndMs = wallMsOf(root.NotAfter);
   const signingEndMs = intermediate === undefined ? rootEndMs : endOf(intermediate);
   const secondsUntil = (endMs: number): number => Math.floor((endMs - wallMs) / 1000);
-  return [
-    { name: "mesh.active-root-ca.expiry", value: secondsUntil(rootEndMs) },
-    { name: "mesh.active-signing-ca.expiry", value: secondsUntil(signingEndMs) },
-  ];
+  return { rootS: secondsUntil(rootEndMs), signingS: secondsUntil(signingEndMs) };
 }
 
 /** A damaged certificate counts as expired. */

@@ -54,6 +54,7 @@ limits.exceeded counter Refusals because of one of the [limits](../reference/lim
 metrics.dropped counter Measurements that were dropped because the \`metric\` has too many label sets. Those of a metric with more than 64 expire when idle for \`telemetry.prometheus_retention_time\`.
 state.age gauge Time since this server was last known to have all committed writes, in ms. Absent if it never had them.
 state.size_bytes gauge Estimated memory of the data of this server, in bytes.
+disk.free_bytes gauge Free space on the disk of the data directory, in bytes, measured every 30 seconds. Only on servers with a data directory.
 state.quota_bytes gauge Size of the data at which this server, as the leader, refuses to add more.
 state.* gauge Number of \`nodes\`, \`services\`, \`service_instances\`, \`billable_service_instances\`, \`kv_entries\` and \`peerings\`, and of \`connect_instances\` and \`config_entries\` by \`kind\`.
 members.* gauge Number of \`servers\` and \`clients\` that are alive in the LAN pool. Servers only.

@@ -5,6 +5,7 @@ import {
   DEFAULT_AUTOPILOT,
   BackupStatus,
   isNearlyFull,
+  ServerReports,
   StorageUsage,
   Verification,
   bool,
@@ -271,6 +272,13 @@ async function getStorageUsage(request: HttpRequest): Promise<HttpResponse> {
   return respond(storageBody(usage));
 }
 
+const reportsBody = jsonBody(ServerReports);
+
+async function listReports(request: HttpRequest): Promise<HttpResponse> {
+  const args = { ...writeOptions(request), Forwarded: false };
+  return respond(reportsBody(await request.context.delegate.call("Operator.Reports", args)));
+}
+
 const featuresBody = jsonBody(FeatureGates);
 
 async function listFeatureGates(request: HttpRequest): Promise<HttpResponse> {
@@ -414,6 +422,18 @@ export const operatorRoutes = [
       query: DC_PARAMETERS,
       responses: { 200: { description: "The numbers of the leader", schema: StorageUsage } },
       handle: getStorageUsage,
+    },
+  }),
+  defineRoute("/v1/operator/reports", TAG, {
+    scope: "cluster",
+    priority: "liveness",
+    GET: {
+      summary: "Get the condition, the free disk space and the certificates of each server",
+      description: "Needs no leader. Waits at most 2 seconds for each server.",
+      permission: "by-server",
+      query: DC_PARAMETERS,
+      responses: { 200: { description: "The reports", schema: ServerReports } },
+      handle: listReports,
     },
   }),
   /** In Consul since version 2.1. */

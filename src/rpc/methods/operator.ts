@@ -11,6 +11,8 @@ import {
   AutopilotConfig,
   AutopilotRequest,
   BackupStatus,
+  ReportsRequest,
+  ServerReports,
   StorageUsage,
   failureTolerance,
   KvReplicationState,
@@ -330,6 +332,15 @@ export const OPERATOR = {
     ignoresRpcRate: true,
     args: requestArgs(TopRequest),
     reply: unconvertedReply(msgpackCodec(Top)),
+    fallback: () => Promise.reject(refused("The server runs Consul. Use another")),
+  }),
+  /** Returns the reports of all servers; with `Forwarded`, that of one server. Consul does not have this method. */
+  "Operator.Reports": method<ReportsRequest, ServerReports>({
+    ...ABOUT_CLUSTER,
+    routing: "any-server",
+    isIdempotent: true,
+    args: requestArgs(ReportsRequest),
+    reply: unconvertedReply(msgpackCodec(ServerReports)),
     fallback: () => Promise.reject(refused("The server runs Consul. Use another")),
   }),
   "Operator.RaftGetConfiguration": method<QueryOptions, RaftMembers>({

@@ -12,6 +12,7 @@ export const operatorAccess: AccessRules<"Operator"> = {
   "Operator.Replications": READ,
   "Operator.Backups": READ,
   "Operator.Storage": READ,
+  "Operator.Reports": READ,
   /** Its result can name any record, as a snapshot does. */
   "Operator.Verify": requires("acl", "write"),
   /** The recording hides the subjects and nodes that the caller may not read. */

@@ -6,6 +6,8 @@ import type {
   AclRecording,
   AclReplicationStatus,
   BackupStatus,
+  ReportsRequest,
+  ServerReport,
   StorageUsage,
   Top,
   TopRequest,
@@ -102,6 +104,7 @@ export interface EndpointContext {
   readonly replicationStates: () => readonly KvReplicationState[];
   readonly backupStatus: () => BackupStatus;
   readonly storageUsage: () => StorageUsage;
+  readonly reportServers: (request: ReportsRequest) => Promise<readonly ServerReport[]>;
   readonly recordServers: (
     query: TopRequest,
     signal?: AbortSignal,

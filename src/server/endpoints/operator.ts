@@ -27,6 +27,12 @@ export const operatorHandlers: Handlers<"Operator"> = {
   "Operator.Storage": (context) => context.storageUsage(),
   "Operator.Verify": (context, { Token = "" }) => context.verifyReplicas(Token),
   "Operator.Top": (context, ...call) => context.recordServers(...call),
+  "Operator.Reports": async (context, request, _signal, caller) => ({
+    Servers: await context.reportServers(request),
+    // Lists do not tell an anonymous caller that ACLs have hidden a part, and `rollcall status` must not call such a list healthy.
+    MayReadAllNodes: caller?.authorizer.allowsAll("node", "read") ?? true,
+    MayReadAllServices: caller?.authorizer.allowsAll("service", "read") ?? true,
+  }),
   /** A follower may return an older configuration than the leader. */
   "Operator.RaftGetConfiguration": ({ leadership }) => ({
     Servers: leadership.servers(),

@@ -147,6 +147,7 @@ export function endpointsUnderTest(
     backupStatus: () => NO_BACKUPS,
     storageUsage: () => ({ SizeBytes: store.sizeBytes, QuotaBytes: 0 }),
     verifyReplicas: async () => ({ Index: 0, Tables: [], Servers: [] }),
+    reportServers: async () => [],
     recordServers: async () => zeroValue(Top),
     usage: { report: async () => zeroValue(UsageReport), exchange: async () => "" },
     sessionTimers: { renew: () => {} },

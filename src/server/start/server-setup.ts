@@ -11,6 +11,7 @@ import {
 } from "../../platform/index.ts";
 import type { Peer } from "../../raft/index.ts";
 import { plaintextRpc, type RpcTls } from "../../rpc/index.ts";
+import type { TlsFiles } from "../../tls/index.ts";
 import { CallRecorder } from "../../top/index.ts";
 import { PendingOwners } from "../access/index.ts";
 import { LockFences } from "../endpoints/index.ts";
@@ -38,6 +39,8 @@ export interface ServerOptions {
   readonly recorder?: CallRecorder;
   /** Default: no TLS. */
   readonly tls?: RpcTls;
+  /** Returns the certificates of the port for RPC, for the report of their expiry. Default: none. */
+  readonly tlsFiles?: () => Pick<TlsFiles, "hasCertificate" | "certificates">;
   /** Set if other datacenters are reached through mesh gateways. */
   readonly gateways?: GatewayRoutes | undefined;
   /** The last index of a log that was imported from Consul; default: 0. */
@@ -69,6 +72,7 @@ export function createSetup(options: ServerOptions, scope: DisposableScope): Ser
     ...options,
     logger,
     currentConfig: options.currentConfig ?? (() => config),
+    tlsFiles: options.tlsFiles ?? (() => ({ hasCertificate: false, certificates: [] })),
     recorder: options.recorder ?? new CallRecorder(clock),
     tls: options.tls ?? plaintextRpc(platform.network),
     gateways: options.gateways,

@@ -1,5 +1,6 @@
 /** The sections of the page Servers about a migration from Consul, the backups and the storage quota. */
 import type { BackupStatus, Member } from "@rollcall/client";
+import { backupVerdict, quotaVerdict } from "../../../src/health-rules/index.ts";
 import { client, datacenter } from "../connection.ts";
 import { polled, useLive } from "../live-query.ts";
 import { migrationProgress } from "../programs.ts";
@@ -74,37 +75,19 @@ export function Backups({ status }: { readonly status: BackupStatus | null | und
 }
 
 function BackupState({ status }: { readonly status: BackupStatus }) {
-  const { Healthy, Newest, Age, LastError, Location } = status;
-  // The largest unit of Go's `1h2m3.4s`.
-  const [, count = "0", unit = "s"] = /^(\d+)[.\d]*(h|m(?!s)|s)/.exec(Age) ?? [];
-  const age = `${count} ${unit === "m" ? "min" : unit}`;
-  const newest = Newest === "" ? "There is no backup yet." : `The newest backup is ${age} old.`;
-  const isFailing = LastError !== "" || (!Healthy && Newest !== "");
+  const { Newest, LastError, Location } = status;
+  const { isFailing, text } = backupVerdict(status);
   return (
     <div>
       <p class="state">
         <StatusIcon status={isFailing ? "critical" : Newest === "" ? "none" : "passing"} label="" />
-        {newest}
-        {isFailing &&
-          (LastError === "" ? " The next one is overdue." : " The last attempt failed.")}
+        {text}
       </p>
       {LastError !== "" && <p class="field-error">{LastError}</p>}
       <p class="detail">{Newest === "" ? Location : `${Newest} in ${Location}`}</p>
     </div>
   );
 }
-
-const UNITS = ["bytes", "kB", "MB", "GB"];
-function sizeText(bytes: number): string {
-  const power = Math.max(
-    0,
-    UNITS.findLastIndex((_, at) => bytes >= 1000 ** at),
-  );
-  return `${Number((bytes / 1000 ** power).toPrecision(3))} ${UNITS[power]}`;
-}
-
-/** The servers warn from this share of the quota on. */
-const NEARLY_FULL = 0.8;
 
 export function Storage() {
   const { value } = useLive(
@@ -113,14 +96,14 @@ export function Storage() {
   );
   // A leader that runs Consul has no quota.
   if (!value?.QuotaBytes) return null;
-  const share = value.SizeBytes / value.QuotaBytes;
+  const { share, isNearlyFull, text } = quotaVerdict(value);
   return (
     <section>
       <h2>Storage quota</h2>
       <div class="panel">
         <div>
-          <p>{`${sizeText(value.SizeBytes)} of ${sizeText(value.QuotaBytes)} are in use (${Math.floor(100 * share)}%).`}</p>
-          <Bar share={share} class={share >= NEARLY_FULL ? "warning" : ""} />
+          <p>{text}</p>
+          <Bar share={share} class={isNearlyFull ? "warning" : ""} />
           <p class="detail">
             At 90%, the servers refuse new keys, and at 100% all new data.{" "}
             <code>limits.storage_max_bytes</code> sets the quota.

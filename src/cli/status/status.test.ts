@@ -1,0 +1,269 @@
+/** `rollcall status` against complete agents, in virtual time. */
+import { expect, test } from "vitest";
+import { startAgentCluster, startTestAgent, type TestAgent } from "../../agent/testkit.ts";
+import { runCli } from "../run-cli.ts";
+import { createTestHost, runScripted } from "../testkit.ts";
+import type { Topic } from "./topics.ts";
+
+const ROOT = "5e551011-0000-4000-8000-000000000001";
+const ACLS = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" agent = "${ROOT}" } }`;
+const BACKUPS = 'backup { interval = "1h" path = "/data/backups" }';
+const LEAST_RULES =
+  'operator = "read" node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
+
+async function runStatus(agent: TestAgent & { host?: string }, ...flags: string[]) {
+  const { clock } = agent.platform;
+  const { host, output } = createTestHost(agent.platform);
+  const startedAt = clock.now();
+  const args = ["status", `-http-addr=${agent.host ?? "127.0.0.1"}:8500`, ...flags];
+  const exitCode = await clock.until(runCli(args, host));
+  return { exitCode, text: output.stdout + output.stderr, elapsedMs: clock.now() - startedAt };
+}
+
+async function put(agent: TestAgent & { host?: string }, path: string, body: object) {
+  const request = { method: "PUT", path: `/v1/${path}`, headers: { "X-Consul-Token": ROOT } };
+  const sending = agent.send({ ...request, body: JSON.stringify(body) }, agent.host);
+  const response = await agent.platform.clock.until(sending);
+  expect(response.status, response.body).toBe(200);
+  return JSON.parse(response.body) as Record<string, string>;
+}
+
+const register = (agent: TestAgent, Node: string, Service: string, Status: string, Output = "") =>
+  put(agent, "catalog/register", {
+    Node,
+    Address: "10.0.9.9",
+    Service: { Service },
+    Check: { CheckID: Service, Name: "ready", ServiceID: Service, Status, Output },
+  });
+
+test("follows a cluster from health to the loss of all servers", async () => {
+  await using cluster = await startAgentCluster(3, BACKUPS);
+  const { clock } = cluster.world;
+  const leader = await cluster.leader();
+  const [first, second] = cluster.agents.filter((agent) => agent !== leader);
+  if (first === undefined || second === undefined) throw new Error("no followers");
+  const client = await cluster.addClient("");
+  await clock.until(client.agent.joinConfigured("lan"));
+  const pass = (seconds: number): Promise<void> =>
+    clock.until(new Promise((resolve) => clock.after(1000 * seconds, resolve)));
+  for (const { platform } of cluster.agents) platform.disk.capacityBytes = 50e9;
+  await pass(30);
+  const healthy = await runStatus(client);
+  expect(healthy.text).toMatchInlineSnapshot(`
+    "Status: ok
+
+    Servers       ok        3 servers, 1 may fail
+    Members       ok        4 alive, 0 failed
+    Services      ok        The only service is healthy
+    Backups       ok        The newest backup is 30 s old.
+    Certificates  ok        The servers use no certificates
+    Quota         ok        16.2 kB of 1.07 GB are in use (0%).
+    Disks         ok        s2 has the least free space: 50 GB
+
+    Server  Address   Role    Condition
+    s1      10.0.0.1  voter   current
+    s2      10.0.0.2  leader  current
+    s3      10.0.0.3  voter   current
+    "
+  `);
+  expect(healthy.exitCode).toBe(0);
+
+  // The command runs on another machine than the one with the full disk.
+  second.platform.disk.capacityBytes = 900e6;
+  await register(leader, "a", "shop", "critical", "503\u001b[2J");
+  await register(leader, "b", "shop", "passing");
+  const degraded = await runStatus(client);
+  expect(degraded.text).toContain("  - shop: 1 of 2 healthy. ready: 503?[2J\n");
+  expect(degraded.text).toMatch(
+    new RegExp(
+      `${second.name} has \\d+ MB free in /data, and should have 1 GB\n.*#a-disk-is-nearly-full`,
+    ),
+  );
+  expect(degraded.exitCode).toBe(1);
+  await pass(40);
+  const metrics = await clock.until(second.send({ path: "/v1/agent/metrics" }, second.host));
+  expect(metrics.body).toMatch(/disk\.free_bytes","Value":[89]\d{8}\b/);
+
+  await clock.until(Promise.resolve(first[Symbol.asyncDispose]()));
+  await pass(30);
+  const atRisk = await runStatus(client);
+  expect(atRisk.text).toContain(
+    `critical  1 of 3 servers is unhealthy\n  - ${first.name} is unreachable`,
+  );
+  expect(atRisk.exitCode).toBe(2);
+
+  await clock.until(Promise.resolve(leader[Symbol.asyncDispose]()));
+  await pass(30);
+  const leaderless = await runStatus(client);
+  expect(leaderless.text).toMatchInlineSnapshot(`
+    "Status: critical
+
+    Servers       critical  No leader: 1 of 3 servers is reachable, 2 are needed
+      - Writes fail
+        See docs/runbooks/loss-of-quorum.md
+      - s1 is unreachable
+      - s2 is unreachable
+        See docs/runbooks/servers.md#a-server-has-failed
+      - s3 is behind: it has no leader
+        See docs/runbooks/server-conditions.md#a-server-is-behind
+    Members       ok        2 alive, 2 failed
+    Services      unknown   2 services need attention
+      - Without a leader, the checks may be outdated
+        See docs/operate/status.md#a-topic-is-unknown
+      - shop: 1 of 2 healthy. ready: 503?[2J
+      - consul: 2 of 3 healthy. Node s1 is unreachable
+        See docs/runbooks/bad-check.md#find-the-check
+    Backups       unknown
+      - Only a leader knows this
+        See docs/operate/status.md#a-topic-is-unknown
+    Certificates  ok        The servers use no certificates
+    Quota         unknown
+      - Only a leader knows this
+        See docs/operate/status.md#a-topic-is-unknown
+    Disks         warning   s3 has the least free space: 899 MB
+      - s3 has 899 MB free in /data, and should have 1 GB
+        See docs/runbooks/server-conditions.md#a-disk-is-nearly-full
+
+    Server  Address   Role     Condition
+    s1      10.0.0.1  unknown  unreachable
+    s2      10.0.0.2  unknown  unreachable
+    s3      10.0.0.3  unknown  behind
+    "
+  `);
+  expect(leaderless.exitCode).toBe(2);
+  expect(leaderless.elapsedMs).toBeLessThan(1000);
+
+  await clock.until(Promise.resolve(second[Symbol.asyncDispose]()));
+  await pass(30);
+  const down = await runStatus(client);
+  expect(down.text).toContain("critical  No leader: 0 of 3 servers are reachable, 2 are needed");
+  expect(down.exitCode).toBe(2);
+  expect(down.elapsedMs).toBeLessThanOrEqual(5000);
+});
+
+test.for([
+  ["no agent listens", ["-http-addr=127.0.0.1:1"]],
+  ["the agent returns only errors", []],
+  ["the format does not exist", ["-format=xml"]],
+  ["a file of the connection is missing", ["-token-file=missing"]],
+] as const)("is not green if %s", async ([, flags]) => {
+  const responses = Array.from({ length: 7 }, () => ({ status: 200, body: "<html>" }));
+  const { exitCode, stdout } = await runScripted({ args: ["status", ...flags], responses });
+  expect([exitCode, /\bok\b/.test(stdout)]).toEqual([3, false]);
+});
+
+async function startWithAcls() {
+  const agent = await startTestAgent(ACLS);
+  const { ID } = await put(agent, "acl/policy", { Name: "p" });
+  const { SecretID = "" } = await put(agent, "acl/token", { Policies: [{ ID }] });
+  await put(agent, "acl/token/00000000-0000-0000-0000-000000000002", { Policies: [{ ID }] });
+  const runWith = async (Rules: string, token = SecretID) => {
+    await put(agent, `acl/policy/${ID}`, { Name: "p", Rules });
+    const result = await runStatus(agent, `-token=${token}`, "-format=json");
+    const { Topics } = JSON.parse(result.text) as { Topics: Topic[] };
+    const unknown = Topics.filter(({ Problems }) =>
+      Problems.some(({ Status }) => Status === "unknown"),
+    );
+    return { ...result, unknown: unknown.map(({ Name }) => Name) };
+  };
+  return { agent, runWith };
+}
+
+test("the least policy sees all topics, and each missing rule is named", async () => {
+  const { agent, runWith } = await startWithAcls();
+  await using _agent = agent;
+  expect((await runWith(LEAST_RULES)).unknown).toEqual([]);
+  const { text, exitCode, unknown } = await runWith("");
+  expect([exitCode, unknown.length]).toEqual([3, 7]);
+  for (const permission of ["operator:read", "node:read", "service:read"])
+    expect(text).toContain(permission);
+});
+
+test("does not call the services healthy if an anonymous caller sees only a part", async () => {
+  const { agent, runWith } = await startWithAcls();
+  await using _agent = agent;
+  await register(agent, "a", "secret", "critical");
+  const { unknown } = await runWith(`${LEAST_RULES} service "secret" { policy = "deny" }`, "");
+  expect(unknown).toEqual(["Services"]);
+});
+
+async function checkRandomPolicies(count: number): Promise<void> {
+  const { agent, runWith } = await startWithAcls();
+  await using _agent = agent;
+  const random = agent.platform.random.fork("policies");
+  const pick = <T>(...choices: readonly T[]): T =>
+    choices[Math.floor(random.float() * choices.length)] as T;
+  const nodes = ["host-a1", "host-a2", "host-b1"];
+  const services = ["svc-a1", "svc-a2", "svc-b1"];
+  const outputOf = (node: string, service: string) =>
+    `output ${nodes.indexOf(node)}/${services.indexOf(service)}`;
+  // Each service fails on one node, so that each output is the reason of its service.
+  const pairs = nodes.map((node, at) => [node, services[at] ?? ""] as const);
+  for (const [node, service] of pairs)
+    await register(agent, node, service, "critical", outputOf(node, service));
+  await put(agent, "catalog/register", {
+    Node: "host-b1",
+    Address: "10.0.9.9",
+    Service: { Service: "plain" },
+    Check: { CheckID: "fan", Name: "fan", Status: "critical", Output: "fan of the node" },
+  });
+
+  /** Returns random rules, and an evaluation of them that is independent of the one in `acl/`. */
+  function drawRules(resource: string, names: readonly string[]) {
+    const draw = (keys: readonly string[]) =>
+      new Map(
+        keys.flatMap(
+          (key) =>
+            pick([], [], [[key, "read"]], [[key, "write"]], [[key, "deny"]]) as [string, string][],
+        ),
+      );
+    const exact = draw(names);
+    const prefixes = draw([...new Set(names.map((name) => name.slice(0, -1))), ""]);
+    const text = [
+      ...[...exact].map(([name, policy]) => `${resource} "${name}" { policy = "${policy}" }`),
+      ...[...prefixes].map(
+        ([name, policy]) => `${resource}_prefix "${name}" { policy = "${policy}" }`,
+      ),
+    ].join("\n");
+    const mayRead = (name: string): boolean =>
+      (exact.get(name) ?? prefixes.get(name.slice(0, -1)) ?? prefixes.get("") ?? "deny") !== "deny";
+    return { text, mayRead };
+  }
+
+  let shownCount = 0;
+  for (let round = 0; round < count; round += 1) {
+    const [node, service] = [drawRules("node", [...nodes, "n1"]), drawRules("service", services)];
+    const operator = pick("read", "write", "deny");
+    const rules = `operator = "${operator}"\n${node.text}\n${service.text}`;
+    const { text, unknown } = await runWith(rules, pick(undefined, ""));
+    const hiddenPairs = pairs.filter(([n, s]) => !node.mayRead(n) || !service.mayRead(s));
+    const secrets = [
+      ...nodes.filter((name) => !node.mayRead(name)),
+      ...hiddenPairs.flatMap(([n, s]) => [s, outputOf(n, s)]),
+      ...(node.mayRead("host-b1") ? [] : ["fan of the node"]),
+      ...(operator === "deny" ? ["in use", "may fail", "expires", "in memory", "scheduled"] : []),
+      ...(operator === "deny" && !node.mayRead("n1") ? ['"n1"', "127.0.0.1"] : []),
+    ];
+    expect(
+      secrets.filter((secret) => text.includes(secret)),
+      rules,
+    ).toEqual([]);
+    const visible = pairs.filter((pair) => !hiddenPairs.includes(pair));
+    expect(
+      visible.filter(([, name]) => !text.includes(name)),
+      rules,
+    ).toEqual([]);
+    expect(hiddenPairs.length === 0 || unknown.includes("Services"), rules).toBe(true);
+    shownCount += visible.length;
+  }
+  expect(shownCount).toBeGreaterThan(count / 2);
+}
+
+test("reveals nothing that the token may not read, for 40 random policies", () =>
+  checkRandomPolicies(40));
+
+test(
+  "reveals nothing that the token may not read, for 1,000 random policies",
+  { tags: "long" },
+  () => checkRandomPolicies(1000),
+);

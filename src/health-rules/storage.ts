@@ -1,0 +1,34 @@
+/** The verdicts on the backups and on the storage quota. */
+import type { BackupStatus, StorageUsage } from "@rollcall/client";
+
+/** Returns the age of the newest backup in words, and whether the backups fail. The text does not contain `LastError`. */
+export function backupVerdict({ Healthy, Newest, Age, LastError }: BackupStatus) {
+  // The largest unit of Go's `1h2m3.4s`.
+  const [, count = "0", unit = "s"] = /^(\d+)[.\d]*(h|m(?!s)|s)/.exec(Age) ?? [];
+  const age = `${count} ${unit === "m" ? "min" : unit}`;
+  const newest = Newest === "" ? "There is no backup yet." : `The newest backup is ${age} old.`;
+  const isFailing = LastError !== "" || (!Healthy && Newest !== "");
+  const failure = LastError === "" ? "The next one is overdue." : "The last attempt failed.";
+  return { isFailing, text: isFailing ? `${newest} ${failure}` : newest };
+}
+
+const UNITS = ["bytes", "kB", "MB", "GB", "TB"];
+
+/** Returns a size with three digits: `1.25 MB`. */
+export function sizeText(bytes: number): string {
+  const power = Math.max(
+    0,
+    UNITS.findLastIndex((_, at) => bytes >= 1000 ** at),
+  );
+  return `${Number((bytes / 1000 ** power).toPrecision(3))} ${UNITS[power]}`;
+}
+
+/** The servers warn from this share of the quota on. */
+const NEARLY_FULL = 0.8;
+
+/** Returns the used share of the quota. `QuotaBytes` must not be 0, as it is if the leader runs Consul. */
+export function quotaVerdict({ SizeBytes, QuotaBytes }: StorageUsage) {
+  const share = SizeBytes / QuotaBytes;
+  const text = `${sizeText(SizeBytes)} of ${sizeText(QuotaBytes)} are in use (${Math.floor(100 * share)}%).`;
+  return { share, isNearlyFull: share >= NEARLY_FULL, text };
+}

@@ -76,7 +76,7 @@ class Operator implements Disposable {
       ssh ${address} 'chown -R root:rollcall /etc/rollcall.d && chmod -R u=rwX,g=rX,o= /etc/rollcall.d && systemctl enable --now rollcall'`;
     await this.do(`rollcall secure init ${servers.join(" ")}`);
     await this.do(...servers.map((address, at) => start(`server-${at + 1}`, address)));
-    await this.follow(blocksOf(readGuide("runbooks/README")));
+    await this.follow(blocksOf(readGuide("runbooks/README", "Connect")));
     await this.do(
       "api acl/token/self | grep SecretID",
       "sh secure/operator/create-tokens.sh",

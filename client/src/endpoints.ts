@@ -774,6 +774,12 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: StorageUsage;
   };
+  /** Get the condition, the free disk space and the certificates of each server. */
+  "GET /v1/operator/reports": {
+    readonly query: DcQuery;
+    readonly body: undefined;
+    readonly answer: ServerReports;
+  };
   /** List the feature gates. */
   "GET /v1/operator/features": {
     readonly query: ReadQuery;
@@ -2471,6 +2477,15 @@ export interface CatalogSummary {
   readonly Nodes: readonly NodeState[] | null;
   /** The first 1,000 critical and warning checks. Those of nodes are first */
   readonly FailingChecks: readonly FailingCheck[] | null;
+}
+
+export interface CertificateExpiry {
+  /** agent: the server's own certificate; agent-ca: an authority that it trusts; mesh-root and mesh-signing: the CA of the service mesh */
+  readonly Kind: string;
+  /** Common name in the certificate; empty for the service mesh */
+  readonly Subject: string;
+  /** Time until the expiry by the server's clock, in seconds; negative afterward */
+  readonly SecondsLeft: number;
 }
 
 export interface ChangeAuthor {
@@ -4236,6 +4251,34 @@ export interface ServerHealth {
   readonly Condition?: string;
   /** Cause of the condition */
   readonly Reason?: string;
+}
+
+export interface ServerReport {
+  /** Node name of the server */
+  readonly Name: string;
+  /** Reason why the server gave no report; if set, the other fields are empty */
+  readonly Error: string;
+  /** current, behind, stalled or damaged */
+  readonly Condition: string;
+  /** Cause of the condition; empty for a current server */
+  readonly Reason: string;
+  /** Estimated memory of the server's data, in bytes */
+  readonly StateSizeBytes: number;
+  /** Free space on the disk of the data directory, in bytes; -1 if it is unknown */
+  readonly DiskFreeBytes: number;
+  /** Data directory; empty if the server keeps its data in memory */
+  readonly DataDir: string;
+  /** The certificates that the server uses */
+  readonly Expiries: readonly CertificateExpiry[] | null;
+}
+
+export interface ServerReports {
+  /** One report for each server, sorted by name */
+  readonly Servers: readonly ServerReport[] | null;
+  /** Whether the token of the request may read every node */
+  readonly MayReadAllNodes: boolean;
+  /** Whether the token of the request may read every service */
+  readonly MayReadAllServices: boolean;
 }
 
 export interface ServiceAddress {

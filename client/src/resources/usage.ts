@@ -15,23 +15,24 @@ export class Usage {
 
   /** Returns the lookups of a service in `Uses`, and its verdict. */
   async service(name: string, options: UsageOptions = {}): Promise<UsageReport> {
-    return (await this.#transport.call("GET /v1/usage/service/:name", { ...options, name })).value;
+    return (await this.#transport.call("GET /v1/usage/service/:name", { ...options, path: name }))
+      .value;
   }
 
   /** Returns the reads and writes of the keys with a prefix in `Uses`, and one verdict for them. */
   async key(prefix: string, options: UsageOptions = {}): Promise<UsageReport> {
-    const request = { ...options, name: prefix };
+    const request = { ...options, path: prefix };
     return (await this.#transport.call("GET /v1/usage/key/:name", request)).value;
   }
 
   /** Returns the uses of the token with an accessor ID in `Uses`, and its verdict. */
   async token(id: string, options: UsageOptions = {}): Promise<UsageReport> {
-    return (await this.#transport.call("GET /v1/usage/token/:id", { ...options, id })).value;
+    return (await this.#transport.call("GET /v1/usage/token/:id", { ...options, path: id })).value;
   }
 
   /** Returns the uses of all tokens that have the policy with an ID in `Uses`, and one verdict for them. */
   async policy(id: string, options: UsageOptions = {}): Promise<UsageReport> {
-    return (await this.#transport.call("GET /v1/usage/policy/:id", { ...options, id })).value;
+    return (await this.#transport.call("GET /v1/usage/policy/:id", { ...options, path: id })).value;
   }
 
   /** Returns the last use of each token, service and key prefix in `Verdicts`. */

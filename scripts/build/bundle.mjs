@@ -43,7 +43,7 @@ const DEFERRED_CHUNKS = {
   raft: /src.raft.(?!transport|wire|serve-connection|pipelined-connection|snapshot-stream)/,
   checks: /src.checks.(?!timetable|run-limit|reaper)/,
   routes: /src.http.(openapi|routes.(?!(route-finder|catalog|health|kv|status|watch-stream)\.ts))/,
-  access: /src.server.access.(?!catalog)/,
+  access: /src.server.access.(?!catalog|usage)/,
   "config-entries": /src.connect.config-entries.(?!parse-bootstrap)/,
   "discovery-chain": /src.connect.discovery-chain./,
   "proxy-config": /src.connect.proxy-config./,

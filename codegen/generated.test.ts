@@ -1,8 +1,11 @@
 /** Generated files match the code that they are generated from. To update them: `npx vitest run codegen -u`. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { API_GROUPS } from "./api-groups.ts";
+import { ApiRecords } from "./api-records.ts";
 import { endpointTypes } from "./endpoint-types.ts";
 import { grpcMethods, protoFiles } from "./grpc-methods.ts";
+import { apiPage } from "./reference-api.ts";
 import { regeneratePage } from "./reference-pages.ts";
 import { settingsTypes } from "./settings-types.ts";
 import { sourceIndex } from "./source-index.ts";
@@ -33,6 +36,12 @@ test.each([
   const path = `../docs/${page}.md`;
   const markdown = readFileSync(new URL(path, import.meta.url), "utf8");
   await expect(regeneratePage(markdown)).resolves.toMatchFileSnapshot(path);
+});
+
+const records = new ApiRecords();
+
+test.each(API_GROUPS)("the page $page of the API matches its routes", async (group) => {
+  await expect(apiPage(group, records)).toMatchFileSnapshot(`../docs/api/${group.page}.md`);
 });
 
 test("src/README.md describes all source files", async () => {

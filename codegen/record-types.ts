@@ -70,8 +70,7 @@ export class RecordTypes {
 
   #struct(field: FieldSchema, direction: Direction): string {
     const lines = Object.entries(field.properties ?? {}).map(([key, property]) => {
-      const { description } = property as { readonly description?: string };
-      const note = description === undefined ? "" : `  /** ${description} */\n`;
+      const note = docComment(property.description);
       const isOptional = direction === "input" || property["x-omitempty"] === true;
       return `${note}  readonly ${propertyName(key)}${isOptional ? "?" : ""}: ${indented(this.typeOf(property, direction))};`;
     });
@@ -91,6 +90,9 @@ export class RecordTypes {
 const INPUT_PLACEHOLDER = /input<(\w+)>/g;
 const DURATION_TYPES: Readonly<Record<string, string>> = { "": "number", string: "string" };
 
+/** Returns the line of a field's doc comment, or "" without a text. A text such as `a/*` must not end the comment. */
+export const docComment = (text = ""): string =>
+  text === "" ? "" : `  /** ${text.replaceAll("*/", String.raw`*\/`)} */\n`;
 export const indented = (text: string, by = "  "): string => text.replaceAll("\n", `\n${by}`);
 const capital = (name: string): string => name.charAt(0).toUpperCase() + name.slice(1);
 const parenthesized = (type: string): string => (type.includes(" | ") ? `(${type})` : type);

@@ -1,167 +1,152 @@
-/** Generates the reference of the HTTP API from its OpenAPI document (`/v1/openapi.json`). */
+/** Generates the reference of the HTTP API from its routes: a part of the overview, and a page for each group of endpoints. */
 import { API_CHANGES } from "../src/http/legacy-api.ts";
-import { openApiDocument } from "../src/http/openapi.ts";
+import { pathParameterMeaning } from "../src/http/path-parameters.ts";
+import type { Operation, Parameter, ResponseDoc, Route } from "../src/http/route.ts";
 import { ROUTES } from "../src/http/routes/routes.ts";
+import { fieldKind, valuesOf, type FieldKind, type FieldSchema } from "../src/model/index.ts";
+import { API_GROUPS, groupOf, type ApiGroup } from "./api-groups.ts";
+import type { ApiRecord, ApiRecords } from "./api-records.ts";
 import { markdownTable } from "./markdown-table.ts";
 
-interface Schema {
-  readonly type?: string | readonly string[];
-  readonly description?: string;
-  readonly $ref?: string;
-  readonly items?: Schema;
-  readonly anyOf?: readonly Schema[];
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly additionalProperties?: Schema | boolean;
-}
-type Content = Readonly<Record<string, { readonly schema?: Schema }>>;
-interface Operation {
-  readonly tags: readonly string[];
-  readonly summary: string;
-  readonly description?: string;
-  readonly parameters: ReadonlyArray<{
-    readonly name: string;
-    readonly in: "path" | "query";
-    readonly description?: string;
-  }>;
-  readonly requestBody?: { readonly description: string; readonly content: Content };
-  readonly responses: Readonly<
-    Record<string, { readonly description: string; readonly content?: Content }>
-  >;
-}
-interface Document {
-  readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
-  readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
-}
-interface Endpoint {
-  readonly title: string;
-  readonly operation: Operation;
-}
+const OVERVIEW = "../reference/http-api.md";
 
 /** Parameters of at least this number of endpoints are described only once. */
 const COMMON_COUNT_MIN = 12;
 
-export function apiReference(): string {
-  const { paths, components } = openApiDocument(ROUTES) as unknown as Document;
-  const endpoints = Object.entries(paths).flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, operation]): Endpoint => {
-      return { title: `${method.toUpperCase()} ${path}`, operation };
-    }),
+const TYPE_NAMES: Readonly<Record<FieldKind | Parameter["type"], string>> = {
+  any: "any JSON",
+  bool: "boolean",
+  boolean: "boolean",
+  bytes: "Base64",
+  duration: "duration",
+  flag: "flag",
+  float: "number",
+  int: "integer",
+  integer: "integer",
+  list: "list",
+  map: "map",
+  struct: "object",
+  text: "string",
+  time: "time",
+  uint64: "integer",
+};
+
+type NamedParameter = readonly [name: string, parameter: Parameter];
+
+const ALL_PARAMETERS = ROUTES.flatMap(({ operations }) =>
+  [...operations.values()].flatMap(({ query }) => Object.entries(query)),
+);
+const isSame = ([name, one]: NamedParameter, [otherName, other]: NamedParameter): boolean =>
+  name === otherName && one.description === other.description;
+const isCommon = (one: NamedParameter): boolean =>
+  ALL_PARAMETERS.filter((other) => isSame(one, other)).length >= COMMON_COUNT_MIN;
+
+const parameterRow = ([name, { type, description }]: NamedParameter): readonly string[] => [
+  `\`${name}\``,
+  TYPE_NAMES[type],
+  description,
+];
+const parameterTable = (rows: readonly (readonly string[])[]): string =>
+  rows.length === 0 ? "" : markdownTable(["Parameter", "Type", "Meaning"], rows);
+const paragraphs = (...parts: readonly string[]): string =>
+  parts.filter((part) => part !== "").join("\n\n");
+const anchorOf = (title: string): string =>
+  title
+    .toLowerCase()
+    .replaceAll(/[^\w -]/g, "")
+    .replaceAll(" ", "-");
+
+export const apiGroupList = (): string =>
+  API_GROUPS.map(({ page, title }) => `- [${title}](../api/${page}.md)`).join("\n");
+
+export function commonParameters(): string {
+  const distinct = ALL_PARAMETERS.filter(
+    (one, at) => ALL_PARAMETERS.findIndex((other) => isSame(one, other)) === at,
   );
-  const common = commonParameters(endpoints);
-  const tags = groupBy(endpoints, ({ operation }) => operation.tags[0] ?? "");
-  const groups = [...tags].map(([tag, ofTag]) => {
-    return `## ${tag}\n\n${ofTag.map((one) => endpointText(one, common)).join("\n\n")}`;
-  });
-  const records = Object.entries(components.schemas).map(([name, schema]) => {
-    return `### ${name}\n\n${fieldTable(schema)}`;
-  });
-  const parameters = markdownTable(
-    ["Parameter", "Meaning"],
-    [...common].map(([name, meaning]) => [`\`${name}\``, meaning]),
-  );
-  return `${compatibility()}\n\n## Common parameters\n\n${parameters}\n\n${groups.join("\n\n")}\n\n## Records\n\n${records.join("\n\n")}`;
+  return parameterTable(distinct.filter(isCommon).map(parameterRow));
 }
 
-function compatibility(): string {
+export function apiChanges(): string {
   const changes = Object.values(API_CHANGES).map(({ since, meaning }) => [since, meaning]);
   const rows = changes.toSorted(([a = ""], [b = ""]) => Number(a.slice(2)) - Number(b.slice(2)));
-  const intro =
-    'Agents follow the API of the latest Consul. With `api_compatibility = "1.8"` an agent responds like Consul 1.8, without these changes:';
-  return `## Compatibility\n\n${intro}\n\n${markdownTable(["Since Consul", "Change"], rows)}`;
+  return markdownTable(["Since Consul", "Change"], rows);
 }
 
-/** Returns the descriptions of common parameters by name. */
-function commonParameters(endpoints: readonly Endpoint[]): ReadonlyMap<string, string> {
-  const all = endpoints
-    .flatMap(({ operation }) => operation.parameters)
-    .filter(({ description = "" }) => description !== "");
-  const counts = groupBy(all, ({ name, description = "" }) => `${name}\n${description}`);
-  return new Map(
-    [...counts]
-      .filter(([, uses]) => uses.length >= COMMON_COUNT_MIN)
-      .map(([, [use]]) => [use?.name ?? "", use?.description ?? ""]),
+/** Returns the type of a field, with a link if it contains a record. */
+type TypeText = (schema: FieldSchema) => string;
+
+export function apiPage(group: ApiGroup, records: ApiRecords): string {
+  const typeOf: TypeText = (schema) => {
+    const kind = fieldKind(schema);
+    if (kind === "list") return `list of ${typeOf(schema.items ?? {})}`;
+    if (kind === "map") return `map of ${typeOf(valuesOf(schema))}`;
+    const record = records.find(schema);
+    if (record === undefined) return TYPE_NAMES[kind];
+    const file = record.page === group.page ? "" : `${record.page}.md`;
+    return `[${record.title}](${file}#${anchorOf(record.title)})`;
+  };
+  const endpoints = ROUTES.filter((route) => groupOf(route) === group).flatMap((route) =>
+    [...route.operations].map(([method, operation]) => ({
+      title: `${method} ${route.path}`,
+      summary: operation.summary,
+      text: endpointText(route, operation, typeOf),
+    })),
+  );
+  const own = records.ofPage(group.page);
+  const contents = endpoints.map(({ title, summary }) => [
+    `[\`${title}\`](#${anchorOf(title)})`,
+    summary,
+  ]);
+  return `${paragraphs(
+    `# HTTP API: ${group.title}`,
+    `${group.intro} The [overview of the API](${OVERVIEW}) explains what all endpoints have in common.`,
+    "<!-- generated: api-group -->",
+    markdownTable(["Endpoint", "Purpose"], contents),
+    "## Endpoints",
+    ...endpoints.map(({ title, text }) => paragraphs(`### ${title}`, text)),
+    own.length === 0 ? "" : "## Records",
+    ...own.map((record) => recordText(record, typeOf)),
+    "<!-- end -->",
+  )}\n`;
+}
+
+function endpointText(route: Route, operation: Operation, typeOf: TypeText): string {
+  const { summary, description = "", query, requestBody, responses } = operation;
+  const parameters = Object.entries(query);
+  const inPath =
+    route.parameter === undefined
+      ? []
+      : [[`\`:${route.parameter}\``, "in the path", pathParameterMeaning(route)]];
+  const common = parameters.filter(isCommon).map(([name]) => `\`${name}\``);
+  const bodyText = ({ description: text, schema, alternatives }: ResponseDoc): string => {
+    const types = new Set((alternatives ?? (schema === undefined ? [] : [schema])).map(typeOf));
+    // Where each record can also come in a list, the description says so.
+    const shown = [...types].filter(
+      (type) => !types.has(type.replace(/^list of (?=\[)/, "")) || !type.startsWith("list of ["),
+    );
+    return `${text}${shown.length === 0 ? "" : ` (${shown.join(" or ")})`}.`;
+  };
+  return paragraphs(
+    `${summary}. ${description}`.trim(),
+    parameterTable([...inPath, ...parameters.filter((one) => !isCommon(one)).map(parameterRow)]),
+    common.length === 0
+      ? ""
+      : `[Common parameters](${OVERVIEW}#common-parameters): ${common.join(", ")}.`,
+    [
+      ...(requestBody === undefined ? [] : [`- **Request body:** ${bodyText(requestBody)}`]),
+      ...Object.entries(responses).map(
+        ([status, one]) => `- **Status ${status}:** ${bodyText(one)}`,
+      ),
+    ].join("\n"),
   );
 }
 
-function endpointText({ title, operation }: Endpoint, common: ReadonlyMap<string, string>): string {
-  const { summary, description, parameters, requestBody, responses } = operation;
-  const query = parameters.filter((one) => one.in === "query");
-  const isCommon = ({ name, description: meaning }: (typeof query)[number]): boolean =>
-    common.get(name) === meaning;
-  const own = query.filter((one) => !isCommon(one));
-  const rest = query.filter(isCommon).map(({ name }) => `\`${name}\``);
-  const body =
-    requestBody === undefined
-      ? ""
-      : `Body: ${requestBody.description}.${fieldsOf(contentSchema(requestBody.content))}`;
-  const response = responses["200"];
-  const responseText =
-    response === undefined ? "" : `Response: ${response.description}${typeOf(response.content)}.`;
-  return [
-    `### ${title}`,
-    `${summary}.`,
-    description ?? "",
-    own.length === 0
-      ? ""
-      : markdownTable(
-          ["Parameter", "Meaning"],
-          own.map(({ name, description: meaning = "" }) => [`\`${name}\``, meaning]),
-        ),
-    rest.length === 0 ? "" : `[Common parameters](#common-parameters): ${rest.join(", ")}.`,
-    body,
-    responseText,
-  ]
-    .filter((part) => part !== "")
-    .join("\n\n");
-}
-
-const contentSchema = (content: Content | undefined): Schema =>
-  Object.values(content ?? {})[0]?.schema ?? {};
-
-function typeOf(content: Content | undefined): string {
-  const text = schemaText(contentSchema(content));
-  return text === "" ? "" : ` (${text})`;
-}
-
-const fieldsOf = (schema: Schema): string =>
-  schema.properties === undefined ? "" : `\n\n${fieldTable(schema)}`;
-
-function fieldTable({ properties = {} }: Schema): string {
-  const rows = Object.entries(properties).map(([name, schema]) => {
-    return [`**${name}**`, schemaText(schema), schema.description ?? ""];
+function recordText({ title, fields }: ApiRecord, typeOf: TypeText): string {
+  const rows = Object.entries(fields).map(([name, field]) => {
+    // The other aliases are the same names in snake_case.
+    const other = field["x-alias"]?.find((alias) => /^[A-Z]/.test(alias));
+    const note = other === undefined ? "" : ` A request can also name this field \`${other}\`.`;
+    return [`\`${name}\``, typeOf(field), `${field.description ?? ""}${note}`];
   });
-  return markdownTable(["Field", "Type", "Meaning"], rows);
-}
-
-function schemaText({
-  $ref,
-  anyOf,
-  items,
-  additionalProperties,
-  type,
-  properties,
-}: Schema): string {
-  if ($ref !== undefined) {
-    const name = $ref.split("/").at(-1) ?? "";
-    return `[${name}](#${name.toLowerCase()})`;
-  }
-  if (anyOf !== undefined) return [...new Set(anyOf.map(schemaText))].join(" or ");
-  if (items !== undefined) return `list of ${schemaText(items) || "anything"}`;
-  if (typeof additionalProperties === "object") {
-    return `map of ${schemaText(additionalProperties) || "anything"}`;
-  }
-  if (properties !== undefined) return Object.keys(properties).join(", ");
-  return typeof type === "string"
-    ? type
-    : (type ?? []).filter((one) => one !== "null").join(" or ");
-}
-
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return groups;
+  return paragraphs(`### ${title}`, markdownTable(["Field", "Type", "Meaning"], rows));
 }

@@ -9,7 +9,7 @@ import { METRIC_DESCRIPTIONS } from "../src/agent/telemetry/metric-descriptions.
 import { ERRORS } from "../src/errors/index.ts";
 import { LIMITS, type Limit } from "../src/limits/index.ts";
 import { markdownTable } from "./markdown-table.ts";
-import { apiReference } from "./reference-api.ts";
+import { apiChanges, apiGroupList, commonParameters } from "./reference-api.ts";
 import { commandReference } from "./reference-commands.ts";
 import { compatibilityReference } from "./reference-compatibility.ts";
 import { configurationReference } from "./reference-configuration.ts";
@@ -48,7 +48,9 @@ const limitsReference = (): string =>
   );
 
 const GENERATORS: Readonly<Record<string, () => string | Promise<string>>> = {
-  api: apiReference,
+  "api-changes": apiChanges,
+  "api-groups": apiGroupList,
+  "api-parameters": commonParameters,
   commands: commandReference,
   compatibility: compatibilityReference,
   configuration: configurationReference,

@@ -10,6 +10,7 @@ import {
   type FieldSchema,
   type TSchema,
 } from "../model/index.ts";
+import { pathParameterMeaning } from "./path-parameters.ts";
 import { plainJsonBody, respond } from "./response.ts";
 import {
   defineRoute,
@@ -114,7 +115,15 @@ function operationDoc(
   const inPath =
     route.parameter === undefined
       ? []
-      : [{ name: route.parameter, in: "path", required: true, schema: { type: "string" } }];
+      : [
+          {
+            name: route.parameter,
+            in: "path",
+            description: pathParameterMeaning(route),
+            required: true,
+            schema: { type: "string" },
+          },
+        ];
   return {
     tags: [route.tag],
     operationId: operationId(route, method),
@@ -197,7 +206,12 @@ export function openApiRoute(routes: readonly Route[]): Route {
     GET: {
       summary: "Get the OpenAPI description of this API",
       permission: "none",
-      query: { pretty: { description: "Indent the JSON by 4 spaces", type: "flag" } },
+      query: {
+        pretty: {
+          description: "Indents the JSON of the response, so that people can read it.",
+          type: "flag",
+        },
+      },
       responses: { 200: { description: "An OpenAPI 3.1 document" } },
       handle: () => respond(plainJsonBody((document ??= openApiDocument(routes)))),
     },
@@ -209,7 +223,7 @@ const inline: AddComponent = (_, schema) => schema;
 /** Returns a model schema as JSON Schema (2020-12), without the keywords that control Go's encoding. */
 function plainSchema(schema: TSchema, addComponent: AddComponent = inline): JsonSchema {
   const field = schema as FieldSchema;
-  const { description } = field as { readonly description?: string };
+  const { description } = field;
   const note = description === undefined ? {} : { description };
   switch (fieldKind(field)) {
     case "struct":
@@ -258,10 +272,13 @@ function structSchema(
     properties,
     ...(required === undefined || required.length === 0 ? {} : { required }),
     additionalProperties: false,
+  };
+  // The description belongs to the field, so it stays outside of the component that many fields share.
+  const named = addComponent(field["x-struct"] ?? "", record);
+  return {
+    ...(field["x-nullable"] === true ? { anyOf: [named, { type: "null" }] } : named),
     ...note,
   };
-  const named = addComponent(field["x-struct"] ?? "", record);
-  return field["x-nullable"] === true ? { anyOf: [named, { type: "null" }] } : named;
 }
 
 /** Returns the schema of a request body: all fields are optional. */

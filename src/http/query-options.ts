@@ -12,24 +12,54 @@ import type { Parameters } from "./route.ts";
 export const TOKEN_PARAMETERS: Parameters = {
   token: {
     description:
-      "ACL token; can also be sent in the header X-Consul-Token or Authorization: Bearer",
+      "The secret of the ACL token. Prefer the header `X-Consul-Token` or `Authorization: Bearer`, because URLs end up in logs. Default: the agent's `acl.tokens.default`.",
     type: "text",
   },
-  pretty: { description: "Indent the JSON by 4 spaces", type: "flag" },
+  pretty: {
+    description: "Indents the JSON of the response, so that people can read it.",
+    type: "flag",
+  },
 };
 export const DC_PARAMETERS: Parameters = {
-  dc: { description: "Datacenter to query; default: the agent's own", type: "text" },
+  dc: {
+    description: "The datacenter that handles the request. Default: the datacenter of the agent.",
+    type: "text",
+  },
   ...TOKEN_PARAMETERS,
 };
 export const CONSISTENCY_PARAMETERS: Parameters = {
-  stale: { description: "Allow any server to respond, even with outdated data", type: "flag" },
-  consistent: { description: "Have the leader confirm its leadership with a quorum", type: "flag" },
-  leader: { description: "Use the default mode even if discovery_max_stale is set", type: "flag" },
-  max_stale: { description: "Like stale, but with this maximum age of the data", type: "duration" },
+  stale: {
+    description:
+      "Lets any server answer from its own data, which can be outdated. Such a read also works while there is no leader.",
+    type: "flag",
+  },
+  consistent: {
+    description:
+      "Makes the leader confirm with a majority of the servers that it still leads, so that the result includes every completed write. It cannot be combined with `stale` or `cached`.",
+    type: "flag",
+  },
+  leader: {
+    description:
+      "Asks for the default consistency, even if the agent's `discovery_max_stale` would let any server answer from its own data.",
+    type: "flag",
+  },
+  max_stale: {
+    description:
+      "Lets any server answer from its own data, unless that data can be older than this duration. The leader then answers.",
+    type: "duration",
+  },
 };
 export const WAIT_PARAMETERS: Parameters = {
-  index: { description: "Blocking query: wait for a greater X-Consul-Index", type: "integer" },
-  wait: { description: "Maximum duration of a blocking query, such as 5m", type: "duration" },
+  index: {
+    description:
+      "Makes this a blocking query: the response waits until the `X-Consul-Index` of the result is higher than this value.",
+    type: "integer",
+  },
+  wait: {
+    description:
+      "The longest time that a request with `index` waits for a change, such as `30s`. Default: `default_query_time` (5 minutes); at most `max_query_time` (10 minutes). Up to a sixteenth is added at random.",
+    type: "duration",
+  },
 };
 export const READ_PARAMETERS: Parameters = {
   ...DC_PARAMETERS,
@@ -37,11 +67,16 @@ export const READ_PARAMETERS: Parameters = {
   ...WAIT_PARAMETERS,
 };
 export const FILTER_PARAMETERS: Parameters = {
-  filter: { description: "Filter expression that the returned objects must match", type: "text" },
+  filter: {
+    description:
+      "Returns only the records that match this expression on their fields, such as `Meta.version == v2`.",
+    type: "text",
+  },
 };
 export const NODE_META_PARAMETERS: Parameters = {
   "node-meta": {
-    description: "Node metadata that must match, as key:value; can be repeated",
+    description:
+      "Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs.",
     type: "text",
     repeatable: true,
   },
@@ -49,24 +84,38 @@ export const NODE_META_PARAMETERS: Parameters = {
 export const NEAR_PARAMETERS: Parameters = {
   near: {
     description:
-      "Sort by estimated round-trip time from this node; _agent for the agent's own node",
+      "Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent.",
     type: "text",
   },
 };
 export const CACHED_PARAMETERS: Parameters = {
-  cached: { description: "Allow a result from the agent's cache", type: "flag" },
+  cached: {
+    description:
+      "Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result.",
+    type: "flag",
+  },
 };
 export const TAG_PARAMETERS: Parameters = {
-  tag: { description: "Tag of the instances; can be repeated", type: "text", repeatable: true },
+  tag: {
+    description:
+      "Returns only the instances that have this tag. If it is repeated, an instance must have all the tags.",
+    type: "text",
+    repeatable: true,
+  },
 };
 export const LIST_PARAMETERS: Parameters = { ...READ_PARAMETERS, ...FILTER_PARAMETERS };
 export const PEER_PARAMETERS: Parameters = {
-  peer: { description: "Read the records that were imported from this peer", type: "text" },
+  peer: {
+    description:
+      "Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster.",
+    type: "text",
+  },
 };
 export const CATALOG_PARAMETERS: Parameters = { ...LIST_PARAMETERS, ...PEER_PARAMETERS };
 export const MERGE_PARAMETERS: Parameters = {
   "merge-central-config": {
-    description: "Include the settings of config entries in proxies",
+    description:
+      "Returns each proxy with the settings that it gets from `proxy-defaults` and `service-defaults`, and not only those of its registration.",
     type: "flag",
   },
 };

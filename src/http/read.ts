@@ -56,13 +56,24 @@ export function discoveryHeaders(meta: QueryMeta, options: QueryOptions): string
 
 /** The fields in which some bodies repeat the headers. */
 export const META_FIELDS = {
-  Index: int(),
-  LastContact: int({ description: "Nanoseconds" }),
-  KnownLeader: bool(),
-  ConsistencyLevel: text(),
-  NotModified: bool(),
-  Backend: int(),
-  ResultsFilteredByACLs: bool(),
+  Index: int({ description: "The Raft index of the result, like the header `X-Consul-Index`." }),
+  LastContact: int({
+    description:
+      "The time since the answering server last had contact with the leader, in nanoseconds. It is 0 on the leader.",
+  }),
+  KnownLeader: bool({
+    description:
+      "True if the answering server knows a leader. Otherwise the result can be outdated.",
+  }),
+  ConsistencyLevel: text({
+    description:
+      "The consistency mode of the read: `leader`, `stale` or `consistent`. It is empty if the endpoint does not report one.",
+  }),
+  NotModified: bool({ description: "Always false. The field exists for clients that expect it." }),
+  Backend: int({ description: "Always 0. The field exists for clients that expect it." }),
+  ResultsFilteredByACLs: bool({
+    description: "True if records were left out because the token may not read them.",
+  }),
 };
 
 export const metaFields = (request: HttpRequest, meta: QueryMeta, options?: QueryOptions) => ({

@@ -13,9 +13,17 @@ const AGENT_ACTIONS = ["start-maintenance", "end-maintenance", "deregister"] as 
 export type AgentAction = (typeof AGENT_ACTIONS)[number];
 
 const CHANGE = {
-  Action: text({ description: AGENT_ACTIONS.join(", ") }),
-  ServiceID: text({ description: "Empty: the node itself, for maintenance mode only" }),
-  Reason: text({ description: "Of the maintenance" }),
+  Action: text({
+    description:
+      "What the agent of the node does: `start-maintenance`, `end-maintenance` or `deregister`.",
+  }),
+  ServiceID: text({
+    description:
+      "The ID of the instance to change. If it is empty, the maintenance mode of the whole node changes.",
+  }),
+  Reason: text({
+    description: "Why the maintenance starts. The text becomes the notes of the maintenance check.",
+  }),
 };
 export const AgentChange = struct("AgentChange", CHANGE);
 export type AgentChange = Static<typeof AgentChange>;

@@ -1,19 +1,44 @@
 /** Autopilot configuration and server health (Consul HTTP API, "Operator: Autopilot"). */
+import { RAFT_INDEXES } from "./common-meanings.ts";
 import { bool, duration, int, stored, struct, text, uint64, type Static } from "./schema.ts";
 import { MILLISECOND, SECOND } from "../go/index.ts";
 
 export const AutopilotConfig = stored(
   struct("AutopilotConfiguration", {
-    CleanupDeadServers: bool(),
-    LastContactThreshold: duration({ output: "string" }),
-    MaxTrailingLogs: uint64(),
-    MinQuorum: uint64(),
-    ServerStabilizationTime: duration({ output: "string" }),
-    RedundancyZoneTag: text(),
-    DisableUpgradeMigration: bool(),
-    UpgradeVersionTag: text(),
-    CreateIndex: int(),
-    ModifyIndex: int(),
+    CleanupDeadServers: bool({
+      description:
+        "If true (the default), the leader removes failed servers from the Raft configuration, as long as enough voters remain.",
+    }),
+    LastContactThreshold: duration({
+      output: "string",
+      description:
+        "How late the leader's next heartbeat may be at a server before that server counts as unhealthy. Default: `200ms`.",
+    }),
+    MaxTrailingLogs: uint64({
+      description:
+        "The number of log entries that a server may be behind the leader before it counts as unhealthy. Default: 250.",
+    }),
+    MinQuorum: uint64({
+      description:
+        "Failed voters are removed only while this many voters remain. With 0 (the default), the number is the highest `bootstrap_expect` of the voters, and at least 3.",
+    }),
+    ServerStabilizationTime: duration({
+      output: "string",
+      description:
+        "How long a new server must be healthy before it becomes a voter. Default: `10s`.",
+    }),
+    RedundancyZoneTag: text({
+      description: "Only stored, because Rollcall has no redundancy zones.",
+    }),
+    DisableUpgradeMigration: bool({
+      description:
+        "Only stored, because Rollcall does not replace servers automatically in an upgrade.",
+    }),
+    UpgradeVersionTag: text({
+      description:
+        "Only stored, because Rollcall does not replace servers automatically in an upgrade.",
+    }),
+    ...RAFT_INDEXES,
   }),
 );
 export type AutopilotConfig = Static<typeof AutopilotConfig>;
@@ -28,8 +53,13 @@ export type AutopilotRequest = Static<typeof AutopilotRequest>;
 
 /** The state of a server, measured against its storage quota. */
 export const StorageUsage = struct("StorageUsage", {
-  SizeBytes: int({ description: "Estimated memory of the leader's data" }),
-  QuotaBytes: int({ description: "The leader refuses to add data beyond this size" }),
+  SizeBytes: int({
+    description: "The estimated memory that the data of the cluster takes on the leader, in bytes.",
+  }),
+  QuotaBytes: int({
+    description:
+      "The size of the data, in bytes, beyond which the leader refuses to add more. `limits.storage_max_bytes` sets it.",
+  }),
 });
 export type StorageUsage = Static<typeof StorageUsage>;
 

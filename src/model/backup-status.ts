@@ -3,15 +3,20 @@ import { bool, duration, int, struct, text, type Static } from "./schema.ts";
 
 export const BackupStatus = struct("BackupStatus", {
   Location: text({
-    description: "Directory or URL of the backups; empty if the servers make none",
+    description:
+      "The directory or URL to which the leader writes backups. It is empty if the servers make none.",
   }),
   Healthy: bool({
-    description: "Whether the last attempt succeeded, and the newest backup is not overdue",
+    description: "True if the last attempt succeeded, and the newest backup is not overdue.",
   }),
-  Newest: text({ description: "Name of the newest verified backup; empty without one" }),
-  Index: int({ description: "Raft index of the newest backup" }),
-  Age: duration({ output: "string", description: "Age of the newest backup" }),
-  LastError: text({ description: "Reason why the last attempt failed; empty if it succeeded" }),
+  Newest: text({
+    description: "The name of the newest verified backup. It is empty if there is none.",
+  }),
+  Index: int({ description: "The Raft index up to which the newest backup contains all writes." }),
+  Age: duration({ output: "string", description: "The time since the newest backup was made." }),
+  LastError: text({
+    description: "The reason why the last attempt failed. It is empty if that attempt succeeded.",
+  }),
 });
 export type BackupStatus = Static<typeof BackupStatus>;
 

@@ -4,17 +4,30 @@ import type { HealthCheck, NodeInfo } from "./catalog.ts";
 import { int, list, omitEmpty, struct, text, type Static } from "./schema.ts";
 
 const HealthSummary = struct("HealthSummary", {
-  Name: omitEmpty(text()),
-  Total: int(),
-  Passing: int(),
-  Warning: int(),
-  Critical: int(),
+  Name: omitEmpty(
+    text({
+      description:
+        "The name of the service or check that is counted. It is absent in the item for nodes.",
+    }),
+  ),
+  Total: int({ description: "The number of nodes, instances or checks that this item counts." }),
+  Passing: int({
+    description:
+      "How many of them are passing. A node or an instance counts with the worst status of its own checks.",
+  }),
+  Warning: int({ description: "How many of them have a warning as their worst status." }),
+  Critical: int({ description: "How many of them have a critical status." }),
 });
 type HealthSummary = Static<typeof HealthSummary>;
 export const CATALOG_OVERVIEW = {
-  Nodes: list(HealthSummary, { description: "One item for all nodes" }),
-  Services: list(HealthSummary),
-  Checks: list(HealthSummary),
+  Nodes: list(HealthSummary, { description: "One item that counts all nodes by their health." }),
+  Services: list(HealthSummary, {
+    description: "One item for each service name, which counts its instances by their health.",
+  }),
+  Checks: list(HealthSummary, {
+    description:
+      "One item for each check name, which counts the checks with that name by their status.",
+  }),
 };
 export const CatalogOverview = struct("CatalogOverview", CATALOG_OVERVIEW);
 export type CatalogOverview = Static<typeof CatalogOverview>;

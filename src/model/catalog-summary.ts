@@ -1,4 +1,6 @@
 /** The state of all services and nodes in a compact form, for the web UI: about 100 bytes for each. */
+import { CHECK_MEANINGS } from "./check-meanings.ts";
+import { NODE_MEANINGS, SERVICE_MEANINGS } from "./catalog-meanings.ts";
 import {
   CONSUL_SERVICE,
   isMaintenance,
@@ -23,51 +25,95 @@ const EXTERNAL_SOURCE = "external-source";
 
 const instances = (description: string) => omitEmpty(int({ description }));
 const ServiceState = struct("ServiceState", {
-  Name: text(),
-  Kind: omitEmpty(text()),
-  Tags: omitEmpty(list(text())),
-  ProxyFor: omitEmpty(list(text())),
-  ExternalSources: omitEmpty(list(text())),
-  Critical: instances("Instances with a critical check, also of their node or their sidecar proxy"),
-  Warning: instances("Instances with a warning"),
-  ByNode: instances(
-    "Critical and warning instances whose only failing checks are those of their node",
+  Name: text({ description: SERVICE_MEANINGS.Service }),
+  Kind: omitEmpty(text({ description: SERVICE_MEANINGS.Kind })),
+  Tags: omitEmpty(
+    list(text(), { description: "All tags that at least one instance of the service has." }),
   ),
-  Maintenance: instances("Instances in maintenance mode"),
-  Passing: instances("Instances whose checks all pass"),
-  Unchecked: instances("Instances without checks"),
+  ProxyFor: omitEmpty(
+    list(text(), {
+      description: "For a proxy, the names of the services that its instances represent.",
+    }),
+  ),
+  ExternalSources: omitEmpty(
+    list(text(), {
+      description:
+        "The values of the metadata `external-source` of the instances, which name the tools that registered them.",
+    }),
+  ),
+  Critical: instances(
+    "The number of instances with a critical check. The checks of their nodes and sidecar proxies count too.",
+  ),
+  Warning: instances("The number of instances whose worst check has a warning."),
+  ByNode: instances(
+    "How many of the critical and warning instances fail only because of a check of their node.",
+  ),
+  Maintenance: instances("The number of instances that are in maintenance mode, or whose node is."),
+  Passing: instances("The number of instances whose checks all pass."),
+  Unchecked: instances("The number of instances that have no check, and whose node has none."),
 });
 type ServiceState = Static<typeof ServiceState>;
 
 const NodeState = struct("NodeState", {
-  Node: text(),
-  Address: text(),
+  Node: text({ description: NODE_MEANINGS.Node }),
+  Address: text({ description: NODE_MEANINGS.Address }),
   Status: text<"unreachable" | "critical" | "warning" | "maintenance" | "passing">({
-    description: "unreachable, critical, warning, maintenance or passing: of the node's own checks",
+    description:
+      "The state of the node by its own checks: `unreachable` (its agent has failed), `critical`, `warning`, `maintenance` or `passing`.",
   }),
-  Instances: omitEmpty(int()),
-  IsServer: omitEmpty(bool()),
-  Services: omitEmpty(list(text(), { description: "Names; only if the status is not passing" })),
+  Instances: omitEmpty(int({ description: "The number of service instances on the node." })),
+  IsServer: omitEmpty(
+    bool({ description: "True if the node is one of the servers of the cluster." }),
+  ),
+  Services: omitEmpty(
+    list(text(), {
+      description:
+        "The names of the services on the node. They are listed only if the node is not passing.",
+    }),
+  ),
 });
 type NodeState = Static<typeof NodeState>;
 
 const FailingCheck = struct("FailingCheck", {
-  Node: text(),
-  CheckID: text(),
-  Name: text(),
-  Status: text(),
-  ServiceName: omitEmpty(text()),
-  ServiceID: omitEmpty(text()),
-  Output: omitEmpty(text({ description: "Start of the check's output, or its notes" })),
-  Since: omitEmpty(nullableTime({ description: "Last change of the status, if it was recorded" })),
+  Node: text({ description: CHECK_MEANINGS.Node }),
+  CheckID: text({ description: CHECK_MEANINGS.CheckID }),
+  Name: text({ description: CHECK_MEANINGS.Name }),
+  Status: text({ description: "The result of the check: `warning` or `critical`." }),
+  ServiceName: omitEmpty(
+    text({
+      description:
+        "The name of the service that the check tests. It is absent for a check of the node.",
+    }),
+  ),
+  ServiceID: omitEmpty(
+    text({
+      description:
+        "The ID of the instance that the check tests. It is absent for a check of the node.",
+    }),
+  ),
+  Output: omitEmpty(
+    text({
+      description:
+        "The first 200 characters of the check's output, or of its notes if it has no output.",
+    }),
+  ),
+  Since: omitEmpty(
+    nullableTime({
+      description:
+        "The time at which the check got this status. It is absent if the history has not recorded it.",
+    }),
+  ),
 });
 type FailingCheck = Static<typeof FailingCheck>;
 
 export const CATALOG_SUMMARY = {
-  Services: list(ServiceState, { description: "Sorted by name" }),
-  Nodes: list(NodeState, { description: "Sorted by name" }),
+  Services: list(ServiceState, {
+    description: "Each service with the number of its instances in each state, sorted by name.",
+  }),
+  Nodes: list(NodeState, { description: "Each node with its state, sorted by name." }),
   FailingChecks: list(FailingCheck, {
-    description: "The first 1,000 critical and warning checks. Those of nodes are first",
+    description:
+      "The first 1,000 checks that are critical or have a warning. The checks of nodes come first.",
   }),
 };
 export const CatalogSummary = struct("CatalogSummary", CATALOG_SUMMARY);

@@ -2,22 +2,37 @@
  * Network coordinates. The distance between two nodes is their estimated round-trip time (Consul docs: "Network
  * Coordinates"; Vivaldi, Dabek et al., SIGCOMM 2004).
  */
-import { float, list, pointer, struct, text, type Static } from "./schema.ts";
+import { NODE_MEANINGS } from "./catalog-meanings.ts";
+import { COMMON_MEANINGS } from "./common-meanings.ts";
+import { described, float, list, pointer, struct, text, type Static } from "./schema.ts";
 
 export const NetworkCoordinate = struct("Coordinate", {
-  Vec: list(float(), { description: "Seconds, one for each of 8 dimensions" }),
-  Error: float({ description: "Estimated error of the coordinate; 0 is exact" }),
-  Adjustment: float({
-    description: "Seconds to add to each distance, from past measurements",
+  Vec: list(float(), {
+    description:
+      "The position of the node in a space of 8 dimensions, in seconds. The distance between two positions estimates the round-trip time between the nodes.",
   }),
-  Height: float({ description: "Latency of the node's access link, in seconds" }),
+  Error: float({
+    description:
+      "How uncertain the position is. The value falls toward 0 as measurements confirm the position.",
+  }),
+  Adjustment: float({
+    description:
+      "A correction from recent measurements, in seconds, that is added to each distance from this node.",
+  }),
+  Height: float({
+    description:
+      "The delay of the node's own link to the network, in seconds, which is added to each distance from this node.",
+  }),
 });
 export type NetworkCoordinate = Static<typeof NetworkCoordinate>;
 
 export const NodeCoordinate = struct("NodeCoordinate", {
-  Node: text(),
-  Segment: text(),
-  Coord: pointer(NetworkCoordinate),
+  Node: text({ description: NODE_MEANINGS.Node }),
+  Segment: text({ description: COMMON_MEANINGS.Segment }),
+  Coord: described(
+    "The network coordinate of the node, from which round-trip times to other nodes are estimated.",
+    pointer(NetworkCoordinate),
+  ),
 });
 export type NodeCoordinate = Static<typeof NodeCoordinate>;
 

@@ -2,16 +2,24 @@
  * Federation states: the mesh gateways of each datacenter. The primary datacenter collects them, and the others copy them, so
  * that gateways find each other while servers can only be reached through them (Consul docs: "WAN Federation via Mesh Gateways").
  */
+import { RAFT_INDEXES } from "./common-meanings.ts";
 import { CheckServiceNode, type NodeService } from "./catalog.ts";
 import { int, list, omitEmpty, struct, text, time, type Static } from "./schema.ts";
 
 export const FederationState = struct("FederationState", {
-  Datacenter: text(),
-  MeshGateways: omitEmpty(list(CheckServiceNode)),
-  UpdatedAt: time(),
-  PrimaryModifyIndex: int({ description: "Its `ModifyIndex` in the primary datacenter" }),
-  CreateIndex: int(),
-  ModifyIndex: int(),
+  Datacenter: text({ description: "The name of the datacenter that this record describes." }),
+  MeshGateways: omitEmpty(
+    list(CheckServiceNode, {
+      description:
+        "The instances of the mesh gateways through which other datacenters reach this one.",
+    }),
+  ),
+  UpdatedAt: time({ description: "The time at which the datacenter last reported its gateways." }),
+  PrimaryModifyIndex: int({
+    description:
+      "The `ModifyIndex` that this record has in the primary datacenter, from which the others copy it.",
+  }),
+  ...RAFT_INDEXES,
 });
 export type FederationState = Static<typeof FederationState>;
 

@@ -9,7 +9,10 @@ export { CATALOG_OVERVIEW, CatalogOverview, overviewOf } from "./catalog-overvie
 export * from "./catalog-summary.ts";
 export * from "./blake2b.ts";
 export * from "./catalog.ts";
+export * from "./catalog-meanings.ts";
+export * from "./check-meanings.ts";
 export * from "./commands.ts";
+export * from "./common-meanings.ts";
 export * from "./chain-entries.ts";
 export * from "./config-entry.ts";
 export * from "./jwt-provider.ts";

@@ -1,4 +1,5 @@
 /** KV entries, sessions and KV replication (Consul HTTP API, "KV Store" and "Sessions"). */
+import { COMMON_MEANINGS, RAFT_INDEXES } from "./common-meanings.ts";
 import { indexOfText } from "./index-of-text.ts";
 import {
   bool,
@@ -22,13 +23,19 @@ export const DirEntry = stored(
   struct(
     "DirEntry",
     {
-      LockIndex: int({ description: "Number of times the key was locked" }),
-      Key: text(),
-      Flags: uint64({ description: "64 bits for the client's own use" }),
-      Value: bytes(),
-      Session: omitEmpty(text({ description: "The session that holds the lock" })),
-      CreateIndex: int(),
-      ModifyIndex: int(),
+      LockIndex: int({
+        description: "The number of times that a session has acquired the lock of this key.",
+      }),
+      Key: text({ description: COMMON_MEANINGS.Key }),
+      Flags: uint64({ description: COMMON_MEANINGS.Flags }),
+      Value: bytes({ description: COMMON_MEANINGS.Value }),
+      Session: omitEmpty(
+        text({
+          description:
+            "The ID of the session that holds the lock of this key. It is absent if the key is not locked.",
+        }),
+      ),
+      ...RAFT_INDEXES,
     },
     // When the leader deletes the key, in milliseconds since 1970. Only keys with a TTL have it.
     { ExpiresAt: extension(int()) },
@@ -39,11 +46,13 @@ export const ZERO_KV_ENTRY = zeroValue(DirEntry);
 
 /** An earlier or the current value of a key, from the history. Consul keeps none. */
 export const KeyVersion = struct("KeyVersion", {
-  Index: int({ description: "Raft index of the write" }),
-  Time: nullableTime({ description: "Time of the write; null if the server does not know it" }),
-  IsDeleted: omitEmpty(bool()),
-  Flags: uint64(),
-  Value: bytes(),
+  Index: int({ description: "The Raft index of the write that created this version." }),
+  Time: nullableTime({
+    description: "The time of the write, or null if the server does not know it.",
+  }),
+  IsDeleted: omitEmpty(bool({ description: "True if this write deleted the key." })),
+  Flags: uint64({ description: COMMON_MEANINGS.Flags }),
+  Value: bytes({ description: COMMON_MEANINGS.Value }),
 });
 export type KeyVersion = Static<typeof KeyVersion>;
 
@@ -81,24 +90,52 @@ export function searchKeys(keys: readonly string[], search: string): readonly st
   return search === "" ? keys : keys.filter(keyMatcher(search));
 }
 
-export const ServiceCheck = struct("ServiceCheck", { ID: text(), Namespace: text() });
+export const ServiceCheck = struct("ServiceCheck", {
+  ID: text({ description: "The ID of a check on the session's node." }),
+  Namespace: text({ description: COMMON_MEANINGS.Namespace }),
+});
 export type ServiceCheck = Static<typeof ServiceCheck>;
 
 export const Session = stored(
   struct("Session", {
-    ID: text(),
-    Name: text(),
-    Node: text(),
-    LockDelay: duration(),
-    Behavior: text({
-      description: "release or delete: what happens to locked keys when the session ends",
+    ID: text({
+      description:
+        "The UUID of the session, which the servers choose. Requests name it to acquire locks and to renew the session.",
     }),
-    TTL: text({ description: "Go duration, or empty for none" }),
-    NodeChecks: list(text()),
-    ServiceChecks: list(ServiceCheck),
-    Checks: omitEmpty(list(text())),
-    CreateIndex: int(),
-    ModifyIndex: int(),
+    Name: text({
+      description: "A free text that tells people what the session is for. It need not be unique.",
+    }),
+    Node: text({
+      description:
+        "The node that the session belongs to. The session ends when this node is deregistered. Default: the node of the agent.",
+    }),
+    LockDelay: duration({
+      description:
+        "After the session has ended, no session can acquire its locks for this long, so that the former holder can notice the loss. Default: 15 seconds; at most 60 seconds apply. A number below 1000 counts as seconds.",
+    }),
+    Behavior: text({
+      description:
+        "What happens to the locked keys when the session ends: `release` (the default) unlocks them, and `delete` deletes them.",
+    }),
+    TTL: text({
+      description:
+        "The session ends unless it is renewed within this time, such as `30s`. The leader waits twice this time before it ends the session. It must be between `session_ttl_min` (10 seconds) and 24 hours. Default: no TTL.",
+    }),
+    NodeChecks: list(text(), {
+      description:
+        "The IDs of checks on the session's node. The session ends when one of them becomes critical or is removed. Default: `serfHealth`, which fails when the node's agent does. An empty list removes this default.",
+    }),
+    ServiceChecks: list(ServiceCheck, {
+      description:
+        "Checks of service instances on the session's node. The session ends when one of them becomes critical or is removed.",
+    }),
+    Checks: omitEmpty(
+      list(text(), {
+        description:
+          "An older form of `NodeChecks`: the IDs of further checks that the session depends on. An empty list also removes the default `serfHealth`.",
+      }),
+    ),
+    ...RAFT_INDEXES,
   }),
 );
 export type Session = Static<typeof Session>;
@@ -116,18 +153,33 @@ export interface KvReplication {
 
 /** Status of a replication from another datacenter, reported by the leader. */
 export const KvReplicationState = struct("KvReplicationState", {
-  Type: text({ description: "keys, config entries or intentions" }),
-  Prefix: text({ description: "Only for keys" }),
-  From: text({ description: "Source datacenter" }),
-  Writable: bool(),
-  Index: int({
-    description: "Raft index of the source datacenter up to which all changes are copied",
+  Type: text({
+    description:
+      "What is copied from the other datacenter: `keys`, `config entries` or `intentions`.",
   }),
-  Written: int({ description: "Number of records set or deleted since this server became leader" }),
+  Prefix: text({
+    description: "The prefix of the keys that are copied. It is empty for the other types.",
+  }),
+  From: text({ description: "The name of the datacenter from which the records are copied." }),
+  Writable: bool({
+    description:
+      "True if clients may write to the copied keys in this datacenter. The replication overwrites such changes later.",
+  }),
+  Index: int({
+    description: "The Raft index of the source datacenter up to which all changes are copied.",
+  }),
+  Written: int({
+    description:
+      "The number of records that the replication has set or deleted since this server became the leader.",
+  }),
   Lag: duration({
     output: "string",
-    description: "Time since the copy was last known to be complete; 0s while it is",
+    description:
+      "The time since the copy was last known to be complete. It is `0s` while the copy is complete.",
   }),
-  LastError: text({ description: "Reason why replication is stopped; empty while it runs" }),
+  LastError: text({
+    description:
+      "The reason why the replication is stopped. It is empty while the replication runs.",
+  }),
 });
 export type KvReplicationState = Static<typeof KvReplicationState>;

@@ -26,6 +26,8 @@ export type GoKind =
 
 export interface FieldSchema extends TSchema {
   type?: string | readonly string[];
+  /** The meaning of the field, with its unit and default, as Markdown. Only the reference, OpenAPI and the client's types use it. */
+  description?: string;
   "x-go"?: GoKind;
   /** Go's `omitempty`. */
   "x-omitempty"?: boolean;
@@ -187,6 +189,17 @@ export const outputFieldsOf = (struct: FieldSchema): Readonly<Record<string, Fie
   ...Object.fromEntries(
     Object.entries(struct["x-wire-only"] ?? {}).filter(([, field]) => isOptional(field)),
   ),
+});
+
+/** Gives a field its meaning, if the field is a record or uses a schema that several fields share. */
+export const described = <T extends TSchema>(description: string, field: T): T => ({
+  ...field,
+  description,
+});
+
+/** Returns the options that give a field the meaning of another field. */
+export const meaningOf = (field: TSchema): { description: string } => ({
+  description: (field as FieldSchema).description ?? "",
 });
 
 /** A record or null. */

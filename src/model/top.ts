@@ -1,6 +1,6 @@
 /** The callers that cause the most load (`rollcall top`). */
 import { RollcallError } from "../errors/index.ts";
-import { bool, int, list, map, struct, text, type Static } from "./schema.ts";
+import { bool, described, int, list, map, struct, text, type Static } from "./schema.ts";
 
 const GROUPS = ["source", "token", "method", "subject"];
 const DURATION_MAX_MS = 60_000;
@@ -18,27 +18,61 @@ export type TopRequest = Static<typeof TopRequest>;
 export type TopQuery = Pick<TopRequest, "By" | "Source" | "WaitMs">;
 
 const COUNTS = {
-  Calls: int({ description: "Replies, including errors and the events of streams" }),
-  Blocking: int({ description: "Of these, blocking queries and events" }),
-  Bytes: int({ description: "Size of the replies" }),
-  Errors: int({ description: "Failed calls. A record that does not exist is no error" }),
+  Calls: int({
+    description:
+      "The number of replies during the recording, including errors and the events of streams.",
+  }),
+  Blocking: int({
+    description: "How many of the `Calls` were replies to blocking queries, or events of streams.",
+  }),
+  Bytes: int({ description: "The total size of the replies, in bytes." }),
+  Errors: int({
+    description:
+      "The number of calls that failed. A read of a record that does not exist is not an error.",
+  }),
 };
 const TopCounts = struct("TopCounts", COUNTS);
 export type TopCounts = Static<typeof TopCounts>;
 export const NO_CALLS: TopCounts = { Calls: 0, Blocking: 0, Bytes: 0, Errors: 0 };
 
 /** `Description` is the node of an address, or that of a token. Only servers know it. */
-const TopRow = struct("TopRow", { Name: text(), Description: text(), ...COUNTS });
+const TopRow = struct("TopRow", {
+  Name: text({
+    description:
+      "What the calls of this row have in common: their source address, token, method or subject, as the parameter `by` selects.",
+  }),
+  Description: text({
+    description:
+      "The node name of a source address, or the description of a token. It is empty if that is not known.",
+  }),
+  ...COUNTS,
+});
 export type TopRow = Static<typeof TopRow>;
 
 export const Top = struct("Top", {
-  DurationMs: int({ description: "All numbers are sums for this time" }),
-  Rows: list(TopRow, { description: "The 50 heaviest. A call weighs as much as 4,096 bytes" }),
-  Total: TopCounts,
-  BetweenServers: TopCounts,
-  MaxMissedCalls: int({ description: "A row can lack this weight. The totals are exact" }),
-  Agents: list(text(), { description: "Names of the agents that have recorded" }),
-  Missing: map(text(), { description: "Servers that have not recorded: the reason, by name" }),
+  DurationMs: int({
+    description: "The length of the recording, in milliseconds. All counts are sums for this time.",
+  }),
+  Rows: list(TopRow, {
+    description:
+      "The 50 groups of calls that caused the most load, the heaviest first. One call weighs as much as 4,096 bytes of replies.",
+  }),
+  Total: described(
+    "The sums of all recorded calls, including those that have no row, but not those of `BetweenServers`.",
+    TopCounts,
+  ),
+  BetweenServers: described(
+    "The sums of the calls that servers made to each other, such as forwarded requests. They are in no row.",
+    TopCounts,
+  ),
+  MaxMissedCalls: int({
+    description:
+      "The largest number of calls that a row can lack, because the recording tracks a limited number of groups. The totals are exact.",
+  }),
+  Agents: list(text(), { description: "The names of the agents whose calls were recorded." }),
+  Missing: map(text(), {
+    description: "The servers that did not record, by name, each with the reason.",
+  }),
 });
 export type Top = Static<typeof Top>;
 

@@ -17,27 +17,40 @@ const STATUSES =
   "`passed`, `failed`, `partial` (only some requests pass) or `unknown` (cannot be checked)";
 
 export const TroubleshootingFinding = struct("TroubleshootingFinding", {
-  Status: text<Status>({ description: STATUSES }),
-  Text: text(),
-  Advice: text({ description: "What to do; commands and settings are between backticks" }),
+  Status: text<Status>({ description: `The result of this finding: ${STATUSES}.` }),
+  Text: text({ description: "A sentence for people that says what was found." }),
+  Advice: text({
+    description: "What to do about the finding. Commands and settings are between backticks.",
+  }),
 });
 export type TroubleshootingFinding = Static<typeof TroubleshootingFinding>;
 
 export const TroubleshootingStep = struct("TroubleshootingStep", {
-  Name: text<TroubleshootingStepName>({ description: TROUBLESHOOTING_STEPS.join(", ") }),
-  Status: text<Status | "skipped">({
-    description: "The worst of its findings; `skipped` after a failed step",
+  Name: text<TroubleshootingStepName>({
+    description:
+      "The part of a request's way that this step examines: `registration`, `sidecar`, `certificate`, `intention`, `route` or `instances`.",
   }),
-  Findings: list(TroubleshootingFinding),
+  Status: text<Status | "skipped">({
+    description:
+      "The worst status among the findings of this step, or `skipped` if an earlier step has failed.",
+  }),
+  Findings: list(TroubleshootingFinding, {
+    description: "The facts that this step has found, each with its own status.",
+  }),
 });
 export type TroubleshootingStep = Static<typeof TroubleshootingStep>;
 
 export const Troubleshooting = struct("Troubleshooting", {
-  Status: text<Status>({ description: STATUSES }),
-  Step: text<TroubleshootingStepName | "">({
-    description: "The first step with that status; empty if all have passed",
+  Status: text<Status>({
+    description: `Says whether the source can reach the destination: ${STATUSES}.`,
   }),
-  Summary: text({ description: "The answer in one sentence" }),
-  Steps: list(TroubleshootingStep),
+  Step: text<TroubleshootingStepName | "">({
+    description:
+      "The name of the first step that has this status. It is empty if all steps have passed.",
+  }),
+  Summary: text({ description: "The answer for people, in one sentence." }),
+  Steps: list(TroubleshootingStep, {
+    description: "The examined steps, in the order in which a request passes them.",
+  }),
 });
 export type Troubleshooting = Static<typeof Troubleshooting>;

@@ -2,6 +2,8 @@
  * Transactions (Consul HTTP API, "Transactions"): operations in the format of the Raft log, their results, and the body of
  * `/v1/txn`, which has the format of Consul's client library. Exactly one field of an operation is not null.
  */
+import { SERVICE_MEANINGS } from "./catalog-meanings.ts";
+import { COMMON_MEANINGS } from "./common-meanings.ts";
 import {
   ConnectProxyConfig,
   HealthCheck,
@@ -20,11 +22,13 @@ import {
   any,
   bool,
   bytes,
+  described,
   duration,
   extension,
   int,
   list,
   map,
+  meaningOf,
   omitEmpty,
   pointer,
   struct,
@@ -32,6 +36,12 @@ import {
   uint64,
   type Static,
 } from "./schema.ts";
+
+/** The fields that several operations have. */
+const MEANINGS = {
+  Verb: "What to do: `get` reads the record, `set` writes it, and `delete` removes it. `cas` and `delete-cas` write or remove it only if its `ModifyIndex` still equals the given one.",
+  Ignored: "Ignored. It is accepted so that a client can send back a record that it has read.",
+};
 
 export const TxnOp = struct(
   "TxnOp",
@@ -65,103 +75,164 @@ export const TxnRequest = struct(
 export type TxnRequest = Static<typeof TxnRequest>;
 
 export const TxnResult = struct("TxnResult", {
-  KV: omitEmpty(pointer(DirEntry)),
-  Node: omitEmpty(pointer(Node)),
-  Service: omitEmpty(pointer(NodeService)),
-  Check: omitEmpty(pointer(HealthCheck)),
+  KV: described(
+    "The key that a KV operation read or wrote. The result of a write has no value.",
+    omitEmpty(pointer(DirEntry)),
+  ),
+  Node: described("The node that a node operation read or wrote.", omitEmpty(pointer(Node))),
+  Service: described(
+    "The service instance that a service operation read or wrote.",
+    omitEmpty(pointer(NodeService)),
+  ),
+  Check: described(
+    "The check that a check operation read or wrote.",
+    omitEmpty(pointer(HealthCheck)),
+  ),
 });
 export type TxnResult = Static<typeof TxnResult>;
 
 export const TxnError = struct("TxnError", {
-  OpIndex: int({ description: "Index of the operation, from 0" }),
-  What: text(),
+  OpIndex: int({
+    description: "The position of the failed operation in the request, counted from 0.",
+  }),
+  What: text({ description: "The reason why the operation failed." }),
 });
 export type TxnError = Static<typeof TxnError>;
 
 /** Exactly one field is null. */
 export const TxnResponse = struct("TxnResponse", {
-  Results: list(TxnResult),
-  Errors: list(TxnError),
+  Results: list(TxnResult, {
+    description:
+      "The records that the operations returned, in their order. Deletes return nothing, and `get-tree` returns one result for each key. It is null if the transaction failed.",
+  }),
+  Errors: list(TxnError, {
+    description:
+      "The operations that failed. If there is one, the transaction has changed nothing. It is null after a success.",
+  }),
 });
 export type TxnResponse = Static<typeof TxnResponse>;
 
 /** Must name the local cluster. */
-const SCOPE = { Namespace: omitEmpty(text()), Partition: omitEmpty(text()) };
+const SCOPE = {
+  Namespace: omitEmpty(text({ description: COMMON_MEANINGS.Namespace })),
+  Partition: omitEmpty(text({ description: COMMON_MEANINGS.Partition })),
+};
 
 const KvTxnOp = struct("KVTxnOp", {
   Verb: text({
     description:
-      "set, cas, lock, unlock, get, get-or-empty, get-tree, check-index, check-session, check-not-exists, delete, delete-tree or delete-cas",
+      "What to do. `set`, `cas`, `lock` and `unlock` write the key. `get`, `get-or-empty` and `get-tree` read. `delete`, `delete-cas` and `delete-tree` remove. `check-index`, `check-session` and `check-not-exists` fail the transaction unless their condition holds.",
   }),
-  Key: text(),
-  Value: bytes(),
-  Flags: uint64(),
-  Index: uint64({ description: "ModifyIndex that cas, delete-cas and check-index compare with" }),
-  Session: text(),
+  Key: text({
+    description: `${COMMON_MEANINGS.Key} For \`get-tree\` and \`delete-tree\`, it is a prefix.`,
+  }),
+  Value: bytes({ description: COMMON_MEANINGS.Value }),
+  Flags: uint64({ description: COMMON_MEANINGS.Flags }),
+  Index: uint64({
+    description:
+      "The `ModifyIndex` that the key must have for `cas`, `delete-cas` and `check-index`. With `cas`, 0 means that the key must not exist.",
+  }),
+  Session: text({ description: "The ID of the session for `lock`, `unlock` and `check-session`." }),
   ...SCOPE,
 });
 
 const NodeTxnOp = struct("NodeTxnOp", {
-  Verb: text({ description: "get, set, cas, delete or delete-cas" }),
-  Node: struct("Node", {
-    ...Node.properties,
-    Partition: SCOPE.Partition,
-    PeerName: omitEmpty(text()),
-  }),
+  Verb: text({ description: MEANINGS.Verb }),
+  Node: described(
+    "The node to write. To read or delete a node, its name is enough.",
+    struct("Node", {
+      ...Node.properties,
+      Partition: SCOPE.Partition,
+      PeerName: omitEmpty(text({ description: COMMON_MEANINGS.NoPeer })),
+    }),
+  ),
 });
 
 /** The format of Consul's client library. */
 const ServiceTxnOp = struct("ServiceTxnOp", {
-  Verb: text({ description: "get, set, cas, delete or delete-cas" }),
-  Node: text(),
-  Service: struct("AgentService", {
-    ID: text(),
-    Service: text(),
-    Tags: list(text()),
-    Meta: map(text()),
-    Port: int(),
-    Ports: list(ServicePort),
-    Address: text(),
-    EnableTagOverride: bool(),
-    Weights: struct("AgentWeights", { Passing: int(), Warning: int() }),
-    CreateIndex: int(),
-    ModifyIndex: int(),
-    Kind: text(),
-    TaggedAddresses: map(ServiceAddress),
-    ContentHash: text(),
-    Proxy: pointer(ConnectProxyConfig),
-    Connect: pointer(ServiceConnect),
-    SocketPath: text(),
-    PeerName: text(),
-    Datacenter: text({ description: "Ignored" }),
-    Locality: pointer(Locality),
-    AI: ServiceAi,
-    ...SCOPE,
-  }),
+  Verb: text({ description: MEANINGS.Verb }),
+  Node: text({ description: "The name of the node on which the instance is registered." }),
+  Service: described(
+    "The service instance to write. To read or delete an instance, its `ID` is enough.",
+    struct("AgentService", {
+      ID: text({ description: SERVICE_MEANINGS.ID }),
+      Service: text({ description: SERVICE_MEANINGS.Service }),
+      Tags: list(text(), { description: SERVICE_MEANINGS.Tags }),
+      Meta: map(text(), { description: SERVICE_MEANINGS.Meta }),
+      Port: int({ description: SERVICE_MEANINGS.Port }),
+      Ports: list(ServicePort, { description: SERVICE_MEANINGS.Ports }),
+      Address: text({ description: SERVICE_MEANINGS.Address }),
+      EnableTagOverride: bool({ description: SERVICE_MEANINGS.EnableTagOverride }),
+      Weights: described(
+        SERVICE_MEANINGS.Weights,
+        struct("AgentWeights", {
+          Passing: int({ description: SERVICE_MEANINGS.Passing }),
+          Warning: int({ description: SERVICE_MEANINGS.Warning }),
+        }),
+      ),
+      CreateIndex: int({ description: MEANINGS.Ignored }),
+      ModifyIndex: int({
+        description:
+          "The index that the stored instance must have for `cas` and `delete-cas`. With `cas`, 0 means that the instance must not exist.",
+      }),
+      Kind: text({ description: SERVICE_MEANINGS.Kind }),
+      TaggedAddresses: map(ServiceAddress, { description: SERVICE_MEANINGS.TaggedAddresses }),
+      ContentHash: text({ description: MEANINGS.Ignored }),
+      Proxy: described(SERVICE_MEANINGS.Proxy, pointer(ConnectProxyConfig)),
+      Connect: described(SERVICE_MEANINGS.Connect, pointer(ServiceConnect)),
+      SocketPath: text({ description: SERVICE_MEANINGS.SocketPath }),
+      PeerName: text({ description: COMMON_MEANINGS.NoPeer }),
+      Datacenter: text({ description: MEANINGS.Ignored }),
+      Locality: described(SERVICE_MEANINGS.Locality, pointer(Locality)),
+      AI: ServiceAi,
+      ...SCOPE,
+    }),
+  ),
 });
 
 const CheckTxnOp = struct("CheckTxnOp", {
-  Verb: text({ description: "get, set, cas, delete or delete-cas" }),
-  Check: struct("HealthCheck", {
-    ...HealthCheck.properties,
-    ...SCOPE,
-    PeerName: omitEmpty(text()),
-    Definition: struct("HealthCheckDefinition", {
-      ...HealthCheckDefinition.properties,
-      Interval: alias(duration(), "IntervalDuration"),
-      Timeout: alias(duration(), "TimeoutDuration"),
-      DeregisterCriticalServiceAfter: alias(duration(), "DeregisterCriticalServiceAfterDuration"),
+  Verb: text({ description: MEANINGS.Verb }),
+  Check: described(
+    "The check to write. To read or delete a check, its `Node` and `CheckID` are enough.",
+    struct("HealthCheck", {
+      ...HealthCheck.properties,
+      ...SCOPE,
+      PeerName: omitEmpty(text({ description: COMMON_MEANINGS.NoPeer })),
+      Definition: described(
+        "How the servers run the check, if its node is an external node.",
+        struct("HealthCheckDefinition", {
+          ...HealthCheckDefinition.properties,
+          Interval: alias(
+            duration(meaningOf(HealthCheckDefinition.properties.Interval)),
+            "IntervalDuration",
+          ),
+          Timeout: alias(
+            duration(meaningOf(HealthCheckDefinition.properties.Timeout)),
+            "TimeoutDuration",
+          ),
+          DeregisterCriticalServiceAfter: alias(
+            duration(meaningOf(HealthCheckDefinition.properties.DeregisterCriticalServiceAfter)),
+            "DeregisterCriticalServiceAfterDuration",
+          ),
+        }),
+      ),
     }),
-  }),
+  ),
 });
 
 export const ApiTxnOps = list(
   pointer(
     struct("ApiTxnOp", {
-      KV: pointer(KvTxnOp),
-      Node: pointer(NodeTxnOp),
-      Service: pointer(ServiceTxnOp),
-      Check: pointer(CheckTxnOp),
+      KV: described(
+        "An operation on a key. Each operation sets exactly one of `KV`, `Node`, `Service` and `Check`.",
+        pointer(KvTxnOp),
+      ),
+      Node: described("An operation on a node in the catalog.", pointer(NodeTxnOp)),
+      Service: described(
+        "An operation on a service instance in the catalog.",
+        pointer(ServiceTxnOp),
+      ),
+      Check: described("An operation on a health check in the catalog.", pointer(CheckTxnOp)),
     }),
   ),
 );

@@ -2,15 +2,18 @@
 import { int, map, struct, type Static } from "./schema.ts";
 
 export const ServiceUsage = struct("ServiceUsage", {
-  Nodes: int(),
-  Services: int({ description: "Services with different names" }),
-  ServiceInstances: int(),
+  Nodes: int({ description: "The number of nodes in the catalog of the datacenter." }),
+  Services: int({ description: "The number of different service names in the catalog." }),
+  ServiceInstances: int({
+    description: "The number of all service instances, including proxies and gateways.",
+  }),
   ConnectServiceInstances: map(int(), {
     description:
-      "Instances in the service mesh, by kind; connect-native for services without a proxy",
+      "The number of instances in the service mesh, by their kind. `connect-native` counts the services that need no proxy.",
   }),
   BillableServiceInstances: int({
-    description: "Instances without proxies, gateways and the servers themselves",
+    description:
+      "The number of instances without proxies, gateways and the service `consul` of the servers. Rollcall bills nothing; the name is Consul's.",
   }),
 });
 export type ServiceUsage = Static<typeof ServiceUsage>;

@@ -2,18 +2,26 @@
 import { extension, int, list, struct, text, type Static } from "./schema.ts";
 
 export const ReplicaResult = struct("ReplicaResult", {
-  ID: text(),
-  Name: text(),
-  Status: text({ description: "`equal`, `different`, or `unknown` if it was not compared" }),
-  Index: int({ description: "Raft index at which it was compared" }),
-  ComparedWith: text({ description: "Name of the server with which it was compared" }),
-  Table: text({ description: "Table of the first record that differs" }),
-  Record: text({ description: "Key of that record" }),
-  Difference: text({ description: "Whether that record is `missing`, `extra` or `changed`" }),
-  Error: text({ description: "Reason why it was not compared" }),
+  ID: text({ description: "The ID of the server in the Raft configuration." }),
+  Name: text({ description: "The node name of the server." }),
+  Status: text({
+    description:
+      "Is `equal` or `different` if the data of this server was compared with that of another server, and `unknown` if it could not be compared.",
+  }),
+  Index: int({ description: "The Raft index at which the data of this server was compared." }),
+  ComparedWith: text({
+    description: "The name of the server with whose data this server was compared.",
+  }),
+  Table: text({ description: "The table that contains the first record that differs." }),
+  Record: text({ description: "The key of the first record that differs." }),
+  Difference: text({
+    description:
+      "How the first such record differs on this server: it is `missing`, `extra` or `changed`.",
+  }),
+  Error: text({ description: "The reason why this server could not be compared." }),
   Verdict: text({
     description:
-      "If it differs: `no-majority` if the correct state is unknown; otherwise `repairing`, `replace`, `recurred` or `unreachable`",
+      "What follows from a difference: `repairing` (the server repairs itself), `replace` (start it with an empty data directory), `recurred` (a repair did not help), `unreachable` (it has not confirmed its repair), or `no-majority` (the correct data is unknown).",
   }),
 });
 export type ReplicaResult = Static<typeof ReplicaResult>;
@@ -36,9 +44,19 @@ export const adviceFor = (verdict: string): string =>
   Object.hasOwn(ADVICE, verdict) ? ADVICE[verdict as Verdict] : "";
 
 export const Verification = struct("Verification", {
-  Index: int({ description: "Raft index of `Tables`" }),
-  Tables: list(struct("TableSummary", { Name: text(), Records: int(), Hash: text() })),
-  Servers: list(ReplicaResult),
+  Index: int({ description: "The Raft index at which the summaries in `Tables` were computed." }),
+  Tables: list(
+    struct("TableSummary", {
+      Name: text({ description: "The name of the table, such as `nodes`." }),
+      Records: int({ description: "The number of records in the table." }),
+      Hash: text({
+        description:
+          "A hash of all records of the table. Servers with equal data have equal hashes.",
+      }),
+    }),
+    { description: "A summary of each table of the cluster's data." },
+  ),
+  Servers: list(ReplicaResult, { description: "The result of the comparison for each server." }),
 });
 export type Verification = Static<typeof Verification>;
 

@@ -1,10 +1,14 @@
 /** The records with which servers assign virtual IPs (Consul: agent/consul/state/catalog_schema.go). */
+import { COMMON_MEANINGS } from "./common-meanings.ts";
 import { ServiceName } from "./gateway-service.ts";
-import { bool, bytes, int, list, stored, struct, text, type Static } from "./schema.ts";
+import { bool, bytes, described, int, list, stored, struct, text, type Static } from "./schema.ts";
 
 export const PeeredServiceName = struct("PeeredServiceName", {
-  Peer: text({ description: "Empty for a local service" }),
-  ServiceName,
+  Peer: text({
+    description:
+      "The name of the peer that exports the service. It is empty for a service of this cluster.",
+  }),
+  ServiceName: described("An object that contains the name of the service.", ServiceName),
 });
 export type PeeredServiceName = Static<typeof PeeredServiceName>;
 
@@ -27,9 +31,12 @@ export type FreeVirtualIp = Static<typeof FreeVirtualIp>;
 export const ManualVirtualIps = struct(
   "AssignServiceManualVIPsRequest",
   {
-    Datacenter: text(),
-    Service: text(),
-    ManualVIPs: list(text(), { description: "At most 8 IPv4 addresses" }),
+    Datacenter: text({ description: COMMON_MEANINGS.Datacenter }),
+    Service: text({ description: "The name of the service that gets the addresses." }),
+    ManualVIPs: list(text(), {
+      description:
+        "Up to 8 IPv4 addresses at which transparent proxies reach the service, besides its automatic virtual IP. They replace the earlier list.",
+    }),
   },
   { Token: text() },
 );
@@ -37,8 +44,12 @@ export type ManualVirtualIps = Static<typeof ManualVirtualIps>;
 
 /** The result of log command 43. */
 export const ManualVirtualIpsResult = struct("AssignServiceManualVIPsResponse", {
-  Found: bool(),
-  UnassignedFrom: list(PeeredServiceName),
+  Found: bool({
+    description: "True if the service has a virtual IP, so that the addresses were assigned.",
+  }),
+  UnassignedFrom: list(PeeredServiceName, {
+    description: "The services that had one of these addresses before, and have lost it.",
+  }),
 });
 export type ManualVirtualIpsResult = Static<typeof ManualVirtualIpsResult>;
 

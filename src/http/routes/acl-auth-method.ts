@@ -159,7 +159,10 @@ export const aclAuthMethodRoutes = [
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
-        authmethod: { description: "Only rules of this auth method", type: "text" },
+        authmethod: {
+          description: "Returns only the binding rules of the auth method with this name.",
+          type: "text",
+        },
       },
       responses: { 200: { description: "Sorted by ID", schema: RULES } },
       handle: listRules,

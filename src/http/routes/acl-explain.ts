@@ -70,12 +70,19 @@ async function explain(
 
 const ACCESS_PARAMETERS: Parameters = {
   ...DC_PARAMETERS,
-  resource: { description: "Such as key, service or operator", type: "text" },
-  name: {
-    description: "Name of the key, service, …; not for acl, keyring, operator and mesh",
+  resource: {
+    description: "The kind of resource, as rules name it, such as `key`, `service` or `operator`.",
     type: "text",
   },
-  access: { description: "read, list or write", type: "text" },
+  name: {
+    description:
+      "The name of the key, service or other resource. The resources `acl`, `keyring`, `operator` and `mesh` have no names.",
+    type: "text",
+  },
+  access: {
+    description: "The kind of access to explain: `read`, `list` or `write`.",
+    type: "text",
+  },
 };
 
 export const aclExplainRoutes = [
@@ -87,7 +94,8 @@ export const aclExplainRoutes = [
       query: {
         ...ACCESS_PARAMETERS,
         accessor: {
-          description: "Accessor of a token, or anonymous; default: the token of the request",
+          description:
+            "The accessor ID of the token whose access is explained, or `anonymous`. Default: the token of the request.",
           type: "text",
         },
       },

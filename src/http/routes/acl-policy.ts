@@ -117,7 +117,10 @@ export const aclPolicyRoutes = [
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
-        policy: { description: "ID of a policy that the roles must have", type: "text" },
+        policy: {
+          description: "Returns only the roles that have the policy with this ID.",
+          type: "text",
+        },
       },
       responses: { 200: { description: "Sorted by name", schema: ROLES } },
       handle: listRoles,

@@ -61,7 +61,8 @@ export const aclRecordRoutes = [
       query: {
         ...DC_PARAMETERS,
         for: {
-          description: "When the recording ends without another request; default: 1m, maximum: 10m",
+          description:
+            "How long the recording continues unless another request extends it. Default: `1m`; at most `10m`.",
           type: "duration",
         },
       },

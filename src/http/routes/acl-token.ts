@@ -80,13 +80,25 @@ function getToken(request: HttpRequest): Promise<HttpResponse> {
 
 /** The token with the records that it links to, as Consul sends it since version 1.12. */
 const ExpandedToken = struct("ACLTokenExpanded", {
-  ExpandedPolicies: list(AclPolicy),
-  ExpandedRoles: list(AclRole),
-  NamespaceDefaultPolicyIDs: list(text()),
-  NamespaceDefaultRoleIDs: list(text()),
-  AgentACLDefaultPolicy: text({ description: "default_policy of this agent" }),
-  AgentACLDownPolicy: text({ description: "down_policy of this agent" }),
-  ResolvedByAgent: text({ description: "Name of this agent" }),
+  ExpandedPolicies: list(AclPolicy, {
+    description: "The complete policies that apply to the token, directly or through its roles.",
+  }),
+  ExpandedRoles: list(AclRole, { description: "The complete roles that the token has." }),
+  NamespaceDefaultPolicyIDs: list(text(), {
+    description: "Always null, because Rollcall has no namespaces.",
+  }),
+  NamespaceDefaultRoleIDs: list(text(), {
+    description: "Always null, because Rollcall has no namespaces.",
+  }),
+  AgentACLDefaultPolicy: text({
+    description:
+      "The `acl.default_policy` of the answering agent, which decides if no rule matches.",
+  }),
+  AgentACLDownPolicy: text({
+    description:
+      "The `acl.down_policy` of the answering agent, which decides while tokens cannot be resolved.",
+  }),
+  ResolvedByAgent: text({ description: "The node name of the agent that answered the request." }),
   ...AclToken.properties,
 });
 const expandedBody = jsonBody(ExpandedToken);
@@ -157,10 +169,24 @@ export const aclTokenRoutes = [
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
-        policy: { description: "ID of a policy that the tokens must have", type: "text" },
-        role: { description: "ID of a role that the tokens must have", type: "text" },
-        authmethod: { description: "Auth method whose logins created the tokens", type: "text" },
-        servicename: { description: "Service identity that the tokens must have", type: "text" },
+        policy: {
+          description: "Returns only the tokens that have the policy with this ID.",
+          type: "text",
+        },
+        role: {
+          description: "Returns only the tokens that have the role with this ID.",
+          type: "text",
+        },
+        authmethod: {
+          description:
+            "Returns only the tokens that logins with the auth method of this name have created.",
+          type: "text",
+        },
+        servicename: {
+          description:
+            "Returns only the tokens that have a service identity for the service with this name.",
+          type: "text",
+        },
       },
       responses: { 200: { description: "The tokens", schema: TOKENS } },
       handle: listTokens,
@@ -193,7 +219,7 @@ export const aclTokenRoutes = [
       query: {
         ...READ_PARAMETERS,
         expanded: {
-          description: "Add the policies and roles that the token links to",
+          description: "Adds the complete policies and roles of the token to the response.",
           type: "boolean",
         },
       },

@@ -34,10 +34,18 @@ import { defineRoute, type Method, type Operation, type Permission } from "../ro
 import { ACL_TAG, aclOperation, aclQuery, auditToken } from "./acl-operation.ts";
 
 /** `ID` is the secret, as in Consul before 1.4. */
-const BOOTSTRAPPED = struct("aclBootstrapResponse", { ID: text(), ...AclToken.properties });
+const BOOTSTRAPPED = struct("aclBootstrapResponse", {
+  ID: text({ description: "The same secret as `SecretID`, for clients from before Consul 1.4." }),
+  ...AclToken.properties,
+});
 const bootstrappedBody = jsonBody(BOOTSTRAPPED);
 const BootstrapRequest = struct("ACLInitialTokenBootstrapRequest", {
-  BootstrapSecret: extension(text({ description: "Secret of the token; empty: a random one" })),
+  BootstrapSecret: extension(
+    text({
+      description:
+        "The UUID to use as the secret of the first management token. Default: a random one.",
+    }),
+  ),
 });
 const readBootstrap = jsonBodyReader(BootstrapRequest, { unknown: "refuse", emptyBody: "{}" });
 
@@ -156,9 +164,17 @@ const removed = (...methods: readonly Method[]): Readonly<Partial<Record<Method,
   );
 
 const AclTemplate = struct("ACLTemplatedPolicyResponse", {
-  TemplateName: text(),
-  Schema: text({ description: "JSON schema of the variables; empty: there are none" }),
-  Template: text({ description: "The rules" }),
+  TemplateName: text({
+    description:
+      "The name by which tokens and roles refer to the template, such as `builtin/service`.",
+  }),
+  Schema: text({
+    description:
+      "A JSON schema, as text, that describes the variables of the template. It is empty if the template has none.",
+  }),
+  Template: text({
+    description: "The rules of the template, with placeholders for its variables.",
+  }),
 });
 const TEMPLATE_MAP = map(AclTemplate);
 const templatesBody = jsonBody(TEMPLATE_MAP);
@@ -183,7 +199,12 @@ function requireTemplate(request: HttpRequest): string {
   throw badRequest(`Invalid templated policy Name: ${name}`);
 }
 
-const Variables = struct("ACLTemplatedPolicyVariables", { Name: text() });
+const Variables = struct("ACLTemplatedPolicyVariables", {
+  Name: text({
+    description:
+      "The value to fill in for the template's variable `name`, such as the name of a service or a node.",
+  }),
+});
 const readVariables = jsonBodyReader(Variables, { unknown: "refuse", emptyBody: "{}" });
 
 async function previewTemplate(request: HttpRequest): Promise<HttpResponse> {

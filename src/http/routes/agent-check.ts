@@ -23,8 +23,12 @@ import { authorizeCheck, authorizeCheckChange, canReadCheck } from "./agent-acce
 const CHECKS = map(HealthCheck);
 const checksBody = jsonBody(CHECKS);
 const CheckUpdate = struct("checkUpdate", {
-  Status: text({ description: "passing, warning or critical" }),
-  Output: text(),
+  Status: text({
+    description: "The new status of the TTL check: `passing`, `warning` or `critical`. Required.",
+  }),
+  Output: text({
+    description: "A text for people that explains the status. It becomes the output of the check.",
+  }),
 });
 const readDefinition = jsonBodyReader(CheckDefinition, { unknown: "refuse" });
 const readUpdate = jsonBodyReader(CheckUpdate, { unknown: "refuse" });
@@ -98,7 +102,14 @@ function statusRoute(verb: string, status: CheckStatus): Route {
     PUT: {
       summary: `Set a TTL check to ${status} and restart its TTL`,
       permission: "by-handler",
-      query: { ...TOKEN_PARAMETERS, note: { description: "Output of the check", type: "text" } },
+      query: {
+        ...TOKEN_PARAMETERS,
+        note: {
+          description:
+            "A text for people that explains the status. It becomes the output of the check.",
+          type: "text",
+        },
+      },
       responses: CHANGE_RESPONSES,
       handle: async (request) => {
         await authorizeCheckChange(request, request.pathParameter);

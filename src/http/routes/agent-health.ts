@@ -8,6 +8,8 @@ import { encodeKeyText } from "../../go/index.ts";
 import { requireReplyFits } from "../../limits/index.ts";
 import {
   bool,
+  CHECK_MEANINGS,
+  described,
   duration,
   HealthCheck,
   isMaintenance,
@@ -32,28 +34,37 @@ const { Interval: _interval, Timeout: _timeout, ...checkFields } = HealthCheck.p
 /** These endpoints return checks with all fields, as Consul's Go client defines them. */
 const FullCheck = struct("FullCheck", {
   ...checkFields,
-  Definition: struct("FullCheckDefinition", {
-    Interval: duration({ output: "string" }),
-    Timeout: duration({ output: "string" }),
-    DeregisterCriticalServiceAfter: duration({ output: "string" }),
-    HTTP: text(),
-    Header: map(list(text())),
-    Method: text(),
-    Body: text(),
-    TLSSkipVerify: bool(),
-    TCP: text(),
-    TLSServerName: text(),
-    TCPUseTLS: bool(),
-    UDP: text(),
-    GRPC: text(),
-    GRPCUseTLS: bool(),
-    OSService: text(),
-  }),
+  Definition: described(
+    CHECK_MEANINGS.Unfilled,
+    struct("FullCheckDefinition", {
+      Interval: duration({ output: "string", description: CHECK_MEANINGS.Unfilled }),
+      Timeout: duration({ output: "string", description: CHECK_MEANINGS.Unfilled }),
+      DeregisterCriticalServiceAfter: duration({
+        output: "string",
+        description: CHECK_MEANINGS.Unfilled,
+      }),
+      HTTP: text({ description: CHECK_MEANINGS.Unfilled }),
+      Header: map(list(text()), { description: CHECK_MEANINGS.Unfilled }),
+      Method: text({ description: CHECK_MEANINGS.Unfilled }),
+      Body: text({ description: CHECK_MEANINGS.Unfilled }),
+      TLSSkipVerify: bool({ description: CHECK_MEANINGS.Unfilled }),
+      TCP: text({ description: CHECK_MEANINGS.Unfilled }),
+      TLSServerName: text({ description: CHECK_MEANINGS.Unfilled }),
+      TCPUseTLS: bool({ description: CHECK_MEANINGS.Unfilled }),
+      UDP: text({ description: CHECK_MEANINGS.Unfilled }),
+      GRPC: text({ description: CHECK_MEANINGS.Unfilled }),
+      GRPCUseTLS: bool({ description: CHECK_MEANINGS.Unfilled }),
+      OSService: text({ description: CHECK_MEANINGS.Unfilled }),
+    }),
+  ),
 });
 const ServiceHealth = struct("AgentServiceChecksInfo", {
-  AggregatedStatus: text({ description: "passing, warning, critical or maintenance" }),
-  Service: pointer(AgentService),
-  Checks: list(FullCheck),
+  AggregatedStatus: text({
+    description:
+      "The worst status among the checks: `passing`, `warning`, `critical`, or `maintenance` in maintenance mode.",
+  }),
+  Service: described("The service instance as this agent has it.", pointer(AgentService)),
+  Checks: list(FullCheck, { description: "The checks from which `AggregatedStatus` is computed." }),
 });
 type ServiceHealth = Static<typeof ServiceHealth>;
 const SERVICES_HEALTH = list(ServiceHealth);
@@ -179,7 +190,11 @@ function reasonHeader(reason: string): readonly string[] {
 
 const QUERY: Parameters = {
   ...TOKEN_PARAMETERS,
-  format: { description: "text returns only the status, as Accept: text/plain does", type: "text" },
+  format: {
+    description:
+      "With `text`, the response is only the status as plain text, as with the header `Accept: text/plain`. Default: JSON.",
+    type: "text",
+  },
 };
 const healthResponses = (schema: TSchema, passing: string): Operation["responses"] => {
   const either = { schema, orText: "text/plain" };

@@ -34,24 +34,51 @@ import {
 } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
-const LABELS = map(text());
+/** The fields that all kinds of metrics have. */
+const MEANINGS = {
+  Name: "The name of the metric, including the prefix of `telemetry.metrics_prefix`.",
+};
+
+const LABELS = map(text(), {
+  description:
+    "The labels that distinguish this series from others of the same metric, as names and values.",
+});
 const SampledValue = struct("SampledValue", {
-  Name: text(),
-  Count: int(),
-  Rate: float({ description: "Sum per second" }),
-  Sum: float(),
-  Min: float(),
-  Max: float(),
-  Mean: float(),
-  Stddev: float(),
+  Name: text({ description: MEANINGS.Name }),
+  Count: int({ description: "The number of measurements in the interval." }),
+  Rate: float({
+    description: "The sum of the measurements, divided by the seconds of the interval.",
+  }),
+  Sum: float({
+    description: "The sum of the measurements in the interval, in the unit of the metric.",
+  }),
+  Min: float({ description: "The smallest measurement in the interval." }),
+  Max: float({ description: "The largest measurement in the interval." }),
+  Mean: float({ description: "The average of the measurements in the interval." }),
+  Stddev: float({ description: "The standard deviation of the measurements in the interval." }),
   Labels: LABELS,
 });
 const MetricsSummary = struct("MetricsSummary", {
-  Timestamp: text({ description: "Start of the interval" }),
-  Gauges: list(struct("GaugeValue", { Name: text(), Value: float(), Labels: LABELS })),
-  Points: list(any()),
-  Counters: list(SampledValue),
-  Samples: list(SampledValue),
+  Timestamp: text({
+    description: "The start of the interval of 10 seconds that these numbers describe.",
+  }),
+  Gauges: list(
+    struct("GaugeValue", {
+      Name: text({ description: MEANINGS.Name }),
+      Value: float({ description: "The last value of the gauge, in the unit of the metric." }),
+      Labels: LABELS,
+    }),
+    { description: "The metrics that have a current value, such as the used memory." },
+  ),
+  Points: list(any(), {
+    description: "Always empty. The field exists for clients that expect it.",
+  }),
+  Counters: list(SampledValue, {
+    description: "The metrics that count events. `Sum` is the count within the interval.",
+  }),
+  Samples: list(SampledValue, {
+    description: "The metrics that measure each event, such as the duration of requests.",
+  }),
 });
 const summaryBody = jsonBody(MetricsSummary);
 const toPrettyJson = jsonEncoder(MetricsSummary, "pretty");
@@ -137,7 +164,8 @@ export const agentMetricsRoutes = [
       query: {
         ...TOKEN_PARAMETERS,
         format: {
-          description: "prometheus for the metrics since the start, in the Prometheus format",
+          description:
+            "With `prometheus`, the response has the text format of Prometheus, which needs `telemetry.prometheus_retention_time`. Default: JSON.",
           type: "text",
         },
       },

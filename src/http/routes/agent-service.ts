@@ -3,17 +3,21 @@ import { RollcallError } from "../../errors/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
   bool,
+  COMMON_MEANINGS,
+  described,
   ExposeConfig,
   ExposePath,
   int,
   isProxyKind,
   list,
-  ServiceAi,
   map,
+  NodeService,
   omitEmpty,
   pointer,
   ProxyDefinition,
+  SERVICE_MEANINGS,
   ServiceAddress,
+  ServiceAi,
   ServiceConnect,
   ServiceDefinition,
   ServicePort,
@@ -21,7 +25,6 @@ import {
   text,
   Upstream,
   Weights,
-  NodeService,
   type Static,
 } from "../../model/index.ts";
 import { auditId, maintenanceVerb } from "../audit.ts";
@@ -44,7 +47,7 @@ import { maintenanceOptions, maintenanceParameters } from "./agent.ts";
 
 const AgentExposePath = struct("AgentExposePath", {
   ...ExposePath.properties,
-  ParsedFromCheck: bool({ description: "Whether the path is that of an HTTP or gRPC check" }),
+  ParsedFromCheck: bool({ description: SERVICE_MEANINGS.ParsedFromCheck }),
 });
 const { CentrallyConfigured: _central, ...upstreamFields } = Upstream.properties;
 const AgentProxy = struct("AgentServiceConnectProxyConfig", {
@@ -53,35 +56,56 @@ const AgentProxy = struct("AgentServiceConnectProxyConfig", {
     list(
       struct("AgentUpstream", {
         ...upstreamFields,
-        DestinationType: omitEmpty(text()),
-        Datacenter: omitEmpty(text()),
+        DestinationType: omitEmpty(text({ description: SERVICE_MEANINGS.DestinationType })),
+        Datacenter: omitEmpty(text({ description: SERVICE_MEANINGS.UpstreamDatacenter })),
       }),
+      { description: SERVICE_MEANINGS.Upstreams },
     ),
   ),
-  Expose: struct("ExposeConfig", {
-    ...ExposeConfig.properties,
-    Paths: omitEmpty(list(AgentExposePath)),
-  }),
+  Expose: described(
+    SERVICE_MEANINGS.Expose,
+    struct("ExposeConfig", {
+      ...ExposeConfig.properties,
+      Paths: omitEmpty(list(AgentExposePath, { description: SERVICE_MEANINGS.ExposePaths })),
+    }),
+  ),
 });
 
 export const AgentService = struct("AgentService", {
-  Kind: omitEmpty(text()),
-  ID: text(),
-  Service: text(),
-  Tags: list(text()),
-  Meta: map(text()),
-  Port: int(),
-  Ports: omitEmpty(list(ServicePort)),
-  Address: text(),
-  SocketPath: omitEmpty(text()),
-  TaggedAddresses: omitEmpty(map(ServiceAddress)),
-  Weights,
-  EnableTagOverride: bool(),
-  ContentHash: omitEmpty(text({ description: "Hash of the definition" })),
-  Proxy: omitEmpty(pointer(AgentProxy)),
-  Connect: omitEmpty(pointer(ServiceConnect)),
-  Datacenter: text(),
-  Locality: omitEmpty(pointer(struct("AgentLocality", { Region: text(), Zone: text() }))),
+  Kind: omitEmpty(text({ description: SERVICE_MEANINGS.Kind })),
+  ID: text({ description: SERVICE_MEANINGS.ID }),
+  Service: text({ description: SERVICE_MEANINGS.Service }),
+  Tags: list(text(), { description: SERVICE_MEANINGS.Tags }),
+  Meta: map(text(), { description: SERVICE_MEANINGS.Meta }),
+  Port: int({ description: SERVICE_MEANINGS.Port }),
+  Ports: omitEmpty(list(ServicePort, { description: SERVICE_MEANINGS.Ports })),
+  Address: text({ description: SERVICE_MEANINGS.Address }),
+  SocketPath: omitEmpty(text({ description: SERVICE_MEANINGS.SocketPath })),
+  TaggedAddresses: omitEmpty(
+    map(ServiceAddress, { description: SERVICE_MEANINGS.TaggedAddresses }),
+  ),
+  Weights: described(SERVICE_MEANINGS.Weights, Weights),
+  EnableTagOverride: bool({ description: SERVICE_MEANINGS.EnableTagOverride }),
+  ContentHash: omitEmpty(
+    text({
+      description:
+        "A hash of the instance's definition. Pass it as the parameter `hash` to wait until the definition changes.",
+    }),
+  ),
+  Proxy: described(SERVICE_MEANINGS.Proxy, omitEmpty(pointer(AgentProxy))),
+  Connect: described(SERVICE_MEANINGS.Connect, omitEmpty(pointer(ServiceConnect))),
+  Datacenter: text({ description: "The name of the datacenter of this agent." }),
+  Locality: described(
+    SERVICE_MEANINGS.Locality,
+    omitEmpty(
+      pointer(
+        struct("AgentLocality", {
+          Region: text({ description: COMMON_MEANINGS.Region }),
+          Zone: text({ description: COMMON_MEANINGS.Zone }),
+        }),
+      ),
+    ),
+  ),
   AI: omitEmpty(ServiceAi),
 });
 export type AgentService = Static<typeof AgentService>;
@@ -222,7 +246,8 @@ export const agentServiceRoutes = [
       query: {
         ...TOKEN_PARAMETERS,
         "replace-existing-checks": {
-          description: "Remove existing checks that are not in the definition",
+          description:
+            "Removes the checks that the instance has, and that this definition does not contain. By default, they stay.",
           type: "flag",
         },
       },
@@ -264,8 +289,16 @@ export const agentServiceRoutes = [
       permission: "by-handler",
       query: {
         ...TOKEN_PARAMETERS,
-        hash: { description: "Blocking query: wait for another ContentHash", type: "text" },
-        wait: { description: "Maximum duration of a blocking query", type: "duration" },
+        hash: {
+          description:
+            "Makes this a blocking query: the response waits until the `ContentHash` of the instance differs from this value.",
+          type: "text",
+        },
+        wait: {
+          description:
+            "The longest time that a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes.",
+          type: "duration",
+        },
       },
       responses: {
         200: { description: "The service", schema: AgentService },

@@ -25,7 +25,12 @@ const SLOTS: ReadonlyMap<string, keyof TokenSlots> = new Map([
   ["acl_replication_token", "replication"],
 ]);
 
-const NewToken = struct("AgentToken", { Token: text({ description: "The secret; empty: none" }) });
+const NewToken = struct("AgentToken", {
+  Token: text({
+    description:
+      "The secret ID of the token that the agent uses from now on. An empty text removes the token.",
+  }),
+});
 const readToken = jsonBodyReader(NewToken, { unknown: "refuse" });
 
 async function setToken(request: HttpRequest): Promise<HttpResponse> {

@@ -34,26 +34,63 @@ import {
 import { defineRoute, EMPTY_SUCCESS, type Parameters } from "../route.ts";
 
 const Member = struct("Member", {
-  Name: text(),
-  Addr: text(),
-  Port: int(),
-  Tags: map(text()),
-  Status: int({ description: "0 none, 1 alive, 2 leaving, 3 left, 4 failed" }),
-  ProtocolMin: int(),
-  ProtocolMax: int(),
-  ProtocolCur: int(),
-  DelegateMin: int(),
-  DelegateMax: int(),
-  DelegateCur: int(),
+  Name: text({
+    description:
+      "The node name of the member. In the WAN pool, a dot and the name of its datacenter follow.",
+  }),
+  Addr: text({ description: "The IP address at which the member receives gossip." }),
+  Port: int({
+    description:
+      "The port at which the member receives gossip, usually 8301, or 8302 in the WAN pool.",
+  }),
+  Tags: map(text(), {
+    description:
+      "What the member announces about itself, such as `role` (`consul` for a server, `node` for a client agent), `dc` and `build`.",
+  }),
+  Status: int({
+    description:
+      "The state of the member: 1 is alive, 2 is leaving, 3 has left, 4 has failed, and 0 is none of these.",
+  }),
+  ProtocolMin: int({
+    description:
+      "The oldest version of the gossip protocol (memberlist) that the member understands.",
+  }),
+  ProtocolMax: int({
+    description:
+      "The newest version of the gossip protocol (memberlist) that the member understands.",
+  }),
+  ProtocolCur: int({
+    description: "The version of the gossip protocol (memberlist) that the member uses.",
+  }),
+  DelegateMin: int({
+    description:
+      "The oldest version of the protocol for events and queries (Serf) that the member understands.",
+  }),
+  DelegateMax: int({
+    description:
+      "The newest version of the protocol for events and queries (Serf) that the member understands.",
+  }),
+  DelegateCur: int({
+    description: "The version of the protocol for events and queries (Serf) that the member uses.",
+  }),
 });
 const MEMBERS = list(Member);
 /** Empty or zero: what Rollcall's builds do not contain. */
 const BUILD = { SHA: "", BuildDate: BUILD_DATE, FIPS: "" };
 const Version = struct("VersionInfo", {
-  SHA: text(),
-  BuildDate: text(),
-  HumanVersion: text({ description: "The compatible Consul release" }),
-  FIPS: text(),
+  SHA: text({
+    description: "Always empty. In Consul, it is the commit from which the program was built.",
+  }),
+  BuildDate: text({
+    description: "The build date that the agent reports to clients, in the format of RFC 3339.",
+  }),
+  HumanVersion: text({
+    description:
+      "The release of Consul whose API the agent follows. This is not the version of Rollcall.",
+  }),
+  FIPS: text({
+    description: "Always empty, because Rollcall has no build for the FIPS 140 standard.",
+  }),
 });
 const versionBody = jsonBody(Version);
 const SELF = map(any());
@@ -166,8 +203,15 @@ function streamLog(request: HttpRequest): HttpResponse {
 
 export const maintenanceParameters: Parameters = {
   ...TOKEN_PARAMETERS,
-  enable: { description: "Required: whether to enable maintenance mode", type: "text" },
-  reason: { description: "Notes of the maintenance check", type: "text" },
+  enable: {
+    description:
+      "`true` starts the maintenance mode, which adds a critical check, and `false` ends it. Required.",
+    type: "text",
+  },
+  reason: {
+    description: "Why the maintenance starts. The text becomes the notes of the maintenance check.",
+    type: "text",
+  },
 };
 
 /** @throws {RollcallError} `request/bad` */
@@ -244,8 +288,16 @@ export const agentRoutes = [
       query: {
         ...TOKEN_PARAMETERS,
         ...FILTER_PARAMETERS,
-        wan: { description: "If not empty, list the servers of all datacenters", type: "text" },
-        segment: { description: "Only _all: network segments are not supported", type: "text" },
+        wan: {
+          description:
+            "With any value, such as `1`, lists the servers of all datacenters (the WAN pool) in place of the agents of this one.",
+          type: "text",
+        },
+        segment: {
+          description:
+            "Rollcall has no network segments, so the only accepted value is `_all`, which lists all members.",
+          type: "text",
+        },
       },
       responses: {
         200: { description: "The members; null for wan on a client agent", schema: MEMBERS },
@@ -296,7 +348,11 @@ export const agentRoutes = [
       permission: ownNode("agent", "write"),
       query: {
         ...TOKEN_PARAMETERS,
-        wan: { description: "If not empty, join the WAN pool", type: "text" },
+        wan: {
+          description:
+            "With any value, such as `1`, joins the servers of another datacenter (the WAN pool). Only a server can do that.",
+          type: "text",
+        },
       },
       responses: { ...EMPTY_SUCCESS, 500: { description: "The agent could not be joined" } },
       handle: join,
@@ -310,8 +366,16 @@ export const agentRoutes = [
       permission: operator("write"),
       query: {
         ...TOKEN_PARAMETERS,
-        prune: { description: "Also remove it from the list of members", type: "flag" },
-        wan: { description: "Only in the WAN pool; requires a server", type: "flag" },
+        prune: {
+          description:
+            "Removes the node from the list of members at once. By default, it stays listed as `left` for a while.",
+          type: "flag",
+        },
+        wan: {
+          description:
+            "Removes the node only from the WAN pool, which connects the servers of all datacenters. The agent must be a server.",
+          type: "flag",
+        },
       },
       responses: { ...EMPTY_SUCCESS, 500: { description: "Unknown member" } },
       handle: forceLeave,
@@ -324,8 +388,12 @@ export const agentRoutes = [
       permission: ownNode("agent", "read"),
       query: {
         ...TOKEN_PARAMETERS,
-        loglevel: { description: "trace, debug, info, warn or error; default: info", type: "text" },
-        logjson: { description: "Format each line as JSON", type: "flag" },
+        loglevel: {
+          description:
+            "The lowest level of the lines to send: `trace`, `debug`, `info` (the default), `warn` or `error`.",
+          type: "text",
+        },
+        logjson: { description: "Sends each line of the log as a JSON object.", type: "flag" },
       },
       responses: { 200: { description: "Log lines", contentType: "text/plain" } },
       handle: streamLog,

@@ -87,7 +87,9 @@ const doneBody = jsonBody(bool());
 const readRegistration = jsonBodyReader(RegisterRequest, { unknown: "refuse" });
 const Deregistration = struct("DeregisterRequest", {
   ...DeregisterRequest.properties,
-  Address: omitEmpty(text({ description: "Obsolete, ignored" })),
+  Address: omitEmpty(
+    text({ description: "Ignored. It is accepted because older clients send it." }),
+  ),
 });
 const readDeregistration = jsonBodyReader(Deregistration, { unknown: "refuse" });
 

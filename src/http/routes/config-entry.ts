@@ -8,6 +8,7 @@ import {
   any,
   bool,
   CONFIG_ENTRIES,
+  described,
   DiscoveryChain,
   duration,
   ENTRY_JSON,
@@ -19,10 +20,10 @@ import {
   struct,
   text,
   zeroValue,
-  type Static,
-  type TSchema,
   type ConfigEntry,
   type ConfigEntryKind,
+  type Static,
+  type TSchema,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { auditName } from "../audit.ts";
@@ -176,9 +177,24 @@ async function hasChangedOnOldServers(
 }
 
 const Overrides = struct("discoveryChainReadRequest", {
-  OverrideMeshGateway: alias(MeshGatewayConfig, "override_mesh_gateway"),
-  OverrideProtocol: alias(text(), "override_protocol"),
-  OverrideConnectTimeout: alias(duration(), "override_connect_timeout"),
+  OverrideMeshGateway: described(
+    "The mode of mesh gateways to use in the chain, in place of that of the config entries.",
+    alias(MeshGatewayConfig, "override_mesh_gateway"),
+  ),
+  OverrideProtocol: alias(
+    text({
+      description:
+        "The protocol to compute the chain for, in place of that of the config entries. With `tcp`, routers and splitters are left out.",
+    }),
+    "override_protocol",
+  ),
+  OverrideConnectTimeout: alias(
+    duration({
+      description:
+        "The timeout for connections to use in all resolvers, in place of that of the config entries.",
+    }),
+    "override_connect_timeout",
+  ),
 });
 const readOverrides = jsonBodyReader(Overrides, {
   unknown: "ignore",
@@ -186,7 +202,12 @@ const readOverrides = jsonBodyReader(Overrides, {
 });
 const NO_OVERRIDES = zeroValue(Overrides);
 const MESH_GATEWAY_MODES: ReadonlySet<string> = new Set(["", "none", "local", "remote"]);
-const ChainResponse = struct("discoveryChainReadResponse", { Chain: DiscoveryChain });
+const ChainResponse = struct("discoveryChainReadResponse", {
+  Chain: described(
+    "The way of a request to the service, computed from its routers, splitters and resolvers.",
+    DiscoveryChain,
+  ),
+});
 const chainBody = jsonBody(ChainResponse);
 
 async function getChain(
@@ -213,7 +234,8 @@ async function getChain(
 const TAG = "Service mesh";
 const CAS: Parameters = {
   cas: {
-    description: "Write only if the entry has this `ModifyIndex`; 0: only if there is none",
+    description:
+      "Check-and-set: changes the entry only if its `ModifyIndex` equals this number. A write with 0 succeeds only if the entry does not exist.",
     type: "integer",
   },
 };
@@ -224,7 +246,11 @@ const chain = {
   query: {
     ...READ_PARAMETERS,
     ...CACHED_PARAMETERS,
-    "compile-dc": { description: "Datacenter whose proxies use the chain", type: "text" },
+    "compile-dc": {
+      description:
+        "Computes the chain for callers in this datacenter. Default: the datacenter that handles the request.",
+      type: "text",
+    },
   },
   responseHeaders: "index and consistency",
   responses: { 200: { description: "The chain", schema: ChainResponse } },

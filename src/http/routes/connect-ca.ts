@@ -120,7 +120,10 @@ async function getLeaf(request: HttpRequest): Promise<HttpResponse> {
 const TAG = "Service mesh";
 const BLOCKING: Parameters = { ...TOKEN_PARAMETERS, ...WAIT_PARAMETERS };
 const PEM: Parameters = {
-  pem: { description: "Return the certificates as PEM text", type: "boolean" },
+  pem: {
+    description: "Returns only the certificates, as PEM text in place of JSON.",
+    type: "boolean",
+  },
 };
 
 export const connectCaRoutes = [

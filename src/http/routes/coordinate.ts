@@ -1,6 +1,8 @@
 /** `/v1/coordinate` (Consul HTTP API, "Coordinates"). */
 import { RollcallError } from "../../errors/index.ts";
 import {
+  COMMON_MEANINGS,
+  described,
   list,
   NetworkCoordinate,
   NodeCoordinate,
@@ -23,13 +25,25 @@ import { defineRoute, type Operation, type Parameters } from "../route.ts";
 
 const COORDINATES = list(NodeCoordinate);
 const DATACENTERS = list(
-  struct("DatacenterMap", { Datacenter: text(), AreaID: text(), Coordinates: COORDINATES }),
+  struct("DatacenterMap", {
+    Datacenter: text({ description: "The name of the datacenter whose servers are listed." }),
+    AreaID: text({
+      description: "Always `wan`: the gossip pool in which the coordinates were measured.",
+    }),
+    Coordinates: described(
+      "The coordinates of the datacenter's servers. They can be compared only with others of the WAN pool.",
+      COORDINATES,
+    ),
+  }),
 );
 const UpdateRequest = struct("CoordinateUpdateRequest", {
-  Datacenter: text(),
-  Node: text(),
-  Segment: text(),
-  Coord: pointer(NetworkCoordinate),
+  Datacenter: text({ description: COMMON_MEANINGS.Datacenter }),
+  Node: text({ description: "The name of the node whose coordinate is set." }),
+  Segment: text({ description: COMMON_MEANINGS.Segment }),
+  Coord: described(
+    "The new coordinate of the node. It must have 8 dimensions.",
+    pointer(NetworkCoordinate),
+  ),
 });
 type Coordinates = { readonly Coordinates: readonly NodeCoordinate[] };
 
@@ -83,7 +97,11 @@ function unlessDisabled(operation: Operation): Operation {
 
 const TAG = "Coordinates";
 const SEGMENT: Parameters = {
-  segment: { description: "Only coordinates in this network segment", type: "text" },
+  segment: {
+    description:
+      "Returns only the coordinates in the network segment with this name. Rollcall has no segments, so leave it out.",
+    type: "text",
+  },
 };
 
 export const coordinateRoutes = [

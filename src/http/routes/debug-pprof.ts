@@ -76,7 +76,8 @@ export const debugPprofRoutes = [
       query: {
         ...TOKEN_PARAMETERS,
         seconds: {
-          description: "Duration of profile (default 30) and trace (default 1)",
+          description:
+            "How long the agent records, in seconds. Default: 30 for `profile`, and 1 for `trace`.",
           type: "integer",
         },
       },

@@ -95,12 +95,21 @@ export const eventRoutes = [
       permission: "by-handler",
       query: {
         ...DC_PARAMETERS,
-        node: { description: "Regular expression for node names", type: "text" },
-        service: {
-          description: "Regular expression for names of services on the nodes",
+        node: {
+          description:
+            "A regular expression. Only agents whose node name matches accept the event.",
           type: "text",
         },
-        tag: { description: "Regular expression for tags of the services", type: "text" },
+        service: {
+          description:
+            "A regular expression. Only agents with a service whose name or ID matches accept the event.",
+          type: "text",
+        },
+        tag: {
+          description:
+            "A regular expression. The service that `service` selects must also have a tag that matches.",
+          type: "text",
+        },
       },
       requestBody: { description: "The payload", contentType: "application/octet-stream" },
       responses: { 200: { description: "The event", schema: UserEvent } },
@@ -116,9 +125,20 @@ export const eventRoutes = [
       permission: "by-handler",
       query: {
         ...TOKEN_PARAMETERS,
-        name: { description: "Only events with this name", type: "text" },
-        index: { description: "Blocking query: wait for another X-Consul-Index", type: "integer" },
-        wait: { description: "Maximum duration of a blocking query", type: "duration" },
+        name: {
+          description: "Returns only the events with this name. Default: all recent events.",
+          type: "text",
+        },
+        index: {
+          description:
+            "Makes this a blocking query: the response waits until its `X-Consul-Index` differs from this value. The index of events does not grow steadily.",
+          type: "integer",
+        },
+        wait: {
+          description:
+            "The longest time that a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes.",
+          type: "duration",
+        },
       },
       responses: { 200: { description: "The events, oldest first", schema: EVENTS } },
       handle: listEvents,

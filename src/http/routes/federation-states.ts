@@ -1,5 +1,12 @@
 /** `/v1/internal/federation-state*`: the mesh gateways that each datacenter has reported. */
-import { CheckServiceNode, FederationState, list, map, struct } from "../../model/index.ts";
+import {
+  CheckServiceNode,
+  described,
+  FederationState,
+  list,
+  map,
+  struct,
+} from "../../model/index.ts";
 import { queryOptions, READ_PARAMETERS, requireParameter } from "../query-options.ts";
 import { indexHeaders, read } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
@@ -8,7 +15,9 @@ import { defineRoute } from "../route.ts";
 
 const STATES = list(FederationState);
 const GATEWAYS = map(list(CheckServiceNode));
-const FOUND = struct("FederationStateResponse", { State: FederationState });
+const FOUND = struct("FederationStateResponse", {
+  State: described("The mesh gateways of the datacenter that the request names.", FederationState),
+});
 
 const statesBody = jsonBody(STATES);
 const gatewaysBody = jsonBody(GATEWAYS);

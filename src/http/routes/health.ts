@@ -7,6 +7,7 @@ import {
   any,
   bool,
   CheckServiceNode,
+  described,
   foldCase,
   HealthCheck,
   list,
@@ -52,33 +53,42 @@ import { defineRoute, type Parameters } from "../route.ts";
 const CHECKS = list(HealthCheck);
 const INSTANCES = list(CheckServiceNode);
 const EXCLUDED = struct("ExcludedInstance", {
-  Node: text(),
-  ServiceID: text(),
-  Reasons: list(
-    any({
-      description:
-        "Its Kind is check, maintenance, filter, tag, node-meta, truncation or registration",
-    }),
-  ),
+  Node: text({ description: "The name of the node on which the excluded instance runs." }),
+  ServiceID: text({ description: "The ID of the instance that the result leaves out." }),
+  Reasons: list(any(), {
+    description:
+      "Why the instance is left out. Each reason is an object with details, whose `Kind` is `check`, `maintenance`, `filter`, `tag`, `node-meta`, `truncation` or `registration`.",
+  }),
 });
-const UnsyncedNode = struct("UnsyncedNode", { Node: text(), Reason: text() });
+const UnsyncedNode = struct("UnsyncedNode", {
+  Node: text({ description: "The name of a node whose agent cannot update the catalog." }),
+  Reason: text({ description: "Why the agent cannot update the catalog." }),
+});
 const UNSYNCED = omitEmpty(
   list(UnsyncedNode, {
     description:
-      "Nodes of these instances whose agents cannot update the catalog; only in the agent's datacenter",
+      "The nodes of these instances whose agents cannot update the catalog, so that their health can be outdated. They are reported only for the agent's own datacenter.",
   }),
 );
 const EXPLANATION = {
-  Instances: INSTANCES,
-  Excluded: list(EXCLUDED),
+  Instances: described("The instances that the same request returns without `explain`.", INSTANCES),
+  Excluded: list(EXCLUDED, {
+    description: "The other instances of the service, each with the reasons why it is left out.",
+  }),
   Unsynced: UNSYNCED,
-  FailOpen: omitEmpty(bool({ description: "No instance is healthy, and the service fails open" })),
+  FailOpen: omitEmpty(
+    bool({
+      description:
+        "True if no instance is healthy, and failing instances are returned because the service is configured to fail open.",
+    }),
+  ),
 };
 const EXPLAINED = struct("ExplainedInstances", EXPLANATION);
 const EXPLAINED_FOR_DNS = struct("InstancesInDns", {
   ...EXPLANATION,
   Limit: text({
-    description: "Maximum number of addresses in a DNS response, and the limits that determine it",
+    description:
+      "A text that gives the largest number of addresses in a DNS response, and the settings that determine it.",
   }),
 });
 
@@ -304,9 +314,14 @@ function isSet({ query }: HttpRequest, name: "passing" | "fail-open"): boolean {
 const TAG = "Health";
 const SERVICE_PARAMETERS: Parameters = {
   ...INSTANCES_PARAMETERS,
-  passing: { description: "Only healthy instances; true if empty", type: "boolean" },
+  passing: {
+    description:
+      "Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances.",
+    type: "boolean",
+  },
   explain: {
-    description: "Also list the excluded instances and the reasons; with dns, for a DNS response",
+    description:
+      "Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service.",
     type: "text",
   },
 };
@@ -347,7 +362,7 @@ export const healthRoutes = [
         ...SERVICE_PARAMETERS,
         "fail-open": {
           description:
-            "With passing: failing instances if none passes, and the service has opted in",
+            "With `passing`, returns failing instances if none passes, provided that the `Meta` of the service's `service-defaults` has `fail-open` set to `true`.",
           type: "boolean",
         },
       },

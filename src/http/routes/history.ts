@@ -95,18 +95,47 @@ async function purge(request: HttpRequest): Promise<HttpResponse> {
 }
 
 const FILTERS = {
-  kind: { description: `Comma-separated: ${CHANGE_KINDS.join(", ")}`, type: "text" },
-  prefix: { description: "Prefix of the names", type: "text" },
-  service: {
-    description: "Only changes of this service, and those of nodes and their own checks",
+  kind: {
+    description: `Returns only the changes of these kinds, separated by commas: ${CHANGE_KINDS.join(", ")}. Default: all kinds.`,
     type: "text",
   },
-  author: { description: "Accessor ID of a token; needs `acl:read`", type: "text" },
-  since: { description: "Earliest time: a duration ago such as 2h, or RFC 3339", type: "text" },
-  until: { description: "Latest time, like since", type: "text" },
-  after: { description: "Only changes with a greater index", type: "integer" },
-  request: { description: "Only the changes with this index", type: "integer" },
-  before: { description: "`Next` of the previous page", type: "text" },
+  prefix: {
+    description: "Returns only the changes of records whose names start with this text.",
+    type: "text",
+  },
+  service: {
+    description:
+      "Returns only the changes of the service with this name, and those of nodes and of their own checks.",
+    type: "text",
+  },
+  author: {
+    description:
+      "Returns only the changes that the token with this accessor ID made. The caller needs `acl:read`.",
+    type: "text",
+  },
+  since: {
+    description:
+      "Returns only the changes from this time on: a duration before now, such as `2h`, or a time in the format of RFC 3339.",
+    type: "text",
+  },
+  until: {
+    description:
+      "Returns only the changes up to this time: a duration before now, such as `2h`, or a time in the format of RFC 3339.",
+    type: "text",
+  },
+  after: {
+    description: "Returns only the changes whose Raft index is higher than this number.",
+    type: "integer",
+  },
+  request: {
+    description: "Returns only the changes of the one request with this Raft index.",
+    type: "integer",
+  },
+  before: {
+    description:
+      "Continues a list with its next page. Pass the field `Next` of the previous response.",
+    type: "text",
+  },
 } as const;
 
 export const historyRoute = defineRoute("/v1/history", "History", {
@@ -120,10 +149,14 @@ export const historyRoute = defineRoute("/v1/history", "History", {
       ...READ_PARAMETERS,
       ...FILTERS,
       values: {
-        description: "Include previous values; each needs write permission for its record",
+        description:
+          "Adds the value that each record had before its change, if the caller may write that record.",
         type: "flag",
       },
-      limit: { description: "Changes in a page: 100 by default, at most 1,000", type: "integer" },
+      limit: {
+        description: "The largest number of changes in the response. Default: 100; at most 1,000.",
+        type: "integer",
+      },
     },
     responseHeaders: "index",
     responses: { 200: { description: "One page", schema: HistoryPage } },

@@ -55,10 +55,14 @@ async function write(request: HttpRequest, op: "upsert" | "delete"): Promise<Htt
 
 const PAIR: Parameters = {
   source: {
-    description: "Name of the service that connects; * for all. Reads also accept `peer:PEER/NAME`",
+    description:
+      "The name of the service that opens the connections, or `*` for all. A read also accepts `peer:PEER/NAME` for the service of a peer. Required.",
     type: "text",
   },
-  destination: { description: "Name of the service that receives connections", type: "text" },
+  destination: {
+    description: "The name of the service that receives the connections, or `*` for all. Required.",
+    type: "text",
+  },
 };
 
 export const exactIntentionRoute = defineRoute("/v1/connect/intentions/exact", "Service mesh", {

@@ -42,14 +42,35 @@ import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute, type Audit, type Parameters } from "../route.ts";
 
-const CreatedIntention = struct("intentionCreateResponse", { ID: text() });
-const CheckResult = struct("IntentionQueryCheckResponse", { Allowed: bool() });
-const AuthorizeRequest = struct("ConnectAuthorizeRequest", {
-  Target: text({ description: "The service that receives the connection" }),
-  ClientCertURI: text({ description: "The name in the certificate of the caller" }),
-  ClientCertSerial: text(),
+const CreatedIntention = struct("intentionCreateResponse", {
+  ID: text({
+    description: "The UUID of the new intention, by which clients read, change or delete it.",
+  }),
 });
-const AuthorizeResult = struct("connectAuthorizeResp", { Authorized: bool(), Reason: text() });
+const CheckResult = struct("IntentionQueryCheckResponse", {
+  Allowed: bool({
+    description:
+      "True if the source may connect to the destination. It is false if the deciding intention has `Permissions`, because those decide about single requests.",
+  }),
+});
+const AuthorizeRequest = struct("ConnectAuthorizeRequest", {
+  Target: text({ description: "The name of the service that receives the connection. Required." }),
+  ClientCertURI: text({
+    description:
+      "The SPIFFE URI in the certificate of the caller, which names the calling service. Required.",
+  }),
+  ClientCertSerial: text({
+    description: "Ignored. Clients send the serial number of the caller's certificate here.",
+  }),
+});
+const AuthorizeResult = struct("connectAuthorizeResp", {
+  Authorized: bool({
+    description: "True if intentions allow the connection, so that the service should accept it.",
+  }),
+  Reason: text({
+    description: "A text for people that names the intention, or the default, that has decided.",
+  }),
+});
 const Matches = map(list(Intention));
 
 const bodiesWith = (schema: typeof Intention | typeof LegacyIntention) => ({
@@ -252,13 +273,31 @@ function decide(
 
 const TAG = "Service mesh";
 const MATCH: Parameters = {
-  by: { description: "`source` or `destination`", type: "text" },
-  name: { description: "Name of a service", type: "text", repeatable: true },
+  by: {
+    description:
+      "Says whether `name` is the `source` or the `destination` of the intentions to find. Required.",
+    type: "text",
+  },
+  name: {
+    description:
+      "The name of the service whose intentions are returned, including those with `*`. Required, and it can be repeated.",
+    type: "text",
+    repeatable: true,
+  },
 };
 const CHECK: Parameters = {
-  "source-type": { description: "Only `consul`", type: "text" },
-  source: { description: "Name of the service that connects", type: "text" },
-  destination: { description: "Name of the service that receives the connection", type: "text" },
+  "source-type": {
+    description: "The kind of the source. The only value is `consul`, which is also the default.",
+    type: "text",
+  },
+  source: {
+    description: "The name of the service that opens the connection. Required.",
+    type: "text",
+  },
+  destination: {
+    description: "The name of the service that receives the connection. Required.",
+    type: "text",
+  },
 };
 const ID_RESPONSE = { 200: { description: "Its ID", schema: CreatedIntention } };
 

@@ -1,7 +1,16 @@
 /** `/v1/operator/keyring`: the gossip encryption keys of all members in all pools. */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { atoi, decodeBase64, parseBool } from "../../go/index.ts";
-import { bool, int, list, map, omitEmpty, struct, text } from "../../model/index.ts";
+import {
+  bool,
+  COMMON_MEANINGS,
+  int,
+  list,
+  map,
+  omitEmpty,
+  struct,
+  text,
+} from "../../model/index.ts";
 import type { KeyringResponse } from "../../rpc/index.ts";
 import { auditKind } from "../audit.ts";
 import type { KeyringRequest } from "../local-agent.ts";
@@ -11,21 +20,37 @@ import { EMPTY_RESPONSE, jsonBody, respond, type HttpResponse } from "../respons
 import { defineRoute, EMPTY_SUCCESS, type Operation } from "../route.ts";
 
 const RELAY_FACTOR_MAX = 5;
-const KeyringArgs = struct("keyringArgs", { Key: text({ description: "16, 24 or 32 bytes" }) });
+const KeyringArgs = struct("keyringArgs", {
+  Key: text({
+    description:
+      "The gossip encryption key: 16, 24 or 32 bytes in Base64, as `rollcall keygen` prints it.",
+  }),
+});
 const readKeyringArgs = jsonBodyReader(KeyringArgs, {
   unknown: "refuse",
 });
 
 const RESPONSE = struct("KeyringResponse", {
-  WAN: bool(),
-  Datacenter: text(),
-  Segment: text(),
-  Messages: omitEmpty(map(text())),
-  /** Number of members that have each key installed. */
-  Keys: map(int()),
-  /** Number of members that encrypt with each key. */
-  PrimaryKeys: map(int()),
-  NumNodes: int(),
+  WAN: bool({
+    description:
+      "True for the WAN pool, which connects the servers of all datacenters. False for the LAN pool of one datacenter.",
+  }),
+  Datacenter: text({ description: "The name of the datacenter that reports this gossip pool." }),
+  Segment: text({ description: COMMON_MEANINGS.Segment }),
+  Messages: omitEmpty(
+    map(text(), { description: "The errors and notes of single members, by node name." }),
+  ),
+  Keys: map(int(), {
+    description:
+      "For each key, the number of members that have it installed and can decrypt with it.",
+  }),
+  PrimaryKeys: map(int(), {
+    description: "For each key, the number of members that encrypt with it.",
+  }),
+  NumNodes: int({
+    description:
+      "The number of members in the pool. A key is installed everywhere if its count equals this number.",
+  }),
 });
 const RESPONSES = list(RESPONSE);
 const responsesBody = jsonBody(RESPONSES);
@@ -135,10 +160,15 @@ function keyringError(responses: readonly KeyringResponse[]): RollcallError {
 const QUERY = {
   ...TOKEN_PARAMETERS,
   "relay-factor": {
-    description: "Number of members that relay responses, 0 to 5",
+    description:
+      "The number of other members, from 0 (the default) to 5, through which each member also sends its response, in case packets are lost.",
     type: "integer",
   },
-  "local-only": { description: "List only the keys of this datacenter", type: "boolean" },
+  "local-only": {
+    description:
+      "Lists only the keys of this datacenter's LAN pool. It is allowed only when keys are listed.",
+    type: "boolean",
+  },
 } as const;
 
 function changeOperation(operation: KeyringRequest["operation"], summary: string): Operation {

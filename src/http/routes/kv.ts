@@ -270,16 +270,24 @@ function parseUnsigned(digits: string): bigint {
 }
 
 const CAS: Parameters = {
-  cas: { description: "Check-and-set: required ModifyIndex; 0 for a new key", type: "integer" },
+  cas: {
+    description:
+      "Check-and-set: changes the key only if its `ModifyIndex` equals this number, and otherwise returns `false`. A write with 0 succeeds only if the key does not exist.",
+    type: "integer",
+  },
 };
 
 const FENCE: Parameters = {
   fence: {
     description:
-      "Write only while the lock is held that was acquired with this number, see X-Rollcall-Fence",
+      "Changes the key only while a lock is still held. The value is the number from the header `X-Rollcall-Fence` of the response that acquired the lock.",
     type: "integer",
   },
-  lock: { description: "With fence: key of the lock; default: the written key", type: "text" },
+  lock: {
+    description:
+      "With `fence`, the name of the key whose lock must be held. Default: the key in the path.",
+    type: "text",
+  },
 };
 
 const auditKey: Audit = ({ method, query, pathParameter: name }) => {
@@ -301,25 +309,54 @@ export const kvRoutes = [
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
-        raw: { description: "Return only the raw value", type: "flag" },
-        recurse: { description: "All keys with the given prefix", type: "flag" },
-        keys: { description: "Only the names of the keys with the given prefix", type: "flag" },
+        raw: {
+          description: "Returns only the bytes of the value, without JSON and without Base64.",
+          type: "flag",
+        },
+        recurse: {
+          description:
+            "Treats the key in the path as a prefix, and applies to all keys that start with it.",
+          type: "flag",
+        },
+        keys: {
+          description:
+            "Returns a list of the names of all keys that start with the prefix in the path, without their values.",
+          type: "flag",
+        },
         versions: {
-          description: "The last versions of the key, latest first. Consul keeps none",
+          description:
+            "Returns the recent versions of the key from the history, the latest first. `limits.kv_versions` limits their number.",
           type: "flag",
         },
         search: {
-          description: "With keys: only names that contain this text, in upper or lower case",
+          description:
+            "With `keys`, returns only the names that contain this text, in upper or lower case.",
           type: "text",
         },
-        limit: { description: "With recurse or keys: maximum length of the list", type: "integer" },
+        limit: {
+          description:
+            "With `recurse` or `keys`, the largest number of items to return. Default: all.",
+          type: "integer",
+        },
         after: {
-          description: "With recurse or keys: list only what comes after this key",
+          description:
+            "With `recurse` or `keys`, returns only the keys that sort after this one. Pass the last key of a page to get the next page.",
           type: "text",
         },
-        count: { description: "Only the number of keys with the given prefix", type: "flag" },
-        separator: { description: "With keys: list names up to this separator", type: "text" },
-        seperator: { description: "Same as separator", type: "text" },
+        count: {
+          description: "Returns only the number of keys that start with the prefix in the path.",
+          type: "flag",
+        },
+        separator: {
+          description:
+            "With `keys`, cuts each name after the first such text behind the prefix. With `/`, the result lists one level, like a directory.",
+          type: "text",
+        },
+        seperator: {
+          description:
+            "A misspelling of `separator` that old clients send. It has the same effect.",
+          type: "text",
+        },
       },
       responseHeaders: "index",
       responses: {
@@ -338,20 +375,33 @@ export const kvRoutes = [
       permission: "by-server",
       query: {
         ...DC_PARAMETERS,
-        flags: { description: "Unsigned 64-bit number to store with the key", type: "integer" },
+        flags: {
+          description:
+            "An unsigned 64-bit number that is stored with the key for the client's own use. Default: 0.",
+          type: "integer",
+        },
         ...CAS,
         ...FENCE,
         ttl: {
-          description: "Delete the key after this time, unless it is written",
+          description:
+            "Deletes the key after this duration, unless it is written again before. Default: the key stays.",
           type: "duration",
         },
-        acquire: { description: "Acquire the lock of the key with this session", type: "text" },
+        acquire: {
+          description:
+            "The ID of a session. The request locks the key for that session and writes the value, or returns `false` if another session holds the lock.",
+          type: "text",
+        },
         wait: {
           description:
-            "With acquire: wait for the lock for this time, in the order of the requests",
+            "With `acquire`, waits up to this long for the lock to become free. Waiting requests get the lock in the order of their arrival. Default: the request does not wait.",
           type: "duration",
         },
-        release: { description: "Release the lock that this session holds", type: "text" },
+        release: {
+          description:
+            "The ID of the session that holds the lock. The request unlocks the key and writes the value.",
+          type: "text",
+        },
       },
       requestBody: { description: "The value", contentType: "application/octet-stream" },
       responses: {
@@ -372,7 +422,11 @@ export const kvRoutes = [
         ...DC_PARAMETERS,
         ...CAS,
         ...FENCE,
-        recurse: { description: "All keys with the given prefix", type: "flag" },
+        recurse: {
+          description:
+            "Treats the key in the path as a prefix, and applies to all keys that start with it.",
+          type: "flag",
+        },
       },
       responses: {
         200: { description: "false only if cas or fence did not match", schema: bool() },

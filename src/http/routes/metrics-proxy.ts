@@ -75,7 +75,13 @@ export const metricsProxyRoute = defineRoute(
       description:
         "Needs `node:read` and `service:read` for all names, with the token in a header. The backend gets the path, all parameters and the configured headers, but no header of the request.",
       permission: "by-handler",
-      query: { query: { description: "For example, an expression of PromQL", type: "text" } },
+      query: {
+        query: {
+          description:
+            "Passed on to the metrics backend, like all other parameters. For Prometheus, it is an expression in PromQL.",
+          type: "text",
+        },
+      },
       responses: {
         200: {
           description: "The body and the status of the backend",

@@ -2,24 +2,26 @@
 import { MILLISECOND, parseUint } from "../../go/index.ts";
 import {
   AutopilotConfig,
-  DEFAULT_AUTOPILOT,
   BackupStatus,
-  isNearlyFull,
-  ServerReports,
-  StorageUsage,
-  Verification,
   bool,
+  DEFAULT_AUTOPILOT,
+  described,
   duration,
   failureTolerance,
   int,
+  isNearlyFull,
   KvReplicationState,
   list,
   map,
   NO_BACKUPS,
+  NODE_MEANINGS,
   omitEmpty,
   pointer,
+  ServerReports,
+  StorageUsage,
   struct,
   text,
+  Verification,
 } from "../../model/index.ts";
 import { secondsTimestamp } from "../../platform/index.ts";
 import { UNKNOWN_HEALTH } from "../../rpc/index.ts";
@@ -29,82 +31,138 @@ import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { EMPTY_RESPONSE, jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute, EMPTY_SUCCESS, type Audit, type Operation } from "../route.ts";
 
+/** The fields that several records of a server have. */
+const SERVER_MEANINGS = {
+  ID: "The ID of the server in the Raft configuration, which is its node ID.",
+  Name: "The node name of the server.",
+  Address: "The address at which other servers reach this one, as `host:port`.",
+  Leader: "True if this server is the current leader.",
+  Voter: "True if the server votes in elections, and counts for the quorum.",
+  LastIndex: "The index of the last entry in the server's Raft log.",
+  LastTerm: "The Raft term (the number of the election) of the last entry in the server's log.",
+  LastContact:
+    "The time since the server last had contact with the leader. It is `0s` for the leader.",
+  Version: "The version of Consul that the server announces.",
+  SerfStatus: "The state of the server in the gossip pool: `alive`, `failed` or `left`.",
+  Healthy:
+    "True if the server is alive, has recent contact with the leader, and is not too far behind the leader's log.",
+  StableSince: "The time at which `Healthy` last changed, in the format of RFC 3339.",
+  AllHealthy: "True if all servers of the datacenter are healthy.",
+  FailureTolerance:
+    "The number of further voters that can fail before the cluster loses its quorum, and with it the ability to write.",
+};
+
 const RaftConfiguration = struct("RaftConfiguration", {
   Servers: list(
     struct("RaftServer", {
-      ID: text(),
-      Node: text(),
-      Address: text(),
-      Leader: bool(),
-      ProtocolVersion: text(),
-      Voter: bool(),
-      LastIndex: int({ description: "Index of the last entry in its log" }),
+      ID: text({ description: SERVER_MEANINGS.ID }),
+      Node: text({ description: SERVER_MEANINGS.Name }),
+      Address: text({ description: SERVER_MEANINGS.Address }),
+      Leader: bool({ description: SERVER_MEANINGS.Leader }),
+      ProtocolVersion: text({
+        description: "The version of the Raft protocol that the server uses, normally `3`.",
+      }),
+      Voter: bool({ description: SERVER_MEANINGS.Voter }),
+      LastIndex: int({ description: SERVER_MEANINGS.LastIndex }),
     }),
+    { description: "The servers that take part in Raft, with or without a vote." },
   ),
-  Index: int(),
+  Index: int({ description: "The index of the log entry that contains this configuration." }),
 });
 /** Consul does not have these fields. A current server omits them. */
 const CONDITION = {
-  Condition: omitEmpty(text({ description: "behind, stalled, damaged, full or different" })),
-  Reason: omitEmpty(text({ description: "Cause of the condition" })),
+  Condition: omitEmpty(
+    text({
+      description:
+        "What is wrong with the server: it is `behind` the leader, `stalled` by its disk, `full`, `damaged`, or has `different` data that it cannot repair. It is absent if nothing is wrong.",
+    }),
+  ),
+  Reason: omitEmpty(text({ description: "A text that explains the cause of the `Condition`." })),
 };
 const OperatorHealth = struct("OperatorHealthReply", {
-  Healthy: bool(),
-  FailureTolerance: int({ description: "Servers that can fail without losing the quorum" }),
+  Healthy: bool({ description: SERVER_MEANINGS.AllHealthy }),
+  FailureTolerance: int({ description: SERVER_MEANINGS.FailureTolerance }),
   Servers: list(
     struct("ServerHealth", {
-      ID: text(),
-      Name: text(),
-      Address: text(),
-      SerfStatus: text(),
-      Version: text(),
-      Leader: bool(),
-      LastContact: duration({ output: "string" }),
-      LastTerm: int(),
-      LastIndex: int(),
-      Healthy: bool(),
-      Voter: bool(),
-      StableSince: text(),
+      ID: text({ description: SERVER_MEANINGS.ID }),
+      Name: text({ description: SERVER_MEANINGS.Name }),
+      Address: text({ description: SERVER_MEANINGS.Address }),
+      SerfStatus: text({ description: SERVER_MEANINGS.SerfStatus }),
+      Version: text({ description: SERVER_MEANINGS.Version }),
+      Leader: bool({ description: SERVER_MEANINGS.Leader }),
+      LastContact: duration({ output: "string", description: SERVER_MEANINGS.LastContact }),
+      LastTerm: int({ description: SERVER_MEANINGS.LastTerm }),
+      LastIndex: int({ description: SERVER_MEANINGS.LastIndex }),
+      Healthy: bool({ description: SERVER_MEANINGS.Healthy }),
+      Voter: bool({ description: SERVER_MEANINGS.Voter }),
+      StableSince: text({ description: SERVER_MEANINGS.StableSince }),
       ...CONDITION,
     }),
+    { description: "The health of each server in the Raft configuration." },
   ),
-  Backup: omitEmpty(pointer(BackupStatus)),
+  Backup: described(
+    "The state of the scheduled backups. It is absent if the servers make none.",
+    omitEmpty(pointer(BackupStatus)),
+  ),
   // Only from 80 % of the quota on.
-  Storage: omitEmpty(pointer(StorageUsage)),
+  Storage: described(
+    "The size of the data and its quota. It is present only when at least 80 % of the quota is used.",
+    omitEmpty(pointer(StorageUsage)),
+  ),
 });
 
-const FeatureGates = list(struct("FeatureGate", { Name: text() }));
+const FeatureGates = list(
+  struct("FeatureGate", {
+    Name: text({ description: "The name of a feature that can be switched on or off." }),
+  }),
+);
 
 const AUTOPILOT_STATE = struct("AutopilotState", {
-  Healthy: bool(),
-  FailureTolerance: int({ description: "Servers that can fail without losing the quorum" }),
-  OptimisticFailureTolerance: int({ description: "The same number" }),
+  Healthy: bool({ description: SERVER_MEANINGS.AllHealthy }),
+  FailureTolerance: int({ description: SERVER_MEANINGS.FailureTolerance }),
+  OptimisticFailureTolerance: int({
+    description: "Always equal to `FailureTolerance`, because Rollcall has no redundancy zones.",
+  }),
   Servers: map(
     struct("AutopilotServer", {
-      ID: text(),
-      Name: text(),
-      Address: text(),
-      NodeStatus: text({ description: "alive, failed or left" }),
-      Version: text(),
-      LastContact: duration({ output: "string" }),
-      LastTerm: int(),
-      LastIndex: int(),
-      Healthy: bool(),
-      StableSince: text(),
-      ReadReplica: bool(),
-      Status: text({ description: "leader, voter or non-voter" }),
-      Meta: map(text(), { description: "Metadata of the node" }),
-      NodeType: text({ description: "voter or read-replica" }),
+      ID: text({ description: SERVER_MEANINGS.ID }),
+      Name: text({ description: SERVER_MEANINGS.Name }),
+      Address: text({ description: SERVER_MEANINGS.Address }),
+      NodeStatus: text({ description: SERVER_MEANINGS.SerfStatus }),
+      Version: text({ description: SERVER_MEANINGS.Version }),
+      LastContact: duration({ output: "string", description: SERVER_MEANINGS.LastContact }),
+      LastTerm: int({ description: SERVER_MEANINGS.LastTerm }),
+      LastIndex: int({ description: SERVER_MEANINGS.LastIndex }),
+      Healthy: bool({ description: SERVER_MEANINGS.Healthy }),
+      StableSince: text({ description: SERVER_MEANINGS.StableSince }),
+      ReadReplica: bool({
+        description: "True if the server is configured to answer reads and never vote.",
+      }),
+      Status: text({
+        description: "The current role of the server in Raft: `leader`, `voter` or `non-voter`.",
+      }),
+      Meta: map(text(), { description: NODE_MEANINGS.Meta }),
+      NodeType: text({
+        description: "The role that the server is configured for: `voter` or `read-replica`.",
+      }),
       ...CONDITION,
     }),
-    { description: "By ID" },
+    { description: "The state of each server in the Raft configuration, by its ID." },
   ),
-  Leader: text({ description: "ID of the leader" }),
-  Voters: list(text(), { description: "IDs of the voters" }),
-  ReadReplicas: omitEmpty(list(text(), { description: "IDs of the read replicas" })),
+  Leader: text({ description: "The ID of the server that is the current leader." }),
+  Voters: list(text(), { description: "The IDs of the servers that vote in elections." }),
+  ReadReplicas: omitEmpty(
+    list(text(), {
+      description: "The IDs of the servers that are configured to answer reads and never vote.",
+    }),
+  ),
 });
 
-const Transferred = struct("RaftTransferLeaderReply", { Success: bool() });
+const Transferred = struct("RaftTransferLeaderReply", {
+  Success: bool({
+    description: "True if the leader has handed over its leadership to another server.",
+  }),
+});
 
 const raftBody = jsonBody(RaftConfiguration);
 const transferredBody = jsonBody(Transferred);
@@ -302,7 +360,11 @@ const transfer: Operation = {
   permission: "by-server",
   query: {
     ...DC_PARAMETERS,
-    id: { description: "ID of the new leader; default: the most up-to-date server", type: "text" },
+    id: {
+      description:
+        "The Raft ID of the server that should become the leader. Default: the server with the most recent log.",
+      type: "text",
+    },
   },
   responses: { 200: { description: "The transfer has started", schema: Transferred } },
   handle: transferLeader,
@@ -340,8 +402,15 @@ export const operatorRoutes = [
       permission: "by-server",
       query: {
         ...DC_PARAMETERS,
-        id: { description: "ID of the server", type: "text" },
-        address: { description: "Address of the server, instead of its ID", type: "text" },
+        id: {
+          description:
+            "The Raft ID of the server to remove. Give either this parameter or `address`.",
+          type: "text",
+        },
+        address: {
+          description: "The address of the server to remove, as `host:port`, in place of `id`.",
+          type: "text",
+        },
       },
       responses: {
         ...EMPTY_SUCCESS,
@@ -366,7 +435,11 @@ export const operatorRoutes = [
       permission: "by-server",
       query: {
         ...DC_PARAMETERS,
-        cas: { description: "Check-and-set: only if the ModifyIndex is this", type: "integer" },
+        cas: {
+          description:
+            "Check-and-set: writes the configuration only if its `ModifyIndex` equals this number.",
+          type: "integer",
+        },
       },
       requestBody: { description: "The configuration", schema: AutopilotConfig },
       responses: { 200: { description: "Whether the configuration was written", schema: bool() } },

@@ -2,6 +2,7 @@
 import { RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
+  COMMON_MEANINGS,
   ImportedService,
   list,
   map,
@@ -27,19 +28,28 @@ import { EMPTY_RESPONSE, jsonBody, respond, type HttpResponse } from "../respons
 import { defineRoute, EMPTY_SUCCESS, type Audit } from "../route.ts";
 
 const COMMON_FIELDS = {
-  PeerName: text({ description: "Name of the other cluster in this one: a label of DNS" }),
-  Partition: text({ description: "Only in Consul Enterprise" }),
-  Meta: map(text()),
+  PeerName: text({
+    description:
+      "The name under which this cluster will know the other cluster. It must be a valid DNS label. Required.",
+  }),
+  Partition: text({ description: COMMON_MEANINGS.Partition }),
+  Meta: map(text(), {
+    description: "Pairs of keys and values that are stored with the peering, for your own use.",
+  }),
 };
 const TokenRequest = struct("PeeringGenerateTokenRequest", {
   ...COMMON_FIELDS,
   ServerExternalAddresses: list(text(), {
-    description: "Addresses that the peer dials instead of those of the servers, as host:port",
+    description:
+      "The addresses, as `host:port`, that the peer dials in place of those of the servers, such as the address of a load balancer.",
   }),
 });
 const EstablishRequest = struct("PeeringEstablishRequest", {
   ...COMMON_FIELDS,
-  PeeringToken: text(),
+  PeeringToken: text({
+    description:
+      "The token that the other cluster has created with `POST /v1/peering/token`. Required.",
+  }),
 });
 const Established = struct("PeeringEstablishResponse", {});
 

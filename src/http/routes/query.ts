@@ -3,6 +3,7 @@ import { refused, RollcallError } from "../../errors/index.ts";
 import { atoi, ipVersion, parseBool } from "../../go/index.ts";
 import {
   CheckServiceNode,
+  described,
   int,
   list,
   PreparedQuery,
@@ -42,17 +43,38 @@ import {
 import { defineRoute, EMPTY_SUCCESS, type Audit } from "../route.ts";
 
 const QUERIES = list(PreparedQuery);
-const CREATED = struct("preparedQueryCreateResponse", { ID: text() });
+const CREATED = struct("preparedQueryCreateResponse", {
+  ID: text({
+    description: "The UUID of the new query, by which clients run, change or delete it.",
+  }),
+});
 const EXECUTED = struct("PreparedQueryExecuteResponse", {
-  Service: text(),
-  Nodes: list(CheckServiceNode),
-  DNS: QueryDnsOptions,
-  Datacenter: text({ description: "Datacenter of the instances" }),
-  Failovers: int({ description: "Number of other datacenters and peers that were queried" }),
-  PeerName: text({ description: "Peer of the instances; empty for local ones" }),
+  Service: text({ description: "The name of the service that the query looked up." }),
+  Nodes: list(CheckServiceNode, {
+    description: "The healthy instances that the query found, each with its node and checks.",
+  }),
+  DNS: described("The settings of the query for answers over DNS.", QueryDnsOptions),
+  Datacenter: text({
+    description:
+      "The datacenter in which the instances were found. It is empty if they come from a peer.",
+  }),
+  Failovers: int({
+    description:
+      "The number of other datacenters and peers that were tried. It is 0 if the query did not fail over.",
+  }),
+  PeerName: text({
+    description:
+      "The name of the peer in which the instances were found. It is empty for instances of this cluster.",
+  }),
   ...META_FIELDS,
 });
-const EXPLAINED = struct("PreparedQueryExplainResponse", { Query: PreparedQuery, ...META_FIELDS });
+const EXPLAINED = struct("PreparedQueryExplainResponse", {
+  Query: described(
+    "The query that the name selects. If it is a template, its variables are filled in.",
+    PreparedQuery,
+  ),
+  ...META_FIELDS,
+});
 
 type Queries = { readonly Queries: readonly PreparedQuery[] };
 const queriesBody = cachedJsonBody(QUERIES, ({ Queries }: Queries) => Queries);
@@ -222,8 +244,16 @@ export const queryRoutes = [
           ...READ_PARAMETERS,
           ...NEAR_PARAMETERS,
           ...CACHED_PARAMETERS,
-          limit: { description: "With /execute: maximum number of instances", type: "integer" },
-          connect: { description: "With /execute: only mesh-capable instances", type: "boolean" },
+          limit: {
+            description:
+              "With `/execute`, the largest number of instances to return. Default: all.",
+            type: "integer",
+          },
+          connect: {
+            description:
+              "With `/execute`, returns what accepts mesh connections for the service: its proxies and its native instances.",
+            type: "boolean",
+          },
         },
         responseHeaders: "index and consistency",
         responses: {

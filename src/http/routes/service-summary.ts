@@ -2,9 +2,12 @@
 import { groupBy } from "../../collections/index.ts";
 import {
   bool,
+  COMMON_MEANINGS,
+  described,
   int,
   list,
   omitEmpty,
+  SERVICE_MEANINGS,
   struct,
   text,
   type CheckServiceNode,
@@ -26,24 +29,58 @@ import { defineRoute } from "../route.ts";
 const ServiceSummary = struct(
   "ServiceSummary",
   {
-    Kind: omitEmpty(text()),
-    Name: text(),
-    Tags: list(text()),
-    Nodes: list(text(), { description: "The nodes of its instances" }),
-    InstanceCount: int(),
-    ProxyFor: omitEmpty(list(text(), { description: "Only like Consul 1.8" })),
-    ChecksPassing: int({ description: "Includes the checks of its nodes and proxies" }),
-    ChecksWarning: int(),
-    ChecksCritical: int(),
-    ExternalSources: list(text()),
-    GatewayConfig: struct("GatewayConfig", { AssociatedServiceCount: omitEmpty(int()) }),
-    Datacenter: text(),
-    TransparentProxy: bool({ description: "Whether all its proxies are transparent" }),
-    ConnectNative: bool(),
-    ConnectedWithProxy: bool({ description: "Whether it has a proxy of the service mesh" }),
-    ConnectedWithGateway: bool(),
+    Kind: omitEmpty(text({ description: SERVICE_MEANINGS.Kind })),
+    Name: text({ description: SERVICE_MEANINGS.Service }),
+    Tags: list(text(), { description: "All tags that at least one instance of the service has." }),
+    Nodes: list(text(), { description: "The names of the nodes on which the instances run." }),
+    InstanceCount: int({ description: "The number of registered instances of the service." }),
+    ProxyFor: omitEmpty(
+      list(text(), {
+        description:
+          'For a proxy, the names of the services that it represents. Only agents with `api_compatibility = "1.8"` send it.',
+      }),
+    ),
+    ChecksPassing: int({
+      description:
+        "The number of passing checks of the instances, of their nodes and of their proxies.",
+    }),
+    ChecksWarning: int({
+      description:
+        "The number of checks with a warning among those of the instances, their nodes and their proxies.",
+    }),
+    ChecksCritical: int({
+      description:
+        "The number of critical checks of the instances, of their nodes and of their proxies.",
+    }),
+    ExternalSources: list(text(), {
+      description:
+        "The values of the metadata `external-source` of the instances, which name the tools that registered them.",
+    }),
+    GatewayConfig: described(
+      "Details that apply only if the service is a gateway.",
+      struct("GatewayConfig", {
+        AssociatedServiceCount: omitEmpty(
+          int({
+            description: "The number of services to which this gateway forwards connections.",
+          }),
+        ),
+      }),
+    ),
+    Datacenter: text({ description: "The name of the datacenter in which the instances run." }),
+    TransparentProxy: bool({
+      description: "True if the service has proxies, and all of them have the mode `transparent`.",
+    }),
+    ConnectNative: bool({
+      description: "True if the service takes part in the service mesh without a proxy.",
+    }),
+    ConnectedWithProxy: bool({
+      description: "True if the service has at least one proxy of the service mesh.",
+    }),
+    ConnectedWithGateway: bool({
+      description: "True if the service has instances, and a gateway forwards connections to it.",
+    }),
   },
-  { PeerName: omitEmpty(text({ description: "Peer that the service comes from" })) },
+  { PeerName: omitEmpty(text({ description: COMMON_MEANINGS.PeerName })) },
 );
 type ServiceSummary = Static<typeof ServiceSummary>;
 const SUMMARIES = list(ServiceSummary);
@@ -188,7 +225,13 @@ export const exportedSummaryRoute = defineRoute(
     GET: {
       summary: "List the names of the services that are exported to a peer",
       permission: "by-server",
-      query: { ...READ_PARAMETERS, peer: { description: "Name of the peer", type: "text" } },
+      query: {
+        ...READ_PARAMETERS,
+        peer: {
+          description: "The name of the peer (another cluster) whose exported services are listed.",
+          type: "text",
+        },
+      },
       responseHeaders: "index",
       responses: { 200: { description: "Summaries without instances", schema: SUMMARIES } },
       handle: async (request) => {

@@ -24,7 +24,12 @@ import { cachedJsonBody, jsonBody, respond, type HttpResponse } from "../respons
 import { defineRoute } from "../route.ts";
 
 const SESSIONS = list(Session);
-const CREATED = struct("sessionCreateResponse", { ID: text() });
+const CREATED = struct("sessionCreateResponse", {
+  ID: text({
+    description:
+      "The UUID of the new session, with which the client acquires locks and renews the session.",
+  }),
+});
 type Sessions = { readonly Sessions: readonly Session[] };
 
 const sessionsBody = cachedJsonBody(SESSIONS, ({ Sessions }: Sessions) => Sessions);

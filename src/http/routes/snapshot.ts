@@ -72,7 +72,11 @@ function optionsOf(request: HttpRequest): SnapshotOptions {
 
 const PARAMETERS: Parameters = {
   ...DC_PARAMETERS,
-  stale: { description: "GET only: allow any server to respond", type: "flag" },
+  stale: {
+    description:
+      "When a snapshot is saved, lets any server provide it, also without a leader. The snapshot can then lack the latest writes.",
+    type: "flag",
+  },
 };
 
 export const snapshotRoutes = [

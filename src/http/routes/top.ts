@@ -42,9 +42,20 @@ async function recordAgent(request: HttpRequest): Promise<HttpResponse> {
 }
 
 const PARAMETERS: Parameters = {
-  by: { description: "source (default), token (needs acl:read), method or subject", type: "text" },
-  source: { description: "Record only the calls from this IP address", type: "text" },
-  duration: { description: "Time to record; default: 5s, maximum: 60s", type: "duration" },
+  by: {
+    description:
+      "How calls are grouped into rows: by `source` address (the default), by `token` (needs `acl:read`), by `method`, or by `subject`, such as the service or key.",
+    type: "text",
+  },
+  source: {
+    description: "Records only the calls from this IP address. Default: all calls.",
+    type: "text",
+  },
+  duration: {
+    description:
+      "How long calls are recorded before the response is sent. Default: `5s`; at most `60s`.",
+    type: "duration",
+  },
 };
 const responses = { 200: { description: "The calls during that time", schema: Top } };
 

@@ -42,12 +42,17 @@ export const troubleshootRoute = defineRoute("/v1/connect/troubleshoot", "Servic
       ...DC_PARAMETERS,
       ...CONSISTENCY_PARAMETERS,
       source: {
-        description: "The service, ingress gateway or API gateway that sends",
+        description:
+          "The name of the service, ingress gateway or API gateway that sends the requests. Required.",
         type: "text",
       },
-      destination: { description: "The service that the source calls", type: "text" },
+      destination: {
+        description: "The name of the service that the source tries to reach. Required.",
+        type: "text",
+      },
       peer: {
-        description: "Peer of the destination; default: that of the source's upstream",
+        description:
+          "The name of the peer that exports the destination. Default: the peer that the upstream of the source names.",
         type: "text",
       },
     },

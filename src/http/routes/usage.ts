@@ -7,7 +7,9 @@ import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
 const USAGE = struct("Usage", {
-  Usage: map(ServiceUsage, { description: "By datacenter" }),
+  Usage: map(ServiceUsage, {
+    description: "The numbers of nodes, services and instances, by the name of the datacenter.",
+  }),
   ...META_FIELDS,
 });
 const usageBody = jsonBody(USAGE);
@@ -45,7 +47,11 @@ export const usageRoutes = [
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
-        global: { description: "Also count those of all other datacenters", type: "flag" },
+        global: {
+          description:
+            "Also returns the numbers of all other datacenters. Default: only those of one datacenter.",
+          type: "flag",
+        },
       },
       responseHeaders: "index and consistency",
       responses: { 200: { description: "The numbers of each datacenter", schema: USAGE } },

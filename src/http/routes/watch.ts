@@ -208,7 +208,7 @@ const COMMON: Parameters = {
   ...DATACENTERS_PARAMETERS,
   index: {
     description:
-      "Index of the last received event, also accepted as Last-Event-ID. If it is current, no state is sent",
+      "The index of the last event that the client has received, which the header `Last-Event-ID` can give too. If nothing has changed since, the stream does not start with the whole state.",
     type: "integer",
   },
 };
@@ -245,7 +245,11 @@ export const watchRoutes = [
         ...FILTER_PARAMETERS,
         ...TAG_PARAMETERS,
         ...NODE_META_PARAMETERS,
-        passing: { description: "Only healthy instances; true if empty", type: "text" },
+        passing: {
+          description:
+            "Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances.",
+          type: "text",
+        },
       },
       watchService,
     ),

@@ -1,11 +1,16 @@
-/** Warns at startup if DNS responses will be empty, because their token may read nothing. Nothing else would show it. */
+/**
+ * Warns when DNS responses become empty because their token may read nothing, for example after its policy was deleted. Nothing else
+ * would show it: DNS answers as for a service that does not exist.
+ */
 import type { PermissionSource, ResolvedToken } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { pause, type Clock, type Logger } from "../platform/index.ts";
+import { pause, type Clock, type LogFields, type Logger } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import { describeToken } from "./describe-token.ts";
 
+/** A client agent may have to ask a server for the token each time. */
+const INTERVAL_MS = 60_000;
 const RETRY_MS = 10_000;
 /** The initial tokens reach the other servers shortly after the first election. */
 const ATTEMPTS_MAX = 3;
@@ -18,42 +23,52 @@ export interface DnsAccessOptions {
   readonly delegate: Delegate;
 }
 
-/** Waits for a leader, then checks the token once. Stops when `signal` aborts. */
+/** A line for the log. */
+type Fault = readonly [text: string, fields: LogFields];
+
+/** Waits for a leader, then checks the token every minute, and logs each change. Stops when `signal` aborts. */
 export async function checkDnsAccess(
-  { clock, logger, config, permissions, delegate }: DnsAccessOptions,
+  options: DnsAccessOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  let attempts = 0;
+  const { clock, logger, config, permissions, delegate } = options;
+  let hasLeader = false;
+  let refusalCount = 0;
+  let reported: Fault | undefined;
+  const report = (fault: Fault | undefined): void => {
+    if (JSON.stringify(fault) === JSON.stringify(reported)) return;
+    reported = fault;
+    if (fault === undefined) logger.info("The token of DNS can read services again");
+    else logger.warn(...fault);
+  };
   while (!signal.aborted) {
+    const { datacenter: Datacenter, acl, tokens } = config();
     try {
-      const { datacenter: Datacenter, tokens } = config();
-      if ((await delegate.call("Status.Leader", { Datacenter })) !== "") {
-        attempts += 1;
-        warnAboutAccess(await permissions.resolve(tokens.dns), logger);
-        return;
-      }
+      hasLeader ||= (await delegate.call("Status.Leader", { Datacenter })) !== "";
+      const token = hasLeader ? await permissions.resolve(tokens.dns) : undefined;
+      refusalCount = 0;
+      // Without a server, the permissions are unknown.
+      if (token !== undefined && !token.isUnresolved) report(faultOf(token));
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;
-      if (attempts === ATTEMPTS_MAX) {
-        const { acl, tokens } = config();
-        logger.warn("DNS requests will fail: their token is invalid", {
-          error: messageOf(error),
-          ...(await describeToken(permissions, acl.tokens, tokens.dns)),
-        });
-        return;
+      if (error.code === "request/forbidden" && ++refusalCount >= ATTEMPTS_MAX) {
+        const described = await describeToken(permissions, acl.tokens, tokens.dns);
+        const text = "DNS requests will fail: their token is invalid";
+        report([text, { error: messageOf(error), ...described }]);
       }
     }
-    await pause(clock, RETRY_MS, signal);
+    const isUndecided = !hasLeader || (refusalCount > 0 && refusalCount < ATTEMPTS_MAX);
+    await pause(clock, isUndecided ? RETRY_MS : INTERVAL_MS, signal);
   }
 }
 
-function warnAboutAccess({ accessor, authorizer }: ResolvedToken, logger: Logger): void {
+function faultOf({ accessor, authorizer }: ResolvedToken): Fault | undefined {
   const missing = (["node", "service"] as const).filter(
     (resource) => !authorizer.allowsAny(resource, "read"),
   );
-  if (missing.length === 0) return;
-  logger.warn(
+  if (missing.length === 0) return undefined;
+  return [
     "DNS responses will contain no services: set acl.tokens.dns, or give their token the templated policy builtin/dns",
     { accessor, missing: missing.map((resource) => `${resource}:read`).join(",") },
-  );
+  ];
 }

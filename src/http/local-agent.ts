@@ -73,7 +73,15 @@ export interface BlockingOptions {
   readonly waitMs: number;
 }
 
-export interface MaintenanceOptions {
+/** The `Status` of a live member. */
+export const ALIVE = 1;
+
+interface Requested {
+  /** The token of the request. The history names it as the author, if the agent can write the change with it. */
+  readonly callerToken?: string;
+}
+
+export interface MaintenanceOptions extends Requested {
   readonly enable: boolean;
   readonly reason: string;
   /** Writes the maintenance check to the catalog. "": the agent's default token. */
@@ -98,19 +106,23 @@ export interface LocalAgent {
   /** @throws {RollcallError} with Consul's text and status for an invalid definition */
   registerService(
     definition: ServiceDefinition,
-    options: { readonly replaceExistingChecks: boolean; readonly source: "local" | "remote" },
+    options: Requested & {
+      readonly replaceExistingChecks: boolean;
+      readonly source: "local" | "remote";
+    },
   ): Promise<void>;
-  deregisterService(serviceId: string): Promise<void>;
+  deregisterService(serviceId: string, callerToken: string): Promise<void>;
   registerCheck(
     definition: CheckDefinition,
-    options: { readonly source: "local" | "remote" },
+    options: Requested & { readonly source: "local" | "remote" },
   ): Promise<void>;
-  deregisterCheck(checkId: string): Promise<void>;
+  deregisterCheck(checkId: string, callerToken: string): Promise<void>;
   /** @throws {RollcallError} `CheckID "x" does not have associated TTL` */
   updateTtl(
     checkId: string,
     status: "passing" | "warning" | "critical",
     output: string,
+    callerToken: string,
   ): Promise<void>;
   setNodeMaintenance(options: MaintenanceOptions): Promise<void>;
   /** @throws {RollcallError} 404 `No service registered with ID "x"` */

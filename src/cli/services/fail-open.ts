@@ -73,5 +73,5 @@ async function effectOf(api: ApiClient, name: string): Promise<string> {
   if (Instances === undefined) return "This agent runs Consul, whose DNS ignores it.";
   if (FailOpen) return "No instance is healthy, so DNS returns failing ones now.";
   if (Instances.length > 0) return "It has no effect while an instance is healthy.";
-  return "DNS returns no instance yet: check the name, maintenance mode, and node:read of your token.";
+  return "DNS returns no instance yet: check the name, maintenance mode, and the permissions of your token and of the DNS token.";
 }

@@ -28,6 +28,7 @@ import {
   type HealthServiceQuery,
   type Instances as CatalogInstances,
 } from "../../rpc/index.ts";
+import { ALIVE } from "../local-agent.ts";
 import { callerOf } from "../permission.ts";
 import {
   INSTANCES_PARAMETERS,
@@ -49,6 +50,7 @@ import {
 } from "../response-records.ts";
 import { cachedJsonBody, jsonBody, respond, type Body, type HttpResponse } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
+import { withDnsToken } from "./dns-token.ts";
 
 const CHECKS = list(HealthCheck);
 const INSTANCES = list(CheckServiceNode);
@@ -57,7 +59,7 @@ const EXCLUDED = struct("ExcludedInstance", {
   ServiceID: text({ description: "The ID of the instance that the result leaves out." }),
   Reasons: list(any(), {
     description:
-      "Why the instance is left out. Each reason is an object with details, whose `Kind` is `check`, `maintenance`, `filter`, `tag`, `node-meta`, `truncation` or `registration`.",
+      "Why the instance is left out. Each reason is an object with details, whose `Kind` is `check`, `maintenance`, `filter`, `tag`, `node-meta`, `truncation`, `registration` or `dns-token`.",
   }),
 });
 const UnsyncedNode = struct("UnsyncedNode", {
@@ -163,10 +165,13 @@ async function listInstances(request: HttpRequest, method: InstancesMethod): Pro
   const { reply, cache } = await (method === "Health.ServiceNodes" && mayFailOpen
     ? readFailingOpen(request, args)
     : readInstances(request, method, args));
-  const { value, meta } = reply;
-  if (method !== "Health.ServiceNodes" && value.Nodes.length === 0) {
+  const { meta } = reply;
+  if (method !== "Health.ServiceNodes" && reply.value.Nodes.length === 0) {
     await requireServiceRead(request, args);
   }
+  const value = isForDns(request)
+    ? await withDnsToken(request, method, args, reply.value)
+    : reply.value;
   const translated = translateAddresses(request, args.Datacenter, value, (found) => ({
     ...found,
     Nodes: found.Nodes.map(instanceWithWanAddress),
@@ -204,7 +209,9 @@ async function readFailingOpen(request: HttpRequest, args: HealthServiceQuery): 
   if (Math.max(meta.Index, 1) === args.MinQueryIndex) {
     const isHealthy = value.Nodes.length > 0 && value.FailOpen !== true;
     const MaxQueryTimeMs = Math.min(args.MaxQueryTimeMs || Infinity, FAIL_OPEN_WAIT_MS);
-    found = await readWith(isHealthy ? {} : { MaxQueryTimeMs });
+    // A blocking query does not notice a change of the permissions of DNS either.
+    const dependsOnToken = isForDns(request) && request.context.permissions !== undefined;
+    found = await readWith(isHealthy && !dependsOnToken ? {} : { MaxQueryTimeMs });
   }
   if (!request.query.has("explain")) request.context.reportFailOpen(found.reply.value);
   return found;
@@ -274,8 +281,6 @@ function withUnsynced(
   });
   return Unsynced.length === 0 ? found : { ...found, Unsynced };
 }
-/** `Member.Status`. */
-const ALIVE = 1;
 
 const passingOf = oncePer(({ Nodes }: Instances) => filterByStatus(Nodes, "passing"));
 
@@ -321,7 +326,7 @@ const SERVICE_PARAMETERS: Parameters = {
   },
   explain: {
     description:
-      "Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service.",
+      "Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service on this agent, with the permissions of its DNS token.",
     type: "text",
   },
 };

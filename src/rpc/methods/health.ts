@@ -52,7 +52,7 @@ export type Reason =
   | Readonly<{ Kind: "tag"; Tag: string }>
   | Readonly<{ Kind: "node-meta"; Key: string; Value: string }>
   | Readonly<{ Kind: "truncation"; Limit: string }>
-  | Readonly<{ Kind: "registration"; Error: string }>;
+  | Readonly<{ Kind: "registration" | "dns-token"; Error: string }>;
 export interface ExcludedInstance {
   readonly Node: string;
   readonly ServiceID: string;

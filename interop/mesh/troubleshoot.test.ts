@@ -131,6 +131,7 @@ describe("the advice of troubleshoot", () => {
       expect(await run([...argvOf(advice, host), ...addresses]), advice).toMatchObject({ code: 0 });
     const runs: Record<keyof typeof COMMANDS, () => Promise<unknown>> = {
       listServices: () => succeeds(COMMANDS.listServices()),
+      listMembers: () => succeeds(COMMANDS.listMembers()),
       listDatacenters: () => succeeds(COMMANDS.listDatacenters()),
       listPeers: () => succeeds(COMMANDS.listPeers()),
       readPeer: () => succeeds(COMMANDS.readPeer("east")),

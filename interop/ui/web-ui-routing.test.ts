@@ -195,7 +195,7 @@ describe("routing in the web UI", () => {
     await using opened = await visit("web/troubleshoot?to=api", "");
     const { page, faults } = opened;
     await page.getByRole("heading", { name: /"registration" cannot be checked/ }).waitFor();
-    expect(await page.locator('.request-steps > li[data-status="unknown"]').count()).toBe(6);
+    expect(await page.locator('.request-steps > li[data-status="unknown"]').count()).toBe(7);
     await screenshot(page, "troubleshoot-anonymous");
     expect(faults).toEqual([]);
   });

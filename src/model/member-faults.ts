@@ -48,10 +48,14 @@ export function formatIndirectTag(names: readonly string[], unnamedCount = 0): s
   return [...listed, ...(restCount > 0 ? [`+${restCount}`] : [])].join();
 }
 
+export function parseIndirectTag(value: string): { names: string[]; unnamedCount: number } {
+  const [, list = "", rest = 0] = /^(.*?)(?:,?\+(\d{1,9}))?$/s.exec(value) ?? [];
+  return { names: list.split(",").filter((name) => name !== ""), unnamedCount: Number(rest) };
+}
+
 /** Returns a value of `INDIRECT_TAG` in which the hidden members are only counted. */
 export function filterIndirectTag(value: string, isVisible: (name: string) => boolean): string {
-  const [, list = "", rest = 0] = /^(.*?)(?:,?\+(\d{1,9}))?$/s.exec(value) ?? [];
-  const names = list.split(",").filter((name) => name !== "");
+  const { names, unnamedCount } = parseIndirectTag(value);
   const visible = names.filter(isVisible);
-  return formatIndirectTag(visible, Number(rest) + names.length - visible.length);
+  return formatIndirectTag(visible, unnamedCount + names.length - visible.length);
 }

@@ -9,6 +9,7 @@ export const TROUBLESHOOTING_STEPS = [
   "intention",
   "route",
   "instances",
+  "nodes",
 ] as const;
 export type TroubleshootingStepName = (typeof TROUBLESHOOTING_STEPS)[number];
 

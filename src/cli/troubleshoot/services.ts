@@ -18,9 +18,10 @@ Usage: rollcall troubleshoot <subcommand> [options]
 Usage: rollcall troubleshoot [options] SOURCE DESTINATION
 
   Tells why a service of the mesh cannot reach another. It checks registration,
-  sidecar, certificate, intention, route and instances, and names the first step
-  that fails. The exit code is 0 if all steps pass, 2 if all or some requests
-  fail, and 3 if a step cannot be checked.
+  sidecar, certificate, intention, route, instances and the problems that the
+  nodes report, and names the first step that fails. It sends no request. The
+  exit code is 0 if all steps pass, 2 if all or some requests can fail, and 3 if
+  a step cannot be checked.
 
       $ rollcall troubleshoot web api
 

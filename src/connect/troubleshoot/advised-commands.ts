@@ -9,6 +9,7 @@ const quoted = (word: string): string =>
 
 export const COMMANDS = {
   listServices: () => command("catalog services"),
+  listMembers: () => command("members"),
   listDatacenters: () => command("members -wan"),
   listPeers: () => command("peering list"),
   readPeer: (name: string) => command("peering read", `-name=${name}`),

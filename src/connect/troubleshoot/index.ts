@@ -1,6 +1,6 @@
 /**
  * Follows a request from one service to another through the state of the mesh, and names the first step that fails. It sends no
- * request: it reads what the proxies get from the servers.
+ * request: it reads what the proxies get from the servers, and what the agents report through gossip.
  */
 import {
   TROUBLESHOOTING_STEPS,
@@ -10,6 +10,7 @@ import {
 } from "../../model/index.ts";
 import type { Finding } from "./finding.ts";
 import { MeshReads, UnreadableError, type ReadContext } from "./mesh-reads.ts";
+import { checkClocks, checkNodes } from "./node-steps.ts";
 import { readBranches, type Branch, type Question } from "./request-path.ts";
 import {
   checkAuthority,
@@ -29,7 +30,7 @@ import {
 } from "./target-steps.ts";
 
 interface Checks {
-  readonly ofSource?: (context: StepContext) => Promise<Finding>;
+  readonly ofSource?: (context: StepContext) => Promise<Finding | undefined>;
   readonly ofTarget: TargetCheck;
 }
 const CHECKS: Readonly<Record<TroubleshootingStepName, Checks>> = {
@@ -39,6 +40,7 @@ const CHECKS: Readonly<Record<TroubleshootingStepName, Checks>> = {
   intention: { ofTarget: checkIntention },
   route: { ofSource: checkSourceRoute, ofTarget: checkGateways },
   instances: { ofTarget: checkInstances },
+  nodes: { ofSource: async (context) => checkClocks(context), ofTarget: checkNodes },
 };
 
 const WORST_FIRST = ["failed", "partial", "unknown", "passed"] as const;
@@ -48,11 +50,12 @@ const worstOf = (parts: readonly { readonly Status: string }[]): Finding["Status
 /** @throws {RollcallError} if the servers of the datacenter cannot be read */
 export async function troubleshoot(
   question: Question,
-  given: ReadContext & Pick<StepContext, "nowMs" | "isAllowedByDefault">,
+  given: ReadContext & Pick<StepContext, "nowMs" | "isAllowedByDefault" | "memberTags">,
 ): Promise<Troubleshooting> {
-  const { nowMs, isAllowedByDefault } = given;
-  const context = { ...question, nowMs, isAllowedByDefault, reads: new MeshReads(given) };
-  const found = await readBranches(context.reads, question).catch(findingOf);
+  const { nowMs, isAllowedByDefault, memberTags } = given;
+  const reads = new MeshReads(given);
+  const context = { ...question, nowMs, isAllowedByDefault, memberTags, reads };
+  const found = await readBranches(reads, question).catch(findingOf);
   /** The branches whose requests have not failed yet. */
   const open = new Set("Status" in found ? [] : found);
   const Steps: TroubleshootingStep[] = [];
@@ -62,7 +65,7 @@ export async function troubleshoot(
       continue;
     }
     const { ofSource, ofTarget } = CHECKS[Name];
-    const own = ofSource === undefined ? [] : [await ofSource(context).catch(findingOf)];
+    const own = [(await ofSource?.(context).catch(findingOf)) ?? []].flat();
     const others = "Status" in found ? [found] : await checkBranches(context, open, ofTarget);
     // Several subsets of one service have the same findings.
     const Findings = [...new Map([...own, ...others].map((one) => [one.Text, one])).values()];

@@ -36,6 +36,8 @@ export interface StepContext extends Question {
   readonly nowMs: number;
   /** The default policy of this agent for connections without an intention. */
   readonly isAllowedByDefault: boolean;
+  /** The gossip tags of the live members that the caller may read, by name. Undefined if the source is in another datacenter. */
+  readonly memberTags: ReadonlyMap<string, Readonly<Record<string, string>>> | undefined;
 }
 
 export const REGISTER_ADVICE = `Check the name with ${COMMANDS.listServices()}. If it is right, the log of the service's agent says why it is missing.`;

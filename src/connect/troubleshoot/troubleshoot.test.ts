@@ -149,7 +149,7 @@ test("names the step for an expired root", { tags: "slow" }, async () => {
 test("skips the steps after a failure, and refuses a wildcard", async () => {
   await using cluster = await peeringWorld().start("dc1");
   await apply(cluster, [...MESH, intention("api", { Action: "deny" })]);
-  expect((await ask(cluster)).statuses).toBe("passed passed passed failed skipped skipped");
+  expect((await ask(cluster)).statuses).toBe("passed passed passed failed skipped skipped skipped");
   expect((await cluster.send("GET", "connect/troubleshoot?source=*&destination=a"))[0]).toBe(400);
 });
 
@@ -170,7 +170,7 @@ test(
     ];
     const before = await askBoth();
     expect(before.map(({ statuses }) => statuses)).toEqual(
-      Array(2).fill("unknown ".repeat(6).trim()),
+      Array(2).fill("unknown ".repeat(7).trim()),
     );
     expect(before[0]?.text).toContain('`service:read` on "api"');
     await apply(cluster, [...NO_API, intention("api", { Action: "allow" })]);
@@ -201,7 +201,7 @@ test("does not take instances on hidden nodes for missing ones", { tags: "slow" 
     Policies: [{ Name: "p" }],
   });
   const { statuses, text } = await ask(cluster, "", SecretID);
-  expect(statuses).toBe("unknown unknown passed passed unknown unknown");
+  expect(statuses).toBe("unknown unknown passed passed unknown unknown unknown");
   expect(text).toContain("`node:read` on all nodes");
   expect(text).not.toContain("n1");
 });
@@ -224,7 +224,7 @@ test(
     expect((await after(east, service("api"), sidecar("api"))).answer).toBe("failed registration");
     expect((await after(east, (one) => one.exportTo("west", "api"))).answer).toBe("failed route");
     expect((await after(east, gateway("mesh-gateway", "gateway"))).statuses).toBe(
-      "passed unknown passed unknown passed passed",
+      "passed unknown passed unknown passed passed passed",
     );
     expect((await after(east, service("api", "critical"))).answer).toBe("failed instances");
     const local = sidecar("web", { Upstreams, MeshGateway: { Mode: "local" } });

@@ -1,6 +1,7 @@
 /** `/v1/connect/troubleshoot`: why one service cannot reach another. */
 import { allowsConnectionsByDefault } from "../../config/index.ts";
 import { Troubleshooting } from "../../model/index.ts";
+import { ALIVE } from "../local-agent.ts";
 import { callerOf } from "../permission.ts";
 import { CONSISTENCY_PARAMETERS, DC_PARAMETERS, queryOptions } from "../query-options.ts";
 import { badRequest, type HttpRequest } from "../request.ts";
@@ -18,6 +19,10 @@ async function followRequest(request: HttpRequest): Promise<HttpResponse> {
   }
   const Datacenter = query.get("dc") || config.datacenter;
   const { troubleshoot } = await import("../../connect/troubleshoot/index.ts");
+  const members = context.agent
+    .members("lan")
+    .filter(({ Name, Status }) => Status === ALIVE && authorizer.allows("node", Name, "read"));
+  const memberTags = new Map(members.map(({ Name, Tags }) => [Name, Tags]));
   const answer = await troubleshoot(
     { source, destination, peer: query.get("peer") },
     {
@@ -27,6 +32,7 @@ async function followRequest(request: HttpRequest): Promise<HttpResponse> {
       signal: request.disconnectSignal,
       nowMs: context.platform.clock.wallMs(),
       isAllowedByDefault: allowsConnectionsByDefault(config),
+      memberTags: Datacenter === config.datacenter ? memberTags : undefined,
     },
   );
   return respond(answerBody(answer));

@@ -1,0 +1,70 @@
+/** The last step: the faults that the agents on both ends report through gossip, and that no health check shows (model/member-faults.ts). */
+import {
+  CLOCK_TAG,
+  CONFLICT_TAG,
+  describeClockTag,
+  INDIRECT_TAG,
+  parseIndirectTag,
+  SYNC_ERROR_TAG,
+} from "../../model/index.ts";
+import { COMMANDS } from "./advised-commands.ts";
+import { partial, passed, targetName, unknown, type Finding } from "./finding.ts";
+import { isExcluded, readEndpoints, readSenders } from "./request-path.ts";
+import type { StepContext } from "./source-steps.ts";
+import type { TargetCheck } from "./target-steps.ts";
+
+const LIST_ADVICE = `${COMMANDS.listMembers()} lists the problems of all agents.`;
+const UNTESTED_ADVICE = "No request was sent, so a firewall can still block the port of a proxy.";
+
+/** A leader with a wrong clock issues certificates that proxies refuse. */
+export function checkClocks({ memberTags }: StepContext): Finding | undefined {
+  for (const [name, { [CLOCK_TAG]: offset }] of memberTags ?? []) {
+    if (offset === undefined) continue;
+    const text = `Certificates of proxies may be invalid, because ${name} reports that its ${describeClockTag(offset)}.`;
+    return unknown(text, "Synchronize the clocks of the servers, for example with NTP.");
+  }
+  return undefined;
+}
+
+export const checkNodes: TargetCheck = async ({ reads, source, memberTags }, { target }) => {
+  const name = targetName(target, reads.datacenter);
+  if (memberTags === undefined || target.Peer !== "" || target.Datacenter !== reads.datacenter) {
+    const text = `The network to ${name} is assumed to work: this agent gets reports only from its own datacenter.`;
+    return passed(text, UNTESTED_ADVICE);
+  }
+  const ends = [await readSenders(reads, source), await readEndpoints(reads, target)] as const;
+  const hidden = ends.find(({ nodes, missing }) => nodes.length === 0 && missing !== "");
+  if (hidden !== undefined) {
+    const text = `The token may not read the nodes of ${source} or ${name}.`;
+    return unknown(text, `Use a token with ${hidden.missing}.`);
+  }
+  const senders = new Set(ends[0].nodes.map(({ Node }) => Node.Node));
+  const used = ends[1].nodes.filter((one) => !isExcluded(one, target));
+  const receivers = new Set(used.map(({ Node }) => Node.Node));
+  const doubts: Finding[] = [];
+  for (const node of new Set([...senders, ...receivers])) {
+    const tags = memberTags.get(node) ?? {};
+    const isOtherEnd = (other: string): boolean =>
+      (senders.has(node) && receivers.has(other)) || (receivers.has(node) && senders.has(other));
+    const { names, unnamedCount } = parseIndirectTag(tags[INDIRECT_TAG] ?? "");
+    const silent = names.filter(isOtherEnd).join(", ");
+    // The requests are not certain to fail: a firewall can block only the port of gossip.
+    if (silent !== "") {
+      return partial(
+        `${node} gets no direct answer from ${silent}, so packets between ${source} and ${name} may be lost.`,
+        `Check the firewalls and routes between these nodes, in both directions. ${LIST_ADVICE}`,
+      );
+    }
+    const texts = [
+      unnamedCount > 0 && `${node} gets no direct answer from nodes that it does not name.`,
+      SYNC_ERROR_TAG in tags &&
+        `The checks of ${node} may be outdated, because its agent cannot update the catalog: ${tags[SYNC_ERROR_TAG]}.`,
+      CONFLICT_TAG in tags &&
+        `The agent at ${tags[CONFLICT_TAG]} also has the name ${node}, so the catalog lacks the services of one of them.`,
+    ];
+    for (const text of texts) if (text) doubts.push(unknown(text, LIST_ADVICE));
+  }
+  const scope = ends.some(({ missing }) => missing !== "") ? ", as far as the token may read" : "";
+  const text = `No agent of ${source} or ${name} reports a problem${scope}.`;
+  return doubts[0] ?? passed(text, UNTESTED_ADVICE);
+};

@@ -61,7 +61,9 @@ test("the heading counts the tokens with all permissions", () => {
   const Policies = [{ ID: "00000000-0000-0000-0000-000000000001", Name: "global-management" }];
   const tokens = [{ Policies }, { Roles: [{ ID: "r", Name: "admin" }] }, { Policies: null }];
   const roles = [{ ID: "r", Policies }];
-  expect(managersTitle(tokens as never, roles as never)).toBe("2 of 3 tokens may do everything");
+  expect(managersTitle(tokens as never, roles as never)).toBe(
+    "2 of 3 tokens have the policy global-management",
+  );
 });
 
 test("answers who may do what, with the reason", () => {

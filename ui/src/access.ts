@@ -161,7 +161,7 @@ type Grants = { readonly Policies?: readonly { readonly ID: string }[] | null };
 const isManager = ({ Policies }: Grants): boolean =>
   (Policies ?? []).some(({ ID }) => ID === GLOBAL_MANAGEMENT_ID);
 
-/** Heading of the list: how many tokens have all permissions, by themselves or through a role. */
+/** Heading of the list: how many tokens have the management policy, by themselves or through a role. Other policies can allow as much. */
 export function managersTitle(
   tokens: readonly ACLTokenListStub[],
   roles: readonly ACLRole[],
@@ -170,7 +170,7 @@ export function managersTitle(
   const count = tokens.filter(
     (token) => isManager(token) || (token.Roles ?? []).some(({ ID }) => managing.has(ID)),
   ).length;
-  return `${count} of ${tokens.length} tokens may do everything`;
+  return `${count} of ${tokens.length} tokens have the policy global-management`;
 }
 
 /** Resources of ACL rules, and whether their rules have names. */

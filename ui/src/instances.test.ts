@@ -1,6 +1,12 @@
 import type { CheckServiceNode } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { commonTraitText, instanceOf, serviceTitle, type Instance } from "./instances.ts";
+import {
+  commonTraitText,
+  instanceOf,
+  serviceTitle,
+  uncheckedText,
+  type Instance,
+} from "./instances.ts";
 
 /** `node status`, with tags and metadata: `a critical v1 zone=x`. */
 function instance(text: string): Instance {
@@ -55,4 +61,14 @@ test("the address of an instance is that of its node if it has none, with bracke
     "[::1]:80",
     "db.example",
   ]);
+});
+
+test("says that an instance without a check of its own is only assumed to run", () => {
+  const one = instance("a passing");
+  const withCheckOf = (ServiceID: string): Instance => {
+    const record = { ...one.record, Checks: [{ CheckID: "c", ServiceID, Status: "passing" }] };
+    return instanceOf(record as unknown as CheckServiceNode);
+  };
+  expect(uncheckedText([withCheckOf("")])).toMatch(/^1 instance has no health check/);
+  expect(uncheckedText([withCheckOf(one.id)])).toBe("");
 });

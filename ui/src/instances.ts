@@ -66,6 +66,20 @@ export function sidecarText(service: string, proxies: readonly Instance[]): stri
   return `${subject} critical, so ${service} cannot be reached through the service mesh.`;
 }
 
+/** Returns "" unless instances count as healthy without a check of the service itself. */
+export function uncheckedText(instances: readonly Instance[]): string {
+  const count = instances.filter(
+    ({ status, record: { Checks, Service } }) =>
+      // The leader checks the servers through gossip.
+      Service.Service !== "consul" &&
+      (status === "passing" || status === "none") &&
+      !Checks?.some(({ ServiceID }) => ServiceID === Service.ID),
+  ).length;
+  if (count === 0) return "";
+  const subject = count === 1 ? "1 instance has" : `${count} instances have`;
+  return `${subject} no health check of the service itself, so it is unknown whether the program runs.`;
+}
+
 /** Worst first, then by node. */
 export const compareInstances = (a: Instance, b: Instance): number =>
   compareStatus(a.status, b.status) || (a.key < b.key ? -1 : 1);

@@ -30,6 +30,7 @@ test.each([
   [{ Kind: "filter", Filter: 'a == "b"' }, 'It does not match the filter a == "b"'],
   [{ Kind: "node-meta", Key: "zone", Value: "b" }, "Its node does not have the metadata zone=b."],
   [{ Kind: "truncation", Limit: "3 addresses" }, "The DNS response is full: 3 addresses"],
+  [{ Kind: "dns-token", Error: "The token lacks node:read" }, "The token lacks node:read."],
 ])("explains %o", (reason, expected) => {
   const Excluded = [{ Node: "n1", ServiceID: "web1", Reasons: [reason] }];
   const result = lookupResult({ Instances: [], Excluded }, [record("web1", ["v1", "canary"])]);

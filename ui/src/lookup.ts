@@ -22,7 +22,8 @@ type Reason =
   | Readonly<{ Kind: "filter"; Filter: string }>
   | Readonly<{ Kind: "tag"; Tag: string }>
   | Readonly<{ Kind: "node-meta"; Key: string; Value: string }>
-  | Readonly<{ Kind: "truncation"; Limit: string }>;
+  | Readonly<{ Kind: "truncation"; Limit: string }>
+  | Readonly<{ Kind: "dns-token"; Error: string }>;
 
 export interface Excluded {
   readonly instance: Instance;
@@ -72,6 +73,8 @@ function sentence(reason: Reason, { record: { Checks, Service } }: Instance): st
       return `Its node does not have the metadata ${reason.Key}=${reason.Value}.`;
     case "truncation":
       return `The DNS response is full: ${reason.Limit}`;
+    case "dns-token":
+      return `${reason.Error}.`;
   }
 }
 
@@ -88,6 +91,12 @@ export function lookupTitle(service: string, { returned, excluded }: LookupResul
   const count = excluded.length === 0 ? `all ${total}` : `${returned.length} of ${total}`;
   return `Clients get ${count} instances of ${service}`;
 }
+
+/** Returns which clients the heading is about: permissions decide what a client gets. */
+export const lookupBasis = ({ as }: LookupRequest): string =>
+  as === "dns"
+    ? "This is the DNS answer of the agent that serves this page, with its DNS token. Other agents can have other tokens."
+    : "This is the answer for your token. A client whose token may read less gets fewer instances.";
 
 /** Returns a sentence if no instance has the requested tag: often a typing error. */
 export function tagFinding(tag: string, { returned, excluded }: LookupResult): string {

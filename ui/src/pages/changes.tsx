@@ -135,7 +135,7 @@ function originOf({ server, sinceMs }: RecordedChanges): string {
   const since = momentOf(sinceMs);
   return server === ""
     ? `Observed since ${since}, when this tab was opened: servers of Consul have no history, no authors and no undo.`
-    : `Recorded since ${since} by server ${server}.`;
+    : `Recorded since ${since} by server ${server}. The list has only the changes that your token may read.`;
 }
 
 function Filters({ window }: { readonly window: ChangeWindow }) {

@@ -2,7 +2,7 @@
 import type { ExplainedInstances } from "@rollcall/client";
 import { useEffect, useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
-import { datacenters, faults, loadDatacenters, overview } from "../catalog.ts";
+import { datacenters, faults, faultsNote, loadDatacenters, overview } from "../catalog.ts";
 import { client } from "../connection.ts";
 import { sidecarText, type Instance } from "../instances.ts";
 import { useLive, withoutIndex } from "../live-query.ts";
@@ -10,6 +10,7 @@ import { hrefOf, open, queryValue, setQueryValue, urlOf } from "../location.ts";
 import {
   ASK_AS,
   criticalChecks,
+  lookupBasis,
   lookupCommand,
   lookupResult,
   lookupText,
@@ -23,8 +24,8 @@ import {
 import { NO_FAULTS, STATUS_WORDS, unsyncedTexts } from "../../../src/health-rules/index.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
-import { Findings } from "../parts/findings.tsx";
-import { Command, Failure, Loading } from "../parts/states.tsx";
+import { Basis, Findings } from "../parts/findings.tsx";
+import { Command, Failure, Loading, PartialNote } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { isAllowed } from "../permission.ts";
 import { inDatacenter, type Page } from "../routes.ts";
@@ -39,7 +40,7 @@ export function LookupPage({ page }: { readonly page: Extract<Page, { name: "loo
     near: queryValue("near"),
     dc: page.dc,
   };
-  const { value, error } = useLive(JSON.stringify(request), async (options) => {
+  const { value, error, isPartial } = useLive(JSON.stringify(request), async (options) => {
     const { service: path, tag, near } = request;
     const answer = await client.peek().call("GET /v1/health/service/:service", {
       ...options,
@@ -76,7 +77,7 @@ export function LookupPage({ page }: { readonly page: Extract<Page, { name: "loo
       {value.returned.length + value.excluded.length === 0 ? (
         <Unknown request={request} />
       ) : (
-        <Result request={request} result={value} page={page} />
+        <Result request={request} result={value} page={page} isPartial={isPartial} />
       )}
     </>
   );
@@ -88,7 +89,12 @@ interface ResultProps {
   readonly page: Page;
 }
 
-function Result({ request, result, page }: ResultProps) {
+function Result({
+  request,
+  result,
+  page,
+  isPartial,
+}: ResultProps & { readonly isPartial: boolean }) {
   const { returned, excluded } = result;
   const finding = tagFinding(request.tag, result);
   const sidecars = useSidecars(request.service, request.dc) ?? [];
@@ -103,6 +109,8 @@ function Result({ request, result, page }: ResultProps) {
         <h1>{lookupTitle(request.service, result)}</h1>
         <CopyButton label="Copy as text" what="Result" text={text} />
       </div>
+      <PartialNote isPartial={isPartial} />
+      <Basis texts={[lookupBasis(request), faultsNote.value]} />
       <Findings texts={[...unsynced, finding, sidecarFinding]} />
       <FailOpenNotice
         service={request.service}
@@ -292,8 +300,9 @@ function Unknown({ request: { service, dc } }: { readonly request: LookupRequest
       )}
       {mayRead && elsewhere.length + similar.length === 0 && (
         <p>
-          No service has a similar name. Either it was never registered, or its agent has
-          deregistered it. On the machine of the service, this lists what its agent has registered:
+          No service has a similar name. Either it was never registered, its agent has deregistered
+          it, or your token may not read its nodes. On the machine of the service, this lists what
+          its agent has registered:
         </p>
       )}
       {mayRead && elsewhere.length + similar.length === 0 && (

@@ -2,7 +2,7 @@
 import type { NodeInfo, Session } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { faults } from "../catalog.ts";
+import { faults, faultsNote } from "../catalog.ts";
 import { client } from "../connection.ts";
 import { polled, useLive } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
@@ -23,7 +23,7 @@ import { Checks } from "../parts/checks.tsx";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
 import { Dialog, DialogHeading } from "../parts/dialog.tsx";
 import { Fields } from "../parts/fields.tsx";
-import { Findings } from "../parts/findings.tsx";
+import { Basis, Findings } from "../parts/findings.tsx";
 import { sayChanged } from "../parts/messages.tsx";
 import { Failure, Loading, Notice } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
@@ -50,7 +50,10 @@ export function NodePage({ page }: { readonly page: Extract<Page, { name: "node"
       <>
         {crumbs}
         {isUnknown ? (
-          <Notice title={`No node "${node}" in ${dc}`} text="It was removed, or it never joined." />
+          <Notice
+            title={`No node "${node}" in ${dc}`}
+            text="It was removed, it never joined, or your token has no `node:read` on it."
+          />
         ) : (
           <Failure
             title={`${node} cannot be shown`}
@@ -90,6 +93,7 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
           )
         )}
       </div>
+      <Basis texts={[faultsNote.value]} />
       <Findings
         texts={[
           ...conflictTexts(reported, name),

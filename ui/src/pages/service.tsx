@@ -4,7 +4,7 @@ import type { ComponentType } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { agentSettings, dashboardUrlOf } from "../agent-settings.ts";
 import { wallMs } from "../browser.ts";
-import { faults } from "../catalog.ts";
+import { faults, faultsNote } from "../catalog.ts";
 import { client } from "../connection.ts";
 import {
   commonTraitText,
@@ -16,6 +16,7 @@ import {
   sidecarText,
   withSidecars,
   type Instance,
+  uncheckedText,
 } from "../instances.ts";
 import { useLive } from "../live-query.ts";
 import { hrefOf, urlOf } from "../location.ts";
@@ -30,11 +31,11 @@ import { Checks } from "../parts/checks.tsx";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
 import { Fields } from "../parts/fields.tsx";
-import { Findings } from "../parts/findings.tsx";
+import { Basis, Findings } from "../parts/findings.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
 import { InstanceActions } from "../parts/instance-actions.tsx";
 import { lazy } from "../parts/lazy.tsx";
-import { Failure, Loading } from "../parts/states.tsx";
+import { Failure, Loading, PartialNote } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import type { InstanceKey, Page, ServiceTab } from "../routes.ts";
 import { useSidecars } from "../sidecars.ts";
@@ -60,7 +61,7 @@ const TABS = [
 
 export function ServicePage({ page }: { readonly page: Extract<Page, { name: "service" }> }) {
   const { dc, service, instance, tab } = page;
-  const { value, error } = useLive<readonly CheckServiceNode[]>(
+  const { value, error, isPartial } = useLive<readonly CheckServiceNode[]>(
     `${dc} ${service}`,
     async (options) => {
       const request = { ...options, path: service };
@@ -90,6 +91,7 @@ export function ServicePage({ page }: { readonly page: Extract<Page, { name: "se
       service={service}
       dc={dc}
       records={value}
+      isPartial={isPartial}
       proxies={proxies}
       opened={instance}
       tab={tab}
@@ -101,13 +103,15 @@ interface InstancesProps {
   readonly service: string;
   readonly dc: string;
   readonly records: readonly CheckServiceNode[];
+  /** Whether the token may not read further instances. */
+  readonly isPartial: boolean;
   readonly proxies: readonly Instance[];
   /** The instance of the URL. */
   readonly opened: InstanceKey | undefined;
   readonly tab: ServiceTab | undefined;
 }
 
-function Instances({ service, dc, records, proxies, opened, tab }: InstancesProps) {
+function Instances({ service, dc, records, isPartial, proxies, opened, tab }: InstancesProps) {
   const instances = withSidecars(records.map(instanceOf), proxies);
   const attached = new Set(instances.flatMap(({ sidecars }) => sidecars ?? []));
   // A proxy without an instance on its node has a row of its own.
@@ -150,6 +154,8 @@ function Instances({ service, dc, records, proxies, opened, tab }: InstancesProp
           text={() => urlOf(hrefOf({ name: "service", dc, service }))}
         />
       </div>
+      <PartialNote isPartial={isPartial} />
+      <Basis texts={[uncheckedText(instances), faultsNote.value]} />
       <Findings texts={findings} />
       <FailOpenNotice service={service} dc={dc} instances={instances} />
       <nav class="tabs" aria-label="Views of the service">

@@ -12,3 +12,9 @@ export function Findings({ texts }: { readonly texts: readonly string[] }) {
     </>
   );
 }
+
+/** States what the verdict in the heading assumes, or cannot know. Empty texts are left out. */
+export function Basis({ texts }: { readonly texts: readonly string[] }) {
+  const text = texts.filter((one) => one !== "").join(" ");
+  return text === "" ? null : <p class="detail">{text}</p>;
+}

@@ -43,12 +43,13 @@ export function createLocalAgent(
     checksOfService: (id) => state.checksOfService(id).map(({ check }) => check),
     servicesWithSameId: (id) => state.servicesWithSameId(id),
     checksWithSameId: (id) => state.checksWithSameId(id).map(({ check }) => check),
-    registerService: (definition, { replaceExistingChecks, source }) =>
-      services.registerService(definition, { replaceExistingChecks, origin: originOf(source) }),
-    deregisterService: (id) => services.deregisterService(id),
-    registerCheck: (definition, { source }) => services.registerCheck(definition, originOf(source)),
-    deregisterCheck: (id) => services.deregisterCheck(id),
-    updateTtl: (id, status, output) => services.updateTtl(id, status, output),
+    registerService: (definition, { source, ...options }) =>
+      services.registerService(definition, { ...options, origin: originOf(source) }),
+    deregisterService: (id, token) => services.deregisterService(id, token),
+    registerCheck: (definition, { source, ...options }) =>
+      services.registerCheck(definition, originOf(source), options),
+    deregisterCheck: (id, token) => services.deregisterCheck(id, token),
+    updateTtl: (...update) => services.updateTtl(...update),
     setNodeMaintenance: (options) => services.setNodeMaintenance(options),
     setServiceMaintenance: (id, options) => services.setServiceMaintenance(id, options),
     waitForServiceChange: (id, hash, waitMs, signal) =>

@@ -12,10 +12,11 @@ async function send(
   at: TestAgent & { host?: string },
   request: string,
   body = "",
+  token = ROOT,
 ): Promise<string> {
   const [method = "", path = ""] = request.split(" ");
   const sent = at.send(
-    { method, path: `/v1/${path}`, headers: { "X-Consul-Token": ROOT }, body },
+    { method, path: `/v1/${path}`, headers: { "X-Consul-Token": token }, body },
     at.host,
   );
   const response = await at.platform.clock.until(sent);
@@ -83,4 +84,51 @@ test("a server that exists only in gossip stops neither authors nor keys with a 
   await send(leader, "PUT kv/a", "1");
   await send(leader, "PUT kv/b?ttl=10s", "1");
   expect(await changesOf(leader)).toEqual(["created a by a token"]);
+});
+
+test("a change at an agent has its caller as the author, or says that the caller is unknown", async () => {
+  await using agent = await startTestAgent(HCL);
+  await agent.platform.clock.run(1000);
+  const tokenFor = async (Description: string): Promise<string> => {
+    const body = JSON.stringify({ Description, ServiceIdentities: [{ ServiceName: "orders" }] });
+    return (JSON.parse(await send(agent, "PUT acl/token", body)) as { SecretID: string }).SecretID;
+  };
+  const [owner, deploy] = [await tokenFor("owner"), await tokenFor("deploy")];
+  const Check = { TTL: "10s", DeregisterCriticalServiceAfter: "1m", Status: "passing" };
+  const register = () =>
+    send(agent, "PUT agent/service/register", JSON.stringify({ Name: "orders", Check }), owner);
+  await register();
+  await send(agent, "PUT agent/service/maintenance/orders?enable=true", "", owner);
+  await send(agent, "PUT agent/service/maintenance/orders?enable=false", "", deploy);
+  await send(agent, "PUT agent/check/warn/service:orders", "", owner);
+  await send(agent, "PUT agent/check/pass/service:orders", "", deploy);
+  await send(agent, "PUT agent/service/deregister/orders", "", deploy);
+  await register();
+  await agent.platform.clock.run(120_000);
+  const external = { Node: "db", Address: "10.0.0.9", Service: { Service: "orders" } };
+  await send(agent, "PUT catalog/register", JSON.stringify(external));
+
+  const { Changes } = JSON.parse(await send(agent, "GET history?service=orders")) as {
+    Changes: (Record<"Kind" | "Action", string> & { Author?: Record<string, string> })[];
+  };
+  const rows = Changes.toReversed()
+    .filter(({ Kind }) => Kind !== "node")
+    .map(({ Kind, Action, Author }) =>
+      [Kind, Action, Author?.["IsCallerUnknown"] ? "unknown" : Author?.["Description"]].join(" "),
+    );
+  expect(rows).toEqual([
+    "service created owner",
+    "check created owner",
+    "check deleted deploy",
+    "check changed owner",
+    // The agent reports each status with the token of the check.
+    "check changed unknown",
+    "service deleted deploy",
+    "service created owner",
+    // The TTL expires, and later the agent deregisters the service.
+    "check changed unknown",
+    "service deleted unknown",
+    "check deleted unknown",
+    "service created Initial Management Token",
+  ]);
 });

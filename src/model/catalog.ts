@@ -553,6 +553,12 @@ export const NodeInfo = struct(
 );
 export type NodeInfo = Static<typeof NodeInfo>;
 
+/**
+ * Set if the token of a catalog write belongs to the client that requested the change. Without it, the write can be the sync of an agent,
+ * which uses a stored token whoever caused the change. Only the history uses it, and no log command contains it.
+ */
+const FROM_CALLER = { IsFromCaller: extension(bool()) };
+
 /** Body of `/v1/catalog/register` and of log command 0. */
 export const RegisterRequest = stored(
   struct(
@@ -586,7 +592,7 @@ export const RegisterRequest = stored(
           "If true, a node that exists keeps its address and metadata, and only the service and the checks are written. Default: false.",
       }),
     },
-    { Token: text(), ...RAFT_INDEXES, PeerName: extension(text()) },
+    { Token: text(), ...RAFT_INDEXES, PeerName: extension(text()), ...FROM_CALLER },
   ),
 );
 export type RegisterRequest = Static<typeof RegisterRequest>;
@@ -609,7 +615,7 @@ export const DeregisterRequest = struct(
         "The ID of the check to remove from the node. It is ignored if `ServiceID` is set.",
     }),
   },
-  { Token: text(), PeerName: extension(text()) },
+  { Token: text(), PeerName: extension(text()), ...FROM_CALLER },
 );
 export type DeregisterRequest = Static<typeof DeregisterRequest>;
 

@@ -44,6 +44,12 @@ const ChangeAuthor = struct("ChangeAuthor", {
   Source: text({
     description: "The node name or address of the agent that sent the request, if it is known.",
   }),
+  IsCallerUnknown: optional(
+    bool({
+      description:
+        "True if an agent wrote the change with this token, but another caller or the agent itself can have caused the change. The token is then not the author.",
+    }),
+  ),
 });
 
 const PreviousValue = struct("PreviousValue", {

@@ -1,6 +1,6 @@
 import type { StateChange } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { changeLines, changesTitle } from "./changes.ts";
+import { authorOf, changeLines, changesTitle } from "./changes.ts";
 import { observedChanges } from "./observed-changes.ts";
 
 const change = (second: number, of: Partial<StateChange>): StateChange => ({
@@ -112,4 +112,12 @@ test("finds the changes between two states of the catalog", () => {
     "critical | web-1 | HTTP: passing → critical | x1",
   ]);
   expect(observedChanges(after, after, at)).toEqual([]);
+});
+
+test("does not present the token of an agent's sync as the author", () => {
+  const Author = { AccessorID: "a", Description: "owner", Source: "n1" };
+  expect(authorOf(change(1, { Author }))).toBe("by owner from n1");
+  expect(authorOf(change(1, { Author: { ...Author, IsCallerUnknown: true } }))).toBe(
+    "by an unknown caller (n1 synced with token owner)",
+  );
 });

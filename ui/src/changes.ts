@@ -64,6 +64,8 @@ export const EDIT_KINDS: readonly string[] = [...UNDO_KINDS, "acl"];
 export function authorOf({ Author }: StateChange): string {
   const token =
     Author?.Description || (Author?.AccessorID && `token ${Author.AccessorID.slice(0, 8)}`);
+  if (Author?.IsCallerUnknown)
+    return `by an unknown caller (${Author.Source || "an agent"} synced with ${Author.Description && "token "}${token})`;
   return [token && `by ${token}`, Author?.Source && `from ${Author.Source}`]
     .filter(Boolean)
     .join(" ");

@@ -211,6 +211,7 @@ export class AntiEntropy implements Disposable {
       this.#syncError = error;
       return false;
     } finally {
+      state.removeSyncedCallers();
       const [[ofCheck], [ofService]] = [
         state.refusedChecks.values(),
         state.refusedServices.values(),
@@ -341,8 +342,11 @@ export class AntiEntropy implements Disposable {
     const { agent, default: defaultToken, configFileServiceRegistration } = config().tokens;
     let refusal: unknown;
     let token = "";
+    // The token of the caller comes first, because the history names the token of this write as the author.
+    const callerToken = state.callerTokens[kind].get(id);
     // The registration's own token may have been deleted since. The agent's token may write the node, and so everything on it.
     const tokens = [
+      ...(callerToken === undefined ? [] : [callerToken]),
       removal.token || defaultToken,
       agent,
       configFileServiceRegistration,
@@ -351,7 +355,8 @@ export class AntiEntropy implements Disposable {
       state.services.get(removal.serviceId)?.token || defaultToken,
     ];
     for (token of new Set(tokens)) {
-      refusal = await refusalOf(delegate.call("Catalog.Deregister", { ...target, Token: token }));
+      const request = { ...target, Token: token, IsFromCaller: token === callerToken };
+      refusal = await refusalOf(delegate.call("Catalog.Deregister", request));
       if (!isForbidden(refusal)) break;
     }
     // Another client has deregistered it already.
@@ -502,6 +507,11 @@ export class AntiEntropy implements Disposable {
     skipsNode = this.#isNodeInSync,
   ): Promise<unknown> {
     const { service, checks, token } = registration;
+    const { callerTokens } = this.#options.state;
+    const IsFromCaller =
+      service === null
+        ? checks?.every(({ check }) => callerTokens.check.get(check.CheckID) === token) === true
+        : callerTokens.service.get(service.ID) === token;
     const call = this.#options.delegate.call("Catalog.Register", {
       Datacenter: info.datacenter,
       ID: info.id,
@@ -515,6 +525,7 @@ export class AntiEntropy implements Disposable {
       Locality: info.locality,
       SkipNodeUpdate: skipsNode,
       Token: token,
+      IsFromCaller,
     });
     const refusal = await refusalOf(call);
     // A change of the node must not keep the statuses of checks out of a full storage.

@@ -54,6 +54,14 @@ export interface RegisterServiceOptions {
   readonly replaceExistingChecks: boolean;
   /** Ports that sidecars must not get, besides those of registered services. */
   readonly reservedPorts?: readonly number[];
+  /** Here and in all methods: the token of the API request that causes the change. Undefined for the agent's own changes. */
+  readonly callerToken?: string | undefined;
+}
+interface RegisterCheckOptions extends Pick<RegisterServiceOptions, "callerToken"> {
+  /** "" for a check of a service definition. */
+  readonly zeroDuration?: "0s" | "";
+  /** Whether the agent had this check before its start, so that its ID cannot be refused. */
+  readonly isLost?: boolean;
 }
 
 interface Registration extends PreparedService {
@@ -92,7 +100,7 @@ export class LocalServices {
       ...this.#putService(service, options),
       ...(sidecar === undefined ? [] : this.#putService(sidecar, { ...options, isSidecar: true })),
     ];
-    await this.#saveAndSync(ids, changed);
+    await this.#saveAndSync(ids, changed, options.callerToken);
   }
 
   #prepare(definition: ServiceDefinition, origin: Origin, kind?: "sidecar"): Registration {
@@ -144,7 +152,7 @@ export class LocalServices {
   }
 
   /** Also deregisters the service's sidecar, if it was registered together with the service. */
-  async deregisterService(serviceId: string): Promise<void> {
+  async deregisterService(serviceId: string, callerToken?: string): Promise<void> {
     const { state } = this.#options;
     if (serviceId === "") throw refused("ServiceID missing");
     const sidecar = state.services.get(sidecarId(serviceId));
@@ -157,17 +165,13 @@ export class LocalServices {
       state.removeService(id);
       this.#options.memory?.remove("service", id);
     }
-    await this.#saveAndSync(serviceIds, checkIds);
+    await this.#saveAndSync(serviceIds, checkIds, callerToken);
   }
 
-  /**
-   * @param zeroDuration "" for a check of a service definition
-   * @param isLost the agent had this check before its start, so its ID cannot be refused
-   */
   async registerCheck(
     definition: CheckDefinition,
     origin: Origin,
-    { zeroDuration = "0s", isLost = false }: { zeroDuration?: "0s" | ""; isLost?: boolean } = {},
+    { zeroDuration = "0s", isLost = false, callerToken }: RegisterCheckOptions = {},
   ): Promise<void> {
     const CheckID = definition.CheckID === "" ? definition.Name : definition.CheckID;
     if (CheckID === "") throw bad("Missing check name");
@@ -178,22 +182,28 @@ export class LocalServices {
     if (!isLost) requireDistinctCheckIds(this.#options, [CheckID], origin);
     if (origin === "api") this.#options.memory?.requireRoom([{ ...definition, CheckID }]);
     this.#addCheck({ ...definition, CheckID }, origin, { zeroDuration });
-    await this.#saveAndSync([], [CheckID]);
+    await this.#saveAndSync([], [CheckID], callerToken);
   }
 
-  async deregisterCheck(checkId: string): Promise<void> {
+  async deregisterCheck(checkId: string, callerToken?: string): Promise<void> {
     if (checkId === "") throw refused("CheckID missing");
     this.#removeCheck(checkId);
-    await this.#saveAndSync([], [checkId]);
+    await this.#saveAndSync([], [checkId], callerToken);
   }
 
-  async updateTtl(checkId: string, status: CheckStatus, output: string): Promise<void> {
+  async updateTtl(
+    checkId: string,
+    status: CheckStatus,
+    output: string,
+    callerToken?: string,
+  ): Promise<void> {
     const setTtl = this.#options.runners.ttlSetter(checkId);
     if (setTtl === undefined) {
       throw refused(`CheckID "${checkId}" does not have associated TTL`);
     }
     const { state, store } = this.#options;
     setTtl({ status, output });
+    state.setCaller("check", [checkId], callerToken);
     const ttlNs = state.checks.get(checkId)?.definition?.TTL ?? 0;
     const saved = store.saveTtlState(checkId, ttlNs / MILLISECOND);
     await this.#options.sync();
@@ -257,7 +267,7 @@ export class LocalServices {
 
   /** Enables or disables a maintenance mode. Enabling it again keeps the first reason. */
   async #setMaintenance(
-    { enable, token }: MaintenanceOptions,
+    { enable, token, callerToken }: MaintenanceOptions,
     check: Partial<HealthCheck>,
   ): Promise<void> {
     const { state, node, logger } = this.#options;
@@ -272,7 +282,7 @@ export class LocalServices {
       state.removeCheck(id);
       logger.info("Maintenance mode disabled", { check: id });
     }
-    await this.#saveAndSync([], [id]);
+    await this.#saveAndSync([], [id], callerToken);
   }
 
   #requireScriptsEnabled(definition: CheckDefinition, origin: Origin): void {
@@ -354,7 +364,13 @@ export class LocalServices {
     return instance;
   }
 
-  async #saveAndSync(services: readonly string[], checks: readonly string[]): Promise<void> {
+  async #saveAndSync(
+    services: readonly string[],
+    checks: readonly string[],
+    callerToken: string | undefined,
+  ): Promise<void> {
+    this.#options.state.setCaller("service", services, callerToken);
+    this.#options.state.setCaller("check", checks, callerToken);
     // All run concurrently. A sync never rejects.
     const synced = this.#options.sync();
     await Promise.all([

@@ -73,6 +73,8 @@ export class LocalState {
   /** Records to remove from the catalog, by ID. */
   readonly removedServices = new Map<string, Removal>();
   readonly removedChecks = new Map<string, Removal>();
+  /** The tokens of the API requests whose changes the catalog does not have yet, by ID. The history names them as the authors. */
+  readonly callerTokens = { service: new Map<string, string>(), check: new Map<string, string>() };
 
   /** IDs of the checks of each service; those of the node have the key "". */
   readonly #checksByService = new Groups<string>();
@@ -224,8 +226,31 @@ export class LocalState {
       isOutputDeferred: !isStatusNew,
     });
     if (isStatusNew) this.unsyncedChecks.add(id);
+    if (isStatusNew) this.callerTokens.check.delete(id);
     this.#notifyOfCheck(check.ServiceID);
     return isStatusNew ? "status" : "output";
+  }
+
+  /** Records who has changed these records. @param token undefined if the agent itself has changed them */
+  setCaller(kind: "service" | "check", ids: readonly string[], token: string | undefined): void {
+    for (const id of ids) {
+      if (token !== undefined && this.#isPending(kind, id)) this.callerTokens[kind].set(id, token);
+      else this.callerTokens[kind].delete(id);
+    }
+  }
+
+  /** Deletes the callers of the changes that were written. */
+  removeSyncedCallers(): void {
+    for (const kind of ["service", "check"] as const) {
+      const tokens = this.callerTokens[kind];
+      for (const id of tokens.keys()) if (!this.#isPending(kind, id)) tokens.delete(id);
+    }
+  }
+
+  #isPending(kind: "service" | "check", id: string): boolean {
+    return kind === "service"
+      ? this.unsyncedServices.has(id) || this.removedServices.has(id)
+      : this.unsyncedChecks.has(id) || this.removedChecks.has(id);
   }
 
   /** @param serviceId "": returns the checks of the node */

@@ -3,10 +3,13 @@ import { describe, expect, test } from "vitest";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { encodeTags, type Tags } from "../../gossip/serf/wire/index.ts";
 import type { Member } from "../../http/index.ts";
+import type { Troubleshooting } from "../../model/index.ts";
 import { DisposableScope, noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { pem } from "../../tls/testkit.ts";
 import { startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
+// Before the simulated clock starts: loading takes real time.
+import "../../connect/troubleshoot/index.ts";
 import { announceFaults } from "./fault-tags.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
@@ -382,6 +385,40 @@ test(
     dc.links.jumpWall(hostOf("s2"), -60 * MINUTE_MS);
     await dc.clock.run(45_000);
     expect(await dc.tagged("clock")).toEqual([]);
+  },
+);
+
+test(
+  "troubleshoot names the faults that the nodes of both services report",
+  { tags: "slow" },
+  async () => {
+    await using dc = await startDatacenter({ clients: 3, hcl: "connect { enabled = true }" });
+    const Upstreams = [{ DestinationName: "api", LocalBindPort: 9191 }];
+    const register = (at: string, Name: string, Proxy = {}) =>
+      dc.send(at, "PUT /v1/agent/service/register", {
+        Name,
+        Port: 80,
+        Connect: { SidecarService: { Check: WEB.Check, Proxy } },
+      });
+    await register("c1", "web", { Upstreams });
+    await register("c2", "api");
+    const askDuring = async (fault: Disposable, minutes: number): Promise<string> => {
+      await dc.clock.run(minutes * MINUTE_MS);
+      const path = "GET /v1/connect/troubleshoot?source=web&destination=api";
+      const { Status, Steps } = await dc.send<Troubleshooting>("s1", path);
+      fault[Symbol.dispose]();
+      await dc.clock.run(MINUTE_MS);
+      return `${Status}: ${Steps?.at(-1)?.Findings?.[0]?.Text}`;
+    };
+    expect(await askDuring(dc.links.cut([hostOf("c1")], [hostOf("c2")]), 1)).toMatch(
+      /^partial: c1 gets no direct answer from c2/,
+    );
+    expect(await askDuring(dc.links.cut([hostOf("c1")], [hostOf("c3")]), 1)).toBe(
+      "passed: No agent of web or api reports a problem.",
+    );
+    expect(await askDuring(dc.links.partition([hostOf("c2")], [hostOf("s1")], 8300), 4)).toMatch(
+      /^unknown: The checks of c2 may be outdated.*no-server/,
+    );
   },
 );
 

@@ -102,6 +102,13 @@ const page = (changes: object): { status: number; body: string } => ({
   body: JSON.stringify({ Server: "s1", Since: "2026-01-01T00:00:00Z", ...changes }),
 });
 
+test("history does not present the token of an agent's sync as the author", async () => {
+  const Author = { AccessorID: "a", Description: "owner", Source: "n1", IsCallerUnknown: true };
+  const Changes = [{ Index: 3, Kind: "service", Action: "deleted", Name: "orders", Author }];
+  const { stdout } = await runScripted({ args: ["history"], responses: [page({ Changes })] });
+  expect(stdout).toContain("orders  unknown (n1 synced with token owner)");
+});
+
 test("history passes its filters, follows empty pages, and prints the gaps of all pages", async () => {
   const gap = { FromIndex: 5, ToIndex: 7, Kinds: ["key"], Reason: "disk full" };
   const first = { FromIndex: 0, ToIndex: 2, To: "2026-01-01T00:00:00.5Z", Reason: "start" };

@@ -145,10 +145,10 @@ const formatSeconds = (time: StateChange["Time"]): string =>
 
 function cellsOf(row: StateChange): readonly string[] {
   const { Index, Kind, Action, Name, Count, Author, Before, Status } = row;
-  const author = [
-    Author?.Description || Author?.AccessorID,
-    Author?.Source && `from ${Author.Source}`,
-  ];
+  const token = Author?.Description || Author?.AccessorID;
+  const author = Author?.IsCallerUnknown
+    ? [`unknown (${Author.Source || "an agent"} synced with token ${token})`]
+    : [token, Author?.Source && `from ${Author.Source}`];
   const details = [
     row.IsRecursive && "recursive",
     Kind !== "node" && row.Node && `node ${row.Node}`,

@@ -12,7 +12,7 @@ import {
 } from "../../model/index.ts";
 import { auditId, checkObject } from "../audit.ts";
 import { callerOf } from "../permission.ts";
-import { FILTER_PARAMETERS, TOKEN_PARAMETERS, givenTokenOf } from "../query-options.ts";
+import { FILTER_PARAMETERS, TOKEN_PARAMETERS, givenTokenOf, tokenOf } from "../query-options.ts";
 import { filteredHeaders } from "../read.ts";
 import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { checkWithNonNullTags } from "../response-records.ts";
@@ -74,13 +74,16 @@ async function register(request: HttpRequest): Promise<HttpResponse> {
   if (check.Status !== "" && !isStatus(check.Status)) throw badRequest("Bad check status");
   await authorizeCheck(request, check);
   const Token = givenTokenOf(request) || check.Token;
-  await request.context.agent.registerCheck({ ...check, Token }, { source: "remote" });
+  await request.context.agent.registerCheck(
+    { ...check, Token },
+    { source: "remote", callerToken: tokenOf(request) },
+  );
   return EMPTY_RESPONSE;
 }
 
 async function deregister(request: HttpRequest): Promise<HttpResponse> {
   await authorizeCheckChange(request, request.pathParameter);
-  await request.context.agent.deregisterCheck(request.pathParameter);
+  await request.context.agent.deregisterCheck(request.pathParameter, tokenOf(request));
   return EMPTY_RESPONSE;
 }
 
@@ -88,7 +91,7 @@ async function updateStatus(request: HttpRequest): Promise<HttpResponse> {
   const { Status, Output } = await readUpdate(request);
   if (!isStatus(Status)) throw badRequest(`Invalid check status: '${Status}'`);
   await authorizeCheckChange(request, request.pathParameter);
-  await request.context.agent.updateTtl(request.pathParameter, Status, Output);
+  await request.context.agent.updateTtl(request.pathParameter, Status, Output, tokenOf(request));
   return EMPTY_RESPONSE;
 }
 
@@ -117,6 +120,7 @@ function statusRoute(verb: string, status: CheckStatus): Route {
           request.pathParameter,
           status,
           request.query.get("note"),
+          tokenOf(request),
         );
         return EMPTY_RESPONSE;
       },

@@ -37,6 +37,7 @@ import {
   requireParameter,
   TOKEN_PARAMETERS,
   givenTokenOf,
+  tokenOf,
 } from "../query-options.ts";
 import { filteredHeaders } from "../read.ts";
 import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
@@ -199,6 +200,7 @@ async function register(request: HttpRequest): Promise<HttpResponse> {
       replaceExistingChecks:
         replace === "true" || (replace === "" && query.has("replace-existing-checks")),
       source: "remote",
+      callerToken: tokenOf(request),
     },
   );
   return EMPTY_RESPONSE;
@@ -206,7 +208,7 @@ async function register(request: HttpRequest): Promise<HttpResponse> {
 
 async function deregister(request: HttpRequest): Promise<HttpResponse> {
   await authorizeServiceChange(request, request.pathParameter);
-  await request.context.agent.deregisterService(request.pathParameter);
+  await request.context.agent.deregisterService(request.pathParameter, tokenOf(request));
   return EMPTY_RESPONSE;
 }
 

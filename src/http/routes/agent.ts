@@ -18,7 +18,7 @@ import { parseLogLevel } from "../../platform/index.ts";
 import { auditKind, auditName, maintenanceVerb } from "../audit.ts";
 import type { MaintenanceOptions } from "../local-agent.ts";
 import { callerOf, operator, ownNode } from "../permission.ts";
-import { FILTER_PARAMETERS, givenTokenOf, TOKEN_PARAMETERS } from "../query-options.ts";
+import { FILTER_PARAMETERS, givenTokenOf, tokenOf, TOKEN_PARAMETERS } from "../query-options.ts";
 import { filteredHeaders } from "../read.ts";
 import { badRequest, type HttpRequest } from "../request.ts";
 import {
@@ -221,7 +221,12 @@ export function maintenanceOptions(request: HttpRequest): MaintenanceOptions {
   const text = query.get("enable");
   const { value } = parseBool(text);
   if (value === undefined) throw badRequest(`Invalid value for enable: ${goQuote(text)}`);
-  return { enable: value, reason: query.get("reason"), token: givenTokenOf(request) };
+  return {
+    enable: value,
+    reason: query.get("reason"),
+    token: givenTokenOf(request),
+    callerToken: tokenOf(request),
+  };
 }
 
 const notReady = (reason: string): HttpResponse => respond(textBody(reason), [], 503);

@@ -97,16 +97,18 @@ function servicesWithNonNullTags({ Services }: NodeServices): NodeServices["Serv
   return Services === null ? {} : mapValues(Services, withNonNullTags);
 }
 
+const fromCaller = (request: HttpRequest) => ({ Token: tokenOf(request), IsFromCaller: true });
+
 async function register(request: HttpRequest): Promise<HttpResponse> {
   const body = await readRegistration(request);
   requireLocalScope({ PeerName: body.Service?.PeerName ?? "" });
-  await request.context.delegate.call("Catalog.Register", { ...body, Token: tokenOf(request) });
+  await request.context.delegate.call("Catalog.Register", { ...body, ...fromCaller(request) });
   return respond(doneBody(true));
 }
 
 async function deregister(request: HttpRequest): Promise<HttpResponse> {
   const { Address: _obsolete, ...body } = await readDeregistration(request);
-  await request.context.delegate.call("Catalog.Deregister", { ...body, Token: tokenOf(request) });
+  await request.context.delegate.call("Catalog.Deregister", { ...body, ...fromCaller(request) });
   return respond(doneBody(true));
 }
 

@@ -33,7 +33,7 @@ import {
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { canReadInstance, canReadNode, unknownServiceOf } from "../access/index.ts";
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
-import { valueOf, type EndpointContext, type Handlers } from "./handler.ts";
+import { valueOf, withAuthor, type EndpointContext, type Handlers } from "./handler.ts";
 import {
   selectComparableNodes,
   FilterCache,
@@ -96,7 +96,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       throw refused(`${describeMissingId("check")} on node ${goQuote(request.Node)}`);
     }
     requireFewRepeatedTags(context.store.view(), service === null ? [] : [service], Checks);
-    const result = await context.apply({
+    const result = await withAuthor(context, { isCallerUnknown: !request.IsFromCaller }).apply({
       type: "Register",
       body: {
         Datacenter: context.datacenter,
@@ -122,10 +122,11 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     }
     valueOf(result);
   },
-  "Catalog.Deregister": async (context, { Node, ServiceID, CheckID }) => {
+  "Catalog.Deregister": async (context, { Node, ServiceID, CheckID, IsFromCaller }) => {
     if (Node === "") throw refused("Must provide node");
     const body = { Datacenter: context.datacenter, Node, ServiceID, CheckID, PeerName: "" };
-    valueOf(await applyDeletion(context, { type: "Deregister", body }, [[Node, ServiceID]]));
+    const authored = withAuthor(context, { isCallerUnknown: !IsFromCaller });
+    valueOf(await applyDeletion(authored, { type: "Deregister", body }, [[Node, ServiceID]]));
   },
   "Catalog.ListDatacenters": ({ datacenters }) => datacenters.names(),
   "Catalog.VirtualIPForService": ({ store }, { ServiceName, PeerName }) =>

@@ -65,7 +65,7 @@ export type Handlers<Prefix extends string> = {
 };
 
 /** The part of a stamp that names the caller. */
-type Author = Partial<Pick<CommandStamp, "accessorId" | "source">>;
+type Author = Partial<Pick<CommandStamp, "accessorId" | "source" | "isCallerUnknown">>;
 
 /** What the storage quota and the stamp cannot read from a command. */
 export interface CommandOrigin extends Author {

@@ -280,7 +280,8 @@ class PageReader {
     const { accessorId: AccessorID, description: Description, address, node } = author;
     // Whether it is a name or an address depends on all nodes.
     const isHidden = caller?.authorizer.allowsAll("node", "read") === false;
-    return { AccessorID, Description, Source: isHidden ? "" : node || address };
+    const IsCallerUnknown = author.isCallerUnknown === true;
+    return { AccessorID, Description, Source: isHidden ? "" : node || address, IsCallerUnknown };
   }
 }
 

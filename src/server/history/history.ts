@@ -321,16 +321,17 @@ export class History implements StoreObserver, AsyncDisposable {
   }
 
   #authorOf(
-    { accessorId, source: address }: CommandStamp,
+    { accessorId, source: address, isCallerUnknown }: CommandStamp,
     tables: Tables,
     changes: readonly RecordChange[],
   ): ChangeAuthor | undefined {
-    const key = accessorId + address;
+    const key = accessorId + address + (isCallerUnknown ? "?" : "");
     if (key === "") return undefined;
     let author = this.#authors.get(key);
     if (author === undefined) {
       const description = tokenDescriptionOf(tables, changes, accessorId);
       author = { accessorId, description, address, node: nodeAt(tables, address) };
+      if (isCallerUnknown) author = { ...author, isCallerUnknown };
       this.#authors.set(key, author);
     }
     return author;

@@ -17,6 +17,8 @@ export interface ChangeAuthor {
   readonly address: string;
   /** The name of the node that had this address at the time of the change; "" if no node or several nodes had it. */
   readonly node: string;
+  /** See `CommandStamp`. */
+  readonly isCallerUnknown?: boolean;
 }
 
 /**
@@ -43,6 +45,8 @@ const FORMAT = 1;
 const FORMAT_WITH_COUNTS = 2;
 /** The number of writers whose usage a segment tracks. This bounds the memory for `Usage`. */
 const WRITERS_MAX = 16;
+/** Follows the address of an author with `isCallerUnknown`. With a field of its own, version 1.1.0 could not read the block. */
+const UNKNOWN_CALLER = "?";
 const HEADER_BYTES = 8;
 const FIELD_COUNT = 5;
 const DETAILS = ["Node", "Service", "ServiceID", "CheckID", "Before", "Status", "Output"] as const;
@@ -82,7 +86,8 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
     if (author !== undefined && !authors.has(author)) {
       authors.set(author, authors.size);
       const { accessorId, description, address, node } = author;
-      for (const text of [accessorId, description, address, node]) writer.text(text);
+      const marked = author.isCallerUnknown ? address + UNKNOWN_CALLER : address;
+      for (const text of [accessorId, description, marked, node]) writer.text(text);
     }
     writer.listHeader(changes.length);
     for (const change of changes) writeChange(writer, change);
@@ -164,13 +169,18 @@ function readEntries(block: Uint8Array, into: JournalEntry[]): void {
     const index = readInteger(reader);
     const afterIndex = index - readInteger(reader);
     const [wallMs, gap, number] = [readInteger(reader), text(), readInteger(reader)];
-    if (number === authors.length)
-      authors.push({ accessorId: text(), description: text(), address: text(), node: text() });
+    if (number === authors.length) authors.push(readAuthor(text));
     const { offset } = reader;
     reader.skip();
     const changes = { [Symbol.iterator]: () => readChanges(block, offset) };
     into.push({ afterIndex, index, wallMs, gap, author: authors[number], changes });
   }
+}
+
+function readAuthor(text: () => string): ChangeAuthor {
+  const author = { accessorId: text(), description: text(), address: text(), node: text() };
+  if (!author.address.endsWith(UNKNOWN_CALLER)) return author;
+  return { ...author, address: author.address.slice(0, -1), isCallerUnknown: true };
 }
 
 function* readChanges(block: Uint8Array, offset: number): Generator<RecordedChange, void> {

@@ -71,7 +71,8 @@ export function mergeEntries(entries: readonly QueuedEntry[], writers: ReadonlyS
     const [first, last] = [run[0] as QueuedEntry, run.at(-1) as QueuedEntry];
     if (!isMerged(first) || written.length === 0) return run;
     const hasOneWriter = new Set(written.map(({ author }) => writerOf(author))).size === 1;
-    const author = hasOneWriter ? written.at(-1)?.author : undefined;
+    const leastKnown = written.findLast(({ author }) => author?.isCallerUnknown) ?? written.at(-1);
+    const author = hasOneWriter ? leastKnown?.author : undefined;
     const changes = summarize(written.flatMap((entry) => entry.changes));
     return [{ ...last, afterIndex: first.afterIndex, gap: SUMMARIZED, author, changes }];
   });

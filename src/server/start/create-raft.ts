@@ -223,10 +223,18 @@ export function createWrites(
   const tracked = config.acl.enabled ? pendingOwners.track(timed) : timed;
   /** The commands of one millisecond share a look at the servers. */
   let gate = { wallMs: NaN, isOpen: false };
-  const apply: Writes["apply"] = (command, { accessorId = "", source = "" } = {}) => {
+  const apply: Writes["apply"] = (
+    command,
+    { accessorId = "", source = "", isCallerUnknown } = {},
+  ) => {
     const wallMs = clock.wallMs();
     if (wallMs !== gate.wallMs) gate = { wallMs, isOpen: gates.isOpen("stamps") };
-    return tracked(command, gate.isOpen ? { wallMs, accessorId, source } : undefined);
+    if (!gate.isOpen) return tracked(command);
+    const stamp = { wallMs, accessorId, source };
+    return tracked(
+      command,
+      isCallerUnknown && accessorId !== "" ? { ...stamp, isCallerUnknown } : stamp,
+    );
   };
   return {
     apply,

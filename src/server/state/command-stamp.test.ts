@@ -99,12 +99,14 @@ test("successive stamps that differ in one part keep their own", () => {
 test("ignores a stamp that is short, long or of another version", () => {
   const command = encodeCommand(kvs("set", "k"));
   expect(stampOf(command, BYTES)).toEqual(STAMP);
+  const ofSync = { ...STAMP, isCallerUnknown: true };
+  expect(stampOf(command, Buffer.from(BYTES).fill(2, 1, 2))).toEqual(ofSync);
   const invalid = [
     BYTES.subarray(0, 23),
     Buffer.concat([BYTES, Buffer.alloc(38, "1")]),
     Buffer.concat([BYTES, Buffer.from("\n")]),
     Buffer.from(BYTES).fill(0xc0, 0, 1),
-    Buffer.from(BYTES).fill(2, 1, 2),
+    Buffer.from(BYTES).fill(3, 1, 2),
     Buffer.from(BYTES).fill(0xff, 2, 8),
   ];
   expect(invalid.map((bytes) => stampOf(command, bytes))).toEqual(invalid.map(() => undefined));

@@ -21,10 +21,14 @@ export interface CommandStamp {
    * that server is in another datacenter, or runs Consul.
    */
   readonly source: string;
+  /** Set if the token need not belong to the client that caused the change, because an agent can have synced with a stored token. */
+  readonly isCallerUnknown?: boolean;
 }
 
 const MARK = 0xc1;
 const VERSION = 1;
+/** The same layout, with `isCallerUnknown`. Rollcall 1.1 ignores such a stamp, and so names no author. */
+const VERSION_UNKNOWN_CALLER = 2;
 const TIME_AT = 2;
 const ACCESSOR_AT = 8;
 const SOURCE_AT = 24;
@@ -40,9 +44,11 @@ let encoded = { accessorId: "", source: "", bytes: encodeAuthor("", "") };
 let decoded = encoded;
 
 /** Omits an accessor that is no UUID, and a source that is no address. The result is valid until the next call. */
-export function encodeStamp({ wallMs, accessorId, source }: CommandStamp): Uint8Array {
+export function encodeStamp(stamp: CommandStamp): Uint8Array {
+  const { wallMs, accessorId, source, isCallerUnknown } = stamp;
   if (accessorId !== encoded.accessorId || source !== encoded.source)
     encoded = { accessorId, source, bytes: encodeAuthor(accessorId, source) };
+  encoded.bytes[1] = isCallerUnknown ? VERSION_UNKNOWN_CALLER : VERSION;
   encoded.bytes.writeUIntBE(Math.max(0, Math.min(Math.floor(wallMs), WALL_MS_MAX)), TIME_AT, 6);
   return encoded.bytes;
 }
@@ -51,7 +57,6 @@ function encodeAuthor(accessorId: string, source: string): Buffer {
   const address = source.length <= SOURCE_CHARS_MAX && SOURCE.test(source) ? source : "";
   const bytes = Buffer.allocUnsafe(SOURCE_AT + address.length);
   bytes[0] = MARK;
-  bytes[1] = VERSION;
   const digits = accessorId.replaceAll("-", "");
   if (digits.length !== 32 || bytes.write(digits, ACCESSOR_AT, "hex") !== 16)
     bytes.fill(0, ACCESSOR_AT, SOURCE_AT);
@@ -66,7 +71,9 @@ function encodeAuthor(accessorId: string, source: string): Buffer {
 export function decodeStamp(command: Uint8Array, start: number): CommandStamp | undefined {
   const length = command.length - start;
   if (length < SOURCE_AT || length > BYTES_MAX) return undefined;
-  if (command[start] !== MARK || command[start + 1] !== VERSION) return undefined;
+  const isCallerUnknown = command[start + 1] === VERSION_UNKNOWN_CALLER;
+  if (command[start] !== MARK || (command[start + 1] !== VERSION && !isCallerUnknown))
+    return undefined;
   let [wallMs, at] = [0, TIME_AT];
   for (; at < ACCESSOR_AT; at += 1) wallMs = wallMs * 256 + (command[start + at] ?? 0);
   if (wallMs > WALL_MS_MAX) return undefined;
@@ -81,7 +88,8 @@ export function decodeStamp(command: Uint8Array, start: number): CommandStamp | 
       bytes,
     };
   }
-  return { wallMs, accessorId: decoded.accessorId, source: decoded.source };
+  const stamp = { wallMs, accessorId: decoded.accessorId, source: decoded.source };
+  return isCallerUnknown ? { ...stamp, isCallerUnknown } : stamp;
 }
 
 const accessorOf = (hex: string): string =>

@@ -415,7 +415,7 @@ export interface Endpoints {
       readonly cached?: boolean;
       /** Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances. */
       readonly passing?: boolean;
-      /** Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service. */
+      /** Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service on this agent, with the permissions of its DNS token. */
       readonly explain?: string;
       /** With `passing`, returns failing instances if none passes, provided that the `Meta` of the service's `service-defaults` has `fail-open` set to `true`. */
       readonly "fail-open"?: boolean;
@@ -442,7 +442,7 @@ export interface Endpoints {
       readonly cached?: boolean;
       /** Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances. */
       readonly passing?: boolean;
-      /** Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service. */
+      /** Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service on this agent, with the permissions of its DNS token. */
       readonly explain?: string;
     };
     readonly body: undefined;
@@ -467,7 +467,7 @@ export interface Endpoints {
       readonly cached?: boolean;
       /** Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances. */
       readonly passing?: boolean;
-      /** Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service. */
+      /** Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service on this agent, with the permissions of its DNS token. */
       readonly explain?: string;
     };
     readonly body: undefined;
@@ -2845,6 +2845,8 @@ export interface ChangeAuthor {
   readonly Description: string;
   /** The node name or address of the agent that sent the request, if it is known. */
   readonly Source: string;
+  /** True if an agent wrote the change with this token, but another caller or the agent itself can have caused the change. The token is then not the author. */
+  readonly IsCallerUnknown?: boolean;
 }
 
 export interface CheckDefinition {
@@ -3335,7 +3337,7 @@ export interface ExcludedInstance {
   readonly Node: string;
   /** The ID of the instance that the result leaves out. */
   readonly ServiceID: string;
-  /** Why the instance is left out. Each reason is an object with details, whose `Kind` is `check`, `maintenance`, `filter`, `tag`, `node-meta`, `truncation` or `registration`. */
+  /** Why the instance is left out. Each reason is an object with details, whose `Kind` is `check`, `maintenance`, `filter`, `tag`, `node-meta`, `truncation`, `registration` or `dns-token`. */
   readonly Reasons: readonly unknown[] | null;
 }
 

@@ -3,7 +3,7 @@ import { ROUTES } from "../src/http/routes/routes.ts";
 import { DC_PARAMETERS, READ_PARAMETERS } from "../src/http/query-options.ts";
 import { UNSUPPORTED_SUMMARY } from "../src/http/routes/unsupported.ts";
 import type { Operation, Parameter, Parameters, Route } from "../src/http/route.ts";
-import { indented, propertyName, RecordTypes } from "./record-types.ts";
+import { docComment, indented, propertyName, RecordTypes } from "./record-types.ts";
 
 const HEAD = `/**
  * The parameters, request body and response of every endpoint, and the types of their records.
@@ -79,7 +79,7 @@ function parametersType(parameters: Parameters): string | undefined {
     .map(([name, parameter]) => {
       const type = name === "index" ? "number | string" : PARAMETER_TYPES[parameter.type];
       const values = parameter.repeatable === true ? `${type} | readonly ${type}[]` : type;
-      return `  /** ${parameter.description} */\n  readonly ${propertyName(name)}?: ${values};`;
+      return `${docComment(parameter.description)}  readonly ${propertyName(name)}?: ${values};`;
     });
   return lines.length === 0 ? undefined : `{\n${lines.join("\n")}\n}`;
 }

@@ -6,7 +6,7 @@ import { ROUTES } from "../src/http/routes/routes.ts";
 import { fieldKind, valuesOf, type FieldKind, type FieldSchema } from "../src/model/index.ts";
 import { API_GROUPS, groupOf, type ApiGroup } from "./api-groups.ts";
 import type { ApiRecord, ApiRecords } from "./api-records.ts";
-import { markdownTable } from "./markdown-table.ts";
+import { anchorOf, markdownTable } from "./markdown-table.ts";
 
 const OVERVIEW = "../reference/http-api.md";
 
@@ -50,11 +50,6 @@ const parameterTable = (rows: readonly (readonly string[])[]): string =>
   rows.length === 0 ? "" : markdownTable(["Parameter", "Type", "Meaning"], rows);
 const paragraphs = (...parts: readonly string[]): string =>
   parts.filter((part) => part !== "").join("\n\n");
-const anchorOf = (title: string): string =>
-  title
-    .toLowerCase()
-    .replaceAll(/[^\w -]/g, "")
-    .replaceAll(" ", "-");
 
 export const apiGroupList = (): string =>
   API_GROUPS.map(({ page, title }) => `- [${title}](../api/${page}.md)`).join("\n");

@@ -2,7 +2,8 @@
 import { agentFlags } from "../src/config/index.ts";
 import { type KeyRow, type KeyType } from "../src/config/keys/key-row.ts";
 import { KEYS, SUBJECTS } from "../src/config/keys/table.ts";
-import { markdownTable } from "./markdown-table.ts";
+import { CONFIG_BLOCKS } from "./config-blocks.ts";
+import { anchorOf, markdownTable } from "./markdown-table.ts";
 
 const TYPE_NAMES: Readonly<Record<KeyType, string>> = {
   text: "string",
@@ -32,11 +33,18 @@ export function configurationReference(): string {
   const sections = Object.entries(SUBJECTS).map(([title, keys]) => {
     const rows = keys.map((row) => {
       const { key, type, meaning = "" } = row;
-      return [`\`${key}\``, TYPE_NAMES[type], defaultOf(row), `${meaning}${flagOf(key)}`];
+      return [
+        `\`${key}\``,
+        TYPE_NAMES[type],
+        defaultOf(row),
+        `${meaning}${blockLinkOf(key)}${flagOf(key)}`,
+      ];
     });
     return `### ${title}\n\n${markdownTable(["Key", "Value", "Default", "Meaning"], rows)}`;
   });
-  return [...sections, reloadableKeys(), refusedKeys(), keysWithoutEffect()].join("\n\n");
+  return [...sections, ...blockTables(), reloadableKeys(), refusedKeys(), keysWithoutEffect()].join(
+    "\n\n",
+  );
 }
 
 function defaultOf({ default: value }: KeyRow): string {
@@ -44,6 +52,22 @@ function defaultOf({ default: value }: KeyRow): string {
   const text = typeof value === "string" ? value : JSON.stringify(value);
   return text === "[]" || text === "{}" ? "" : `\`${text}\``;
 }
+
+function blockLinkOf(key: string): string {
+  const block = CONFIG_BLOCKS.find(({ keys }) => keys.includes(key));
+  return block === undefined ? "" : ` [Its fields](#${anchorOf(block.title)}) are listed below.`;
+}
+
+const blockTables = (): readonly string[] =>
+  CONFIG_BLOCKS.map(({ title, keys, fields }) => {
+    const rows = fields.map(({ name, type, meaning }) => [
+      `\`${name}\``,
+      TYPE_NAMES[type],
+      meaning,
+    ]);
+    const where = keys.map((key) => `\`${key}\``).join(" and ");
+    return `### ${title}\n\nThese fields go inside ${where}.\n\n${markdownTable(["Field", "Value", "Meaning"], rows)}`;
+  });
 
 function flagOf(key: string): string {
   const flag = agentFlags.find((one) => one.key === key);

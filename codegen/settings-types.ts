@@ -2,7 +2,8 @@
 import type { Shape } from "../src/config/decode.ts";
 import { hasEffect } from "../src/config/keys/key-row.ts";
 import { CONFIG_SHAPE, keyRow, KEYS } from "../src/config/keys/table.ts";
-import { indented, propertyName } from "./record-types.ts";
+import { meaningInBlock } from "./config-blocks.ts";
+import { docComment, indented, propertyName } from "./record-types.ts";
 
 const HEAD = `/**
  * The keys of Consul's configuration files that have an effect in Rollcall.
@@ -46,10 +47,10 @@ function typeOf(shape: Shape, path: string | undefined): string {
         const isGroup = key !== undefined && !EFFECTIVE.has(key);
         const defaultValue = key === undefined ? undefined : EFFECTIVE.get(key);
         const notes = [
-          ...(key === undefined || isGroup ? [] : [withoutLinks(keyRow(key)?.meaning)]),
+          key === undefined ? meaningInBlock(shape, name) : withoutLinks(keyRow(key)?.meaning),
           ...(isScalar(defaultValue) ? [`Default: ${JSON.stringify(defaultValue)}.`] : []),
         ].filter((text) => text !== undefined && text !== "");
-        const note = notes.length === 0 ? "" : `  /** ${notes.join(" ")} */\n`;
+        const note = docComment(notes.join(" "));
         const type = indented(typeOf(field, isGroup ? `${key}.` : undefined));
         return [`${note}  readonly ${propertyName(name)}?: ${type};`];
       });

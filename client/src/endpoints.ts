@@ -915,7 +915,7 @@ export interface Endpoints {
   /** List who has looked up a service. */
   "GET /v1/usage/service/:name": {
     readonly query: DcQuery & {
-      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
       readonly since?: string;
     };
     readonly body: undefined;
@@ -924,7 +924,7 @@ export interface Endpoints {
   /** List who has read or written the keys with a prefix. */
   "GET /v1/usage/key/:name": {
     readonly query: DcQuery & {
-      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
       readonly since?: string;
     };
     readonly body: undefined;
@@ -933,7 +933,7 @@ export interface Endpoints {
   /** List the uses of the token with an accessor ID. */
   "GET /v1/usage/token/:id": {
     readonly query: DcQuery & {
-      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
       readonly since?: string;
     };
     readonly body: undefined;
@@ -942,7 +942,7 @@ export interface Endpoints {
   /** List the uses of the tokens that have a policy, directly or through a role. */
   "GET /v1/usage/policy/:id": {
     readonly query: DcQuery & {
-      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
       readonly since?: string;
     };
     readonly body: undefined;
@@ -951,7 +951,7 @@ export interface Endpoints {
   /** List tokens, services and keys with their last use, and say which are unused. */
   "GET /v1/usage/list": {
     readonly query: DcQuery & {
-      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
       readonly since?: string;
       /** Comma-separated: token, service, key; default: all */
       readonly kind?: string;
@@ -964,7 +964,7 @@ export interface Endpoints {
   /** List which services and nodes look up which services. */
   "GET /v1/usage/graph": {
     readonly query: DcQuery & {
-      /** Length of the period, such as 12h or 7d; default: 30d, maximum: 90d */
+      /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
       readonly since?: string;
     };
     readonly body: undefined;
@@ -1845,7 +1845,7 @@ export interface ACLOIDCCallbackParams {
   readonly State?: string;
   /** The parameter `code` of the URL to which the provider has redirected the browser. */
   readonly Code?: string;
-  /** The same secret that the client sent when it started the login. */
+  /** The secret that the client chose and sent when it started the login. */
   readonly ClientNonce?: string;
   /** Pairs of keys and values that are added to the description of the new token. */
   readonly Meta?: Readonly<Record<string, string>>;
@@ -2343,7 +2343,7 @@ export interface AccessLogsConfigInput {
 }
 
 export interface AclBootstrapResponse {
-  /** The same secret as `SecretID`, for clients from before Consul 1.4. */
+  /** A copy of `SecretID`, for clients from before Consul 1.4. */
   readonly ID: string;
   /** The public ID of the token: a UUID that names it in the API and in logs, and grants nothing. Default: a random one. */
   readonly AccessorID: string;
@@ -5472,28 +5472,28 @@ export interface ServerReports {
 export interface ServiceAddress {
   /** The IP address or host name at which the instance is reached from the network that the tag names. */
   readonly Address: string;
-  /** The port that belongs to this address. */
+  /** The port on which the instance is reached at this tagged address. */
   readonly Port: number;
 }
 
 export interface ServiceAddressInput {
   /** The IP address or host name at which the instance is reached from the network that the tag names. */
   readonly Address?: string;
-  /** The port that belongs to this address. */
+  /** The port on which the instance is reached at this tagged address. */
   readonly Port?: number;
 }
 
 export interface ServiceCheck {
   /** The ID of a check on the session's node. */
   readonly ID: string;
-  /** Rollcall has no namespaces, so this field must be empty or `default`. */
+  /** Only stored, because Rollcall has no namespaces. */
   readonly Namespace: string;
 }
 
 export interface ServiceCheckInput {
   /** The ID of a check on the session's node. */
   readonly ID?: string;
-  /** Rollcall has no namespaces, so this field must be empty or `default`. */
+  /** Only stored, because Rollcall has no namespaces. */
   readonly Namespace?: string;
 }
 

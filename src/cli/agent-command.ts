@@ -5,6 +5,7 @@
 import { startAgent, type Agent } from "../agent/index.ts";
 import {
   agentFlags,
+  keyRow,
   loadConfig,
   type LoadedConfig,
   type ReceivedSettings,
@@ -32,6 +33,16 @@ const PID_FILE_MODE = 0o644;
 const LOG_FILE_MODE = 0o640;
 const WILDCARDS = new Set(["0.0.0.0", "::"]);
 
+/** Adds the configuration key that a flag sets, and the default of that key. */
+function helpOf({ help = "", key = "" }: (typeof agentFlags)[number]): string {
+  const row = keyRow(key);
+  if (row?.meaning === undefined) return help;
+  const { default: initial = "" } = row;
+  // For these keys, an empty value or 0 means that they are not set, and the help says what applies then.
+  const isShown = typeof initial !== "object" && Boolean(initial) && !help.includes("Default");
+  return `${help}${isShown ? ` Default: ${String(initial)}.` : ""} Configuration key: ${key}.`;
+}
+
 export const agent: Command = {
   name: "agent",
   usage: `Usage: rollcall agent [options]
@@ -39,7 +50,7 @@ export const agent: Command = {
   Runs an agent until a signal stops it. Development mode needs no configuration:
 
       $ rollcall agent -dev`,
-  flags: agentFlags.map((flag) => ({ ...flag, help: flag.help ?? "" })),
+  flags: agentFlags.map((flag) => ({ ...flag, help: helpOf(flag) })),
   run,
 };
 

@@ -60,7 +60,15 @@ Usage: rollcall event [options] [payload]
   order.
 
       $ rollcall event -name=deploy -service=web 1609030`,
-  flags: [...clientFlags, flag("text", "name", "Name of the event."), ...eventFilterFlags],
+  flags: [
+    ...clientFlags,
+    flag(
+      "text",
+      "name",
+      "Name of the event, such as deploy, by which watches select it. Required.",
+    ),
+    ...eventFilterFlags,
+  ],
   async run(context) {
     const { args, flags, stdout } = context;
     const name = flags.text("name");

@@ -173,7 +173,11 @@ Usage: rollcall intention create [options] -file FILE...
   flags: [
     ...requestFlags,
     flag("bool", "allow", "Allow connections. This is the default."),
-    flag("bool", "deny", "Deny connections."),
+    flag(
+      "bool",
+      "deny",
+      "Make the intention deny the connections from the source to the destination.",
+    ),
     flag("bool", "file", "The arguments are files with intentions."),
     flag("pairs", "meta", "Metadata, as key=value. May be repeated."),
     flag("bool", "replace", "Replace an intention with the same source and destination."),

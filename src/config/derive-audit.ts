@@ -3,6 +3,7 @@ import { goQuote } from "../go/index.ts";
 import type { Plain, PlainMap } from "../hcl/index.ts";
 import type { Diagnostics } from "./definitions.ts";
 import { parseDurationSetting, toMs } from "./durations.ts";
+import { AUDIT_SINK_FIELDS } from "./keys/block-fields.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
 import { isPlainMap, type Settings } from "./settings.ts";
 
@@ -10,7 +11,7 @@ type Sink = RuntimeConfig["audit"]["sinks"][number];
 
 /** Keys with one possible value, which is also the default. */
 const FIXED = { type: "file", format: "json", delivery_guarantee: "best-effort", mode: "0600" };
-const KEYS = [...Object.keys(FIXED), "path", "rotate_bytes", "rotate_duration", "rotate_max_files"];
+const KEYS = Object.keys(AUDIT_SINK_FIELDS);
 
 /** A sink that cannot be written is an error: its records would be lost. */
 export function deriveAudit(settings: Settings, findings: Diagnostics): RuntimeConfig["audit"] {

@@ -1,14 +1,12 @@
 /** Derives the settings of the service mesh from `connect.*`. */
+import { BUILT_IN_CA_FIELDS, CA_FIELDS, VAULT_CA_FIELDS } from "./keys/block-fields.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
 import { isPlainMap, type Settings } from "./settings.ts";
 
-const COMMON_NAMES = `ClusterID CSRMaxConcurrent CSRMaxPerSecond IntermediateCertTTL LeafCertTTL PrivateKeyBits PrivateKeyType
-  RootCertTTL RotationPeriod SkipValidate`;
 /** The settings of `connect.ca_config` by provider, with their names in the API. Files can also have them in snake_case. */
-const API_NAMES: Readonly<Record<string, string>> = {
-  consul: `${COMMON_NAMES} DisableCrossSigning PrivateKey RootCert`,
-  vault: `${COMMON_NAMES} Address Token AuthMethod Namespace RootPKIPath RootPKINamespace IntermediatePKIPath
-    IntermediatePKINamespace CAFile CAPath CertFile KeyFile TLSServerName TLSSkipVerify`,
+const API_NAMES: Readonly<Record<string, readonly string[]>> = {
+  consul: Object.keys({ ...CA_FIELDS, ...BUILT_IN_CA_FIELDS }),
+  vault: Object.keys({ ...CA_FIELDS, ...VAULT_CA_FIELDS }),
 };
 
 export function deriveConnect(settings: Settings, warnings: string[]): RuntimeConfig["connect"] {
@@ -35,7 +33,7 @@ function deriveCaConfig(
   warnings: string[],
 ): Record<string, unknown> {
   const block = settings.get("connect.ca_config");
-  const names = Object.hasOwn(API_NAMES, provider) ? API_NAMES[provider]?.split(/\s+/) : [];
+  const names = Object.hasOwn(API_NAMES, provider) ? API_NAMES[provider] : [];
   const entries = Object.entries(isPlainMap(block) ? block : {}).map(([given, value]) => {
     const name = names?.find(
       (one) => one.toLowerCase() === given.toLowerCase().replaceAll("_", ""),

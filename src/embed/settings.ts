@@ -5,7 +5,7 @@
  */
 export interface Settings {
   readonly acl?: {
-    /** Decision if no rule matches: `allow` or `deny`. Default: "allow". */
+    /** Decides about a request to which no rule of its token applies: `allow` or `deny`. Only `deny` protects a cluster. Default: "allow". */
     readonly default_policy?: string;
     /** Permissions while a token cannot be resolved, because no server or primary datacenter responds: `extend-cache` (known tokens keep theirs, others have none), `deny` or `allow`. `async-cache` is like `extend-cache`, and always refreshes known tokens in the background. Default: "extend-cache". */
     readonly down_policy?: string;
@@ -15,26 +15,26 @@ export interface Settings {
     readonly enable_token_persistence?: boolean;
     /** Copies the global tokens of the primary datacenter to this one, and allows local tokens here. Otherwise servers ask the primary datacenter. Default: false. */
     readonly enable_token_replication?: boolean;
-    /** Requires tokens with permissions. Set it on all agents of a datacenter. Default: false. */
+    /** Enables access control: each request may then do only what its ACL token permits. Set it on all agents of a datacenter. Default: false. */
     readonly enabled?: boolean;
-    /** Like `acl.token_ttl`, for policies. Default: "30s". */
+    /** How long an agent uses the policies of a token before it asks a server again. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
     readonly policy_ttl?: string;
-    /** Like `acl.token_ttl`, for roles. Default: "30s". */
+    /** How long an agent uses the roles of a token before it asks a server again. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
     readonly role_ttl?: string;
-    /** How long an agent uses a token that a server, or the primary datacenter, has resolved. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
+    /** How long an agent uses the permissions of a token before it asks a server, or the primary datacenter, again. A change of the token can take this long to apply. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
     readonly token_ttl?: string;
     readonly tokens?: {
-      /** Token for the agent's own requests. Default: `acl.tokens.default`. */
+      /** Token for the agent's own requests, such as updating its node in the catalog. Default: `acl.tokens.default`. */
       readonly agent?: string;
       /** Older name of `acl.tokens.agent_recovery`. */
       readonly agent_master?: string;
       /** Secret that only this agent accepts, also while no server responds. Allows changes of this agent, and reading nodes. */
       readonly agent_recovery?: string;
-      /** Token for services and checks of the configuration without one, and for the services of containers. Default: `acl.tokens.default`. */
+      /** Token with which the agent registers the services of containers, and those services and checks in its configuration files that have no `token`. Default: `acl.tokens.default`. */
       readonly config_file_service_registration?: string;
       /** Token for requests without one, and for services and checks that were registered without one. */
       readonly default?: string;
-      /** Token for DNS queries. Default: `acl.tokens.default`. */
+      /** Token with which the agent answers DNS queries. DNS returns only the services and nodes that this token may read. Default: `acl.tokens.default`. */
       readonly dns?: string;
       /** Secret of a token with all permissions, which the leader creates if it is missing. After this token was deleted, only a new secret gets a token. */
       readonly initial_management?: string;
@@ -66,95 +66,95 @@ export interface Settings {
   /** Deprecated name of `acl.token_ttl`. */
   readonly acl_ttl?: string;
   readonly addresses?: {
-    /** Addresses for DNS. Default: `client_addr`. */
+    /** IP addresses on which the agent answers DNS queries, separated by spaces. Default: `client_addr`. */
     readonly dns?: string;
-    /** Addresses for gRPC. Default: `client_addr`. `unix:///path` is a Unix socket. */
+    /** IP addresses on which the agent listens at `ports.grpc`, separated by spaces. `unix:///path` is a Unix socket. Default: `client_addr`. */
     readonly grpc?: string;
-    /** Addresses for gRPC with TLS. Default: `client_addr`. */
+    /** IP addresses on which the agent listens at `ports.grpc_tls`, separated by spaces. Default: `client_addr`. */
     readonly grpc_tls?: string;
-    /** Addresses for HTTP. Default: `client_addr`. `unix:///path` is a Unix socket. */
+    /** IP addresses on which the agent serves the HTTP API, separated by spaces. `unix:///path` is a Unix socket. Default: `client_addr`. */
     readonly http?: string;
-    /** Addresses for HTTPS. Default: `client_addr`. */
+    /** IP addresses on which the agent serves the HTTP API with TLS, separated by spaces. Default: `client_addr`. */
     readonly https?: string;
   };
   /** Address that other agents use to reach this one. Default: `bind_addr`, or a private address of the machine. */
   readonly advertise_addr?: string;
-  /** IPv4 address to advertise, if the agent has addresses of both families. */
+  /** IPv4 address that the catalog lists for this node as `lan_ipv4`, if the machine has both an IPv4 and an IPv6 address. */
   readonly advertise_addr_ipv4?: string;
-  /** IPv6 address to advertise, if the agent has addresses of both families. */
+  /** IPv6 address that the catalog lists for this node as `lan_ipv6`, if the machine has both an IPv4 and an IPv6 address. */
   readonly advertise_addr_ipv6?: string;
   /** Address that agents of other datacenters use to reach this one. */
   readonly advertise_addr_wan?: string;
-  /** IPv4 address to advertise to other datacenters. */
+  /** IPv4 address at which other datacenters reach this node. The catalog lists it as `wan_ipv4`. */
   readonly advertise_addr_wan_ipv4?: string;
-  /** IPv6 address to advertise to other datacenters. */
+  /** IPv6 address at which other datacenters reach this node. The catalog lists it as `wan_ipv6`. */
   readonly advertise_addr_wan_ipv6?: string;
-  /** Time until other agents remove this client after it failed. 0s: their `reconnect_timeout`. Default: "0s". */
+  /** Time after a failure of this client agent until the other agents remove it from their member lists. With `0s`, they use their own `reconnect_timeout`. Default: "0s". */
   readonly advertise_reconnect_timeout?: string;
-  /** Alternative domain. */
+  /** A second DNS domain under which the agent answers the same queries as under `domain`. */
   readonly alt_domain?: string;
   /** The HTTP API that the agent follows: that of the latest Consul (`current`), or that of Consul 1.8 (`1.8`). The differences. Default: "current". */
   readonly api_compatibility?: string;
   readonly audit?: {
     /** Writes a JSON line for each write and each denied request to the files of `audit.sink`. Default: false. */
     readonly enabled?: boolean;
-    /** Files of the audit log, by name: `path`, `rotate_bytes`, `rotate_duration` (default: `24h`) and `rotate_max_files`, like those of `log_file`. */
+    /** The files to which the agent writes the audit log. Each is a block with a name of your choice. */
     readonly sink?: Readonly<Record<string, unknown>>;
   };
   readonly auto_config?: {
     readonly authorization?: {
-      /** The server answers such requests. Requires a certificate. Set it on all servers. Default: false. */
+      /** Makes the server send settings to client agents that use `auto_config` and have a valid intro token. The server needs a certificate. Set it on all servers. Default: false. */
       readonly enabled?: boolean;
       readonly static?: {
-        /** The token must be for one of these audiences. */
+        /** The claim `aud` of an intro token must contain one of these values. */
         readonly bound_audiences?: readonly string[];
-        /** Required issuer of the token. */
+        /** The value that the claim `iss` of an intro token must have. */
         readonly bound_issuer?: string;
-        /** Filters that must select the claims of the token. `${node}` is the name of the node: `value.node == "${node}"`. */
+        /** Filter expressions that the claims of an intro token must all match. `${node}` stands for the name of the requesting node, as in `value.node == "${node}"`. */
         readonly claim_assertions?: readonly string[];
-        /** Claims that the filters can use, with their names: `value.<name>`. */
+        /** Gives names to the claims of an intro token, so that `claim_assertions` can use each as `value.<name>`. The key is the claim, and the value is the name. */
         readonly claim_mappings?: Readonly<Record<string, string>>;
-        /** Tolerated difference between clocks. Default: 60 s. Default: "0s". */
+        /** The difference between clocks that the server tolerates when it checks the times in an intro token. `0s` stands for 60 seconds. Default: "0s". */
         readonly clock_skew_leeway?: string;
-        /** Lifetime of a token without an expiration time. Default: 150 s. Default: "0s". */
+        /** How long an intro token without an expiration time is valid. `0s` stands for 150 seconds. Default: "0s". */
         readonly expiration_leeway?: string;
-        /** Authority of that URL's certificate: PEM. */
+        /** The certificate authority, as PEM text, with which the server verifies the host of `jwks_url`. */
         readonly jwks_ca_cert?: string;
-        /** URL of a JSON Web Key Set with these keys. */
+        /** URL of a JSON Web Key Set with the public keys that verify intro tokens. */
         readonly jwks_url?: string;
-        /** Accepted signature algorithms. Default: all, and for OpenID Connect `RS256`. */
+        /** The algorithms with which an intro token may be signed. Default: all, and with `oidc_discovery_url` only `RS256`. */
         readonly jwt_supported_algs?: readonly string[];
-        /** Public keys that verify the token: PEM. */
+        /** The public keys, as PEM texts, with which the server verifies the signature of an intro token. */
         readonly jwt_validation_pub_keys?: readonly string[];
-        /** The same for claims that are lists: `list.<name>`. */
+        /** Gives names to those claims of an intro token that are lists, so that `claim_assertions` can use each as `list.<name>`. The key is the claim, and the value is the name. */
         readonly list_claim_mappings?: Readonly<Record<string, string>>;
-        /** Time before its expiration from which a token without a start time is valid. Default: 150 s. Default: "0s". */
+        /** How long before its expiration an intro token without a start time becomes valid. `0s` stands for 150 seconds. Default: "0s". */
         readonly not_before_leeway?: string;
-        /** Authority of that issuer's certificate: PEM. */
+        /** The certificate authority, as PEM text, with which the server verifies the host of `oidc_discovery_url`. */
         readonly oidc_discovery_ca_cert?: string;
-        /** URL of an OpenID Connect issuer with these keys. */
+        /** URL of an OpenID Connect issuer that publishes the public keys that verify intro tokens. */
         readonly oidc_discovery_url?: string;
       };
     };
-    /** DNS names of the certificate, besides `localhost`. */
+    /** DNS names to include, besides `localhost`, in the certificate that the agent gets with `auto_config`. */
     readonly dns_sans?: readonly string[];
     /** The client agent gets its certificate, its token, the gossip key and further settings from the servers. Requires `verify_outgoing`. Default: false. */
     readonly enabled?: boolean;
-    /** JSON Web Token that proves the identity of the node. The environment variable `CONSUL_INTRO_TOKEN` overrides it. */
+    /** The intro token: a JSON Web Token with which the agent proves the identity of its node to the servers. The environment variable `CONSUL_INTRO_TOKEN` overrides it. */
     readonly intro_token?: string;
-    /** File that contains this token. */
+    /** Path of a file that contains the intro token, in place of `auto_config.intro_token`. */
     readonly intro_token_file?: string;
-    /** IP addresses of the certificate, besides `127.0.0.1` and `::1`. */
+    /** IP addresses to include, besides `127.0.0.1` and `::1`, in the certificate that the agent gets with `auto_config`. */
     readonly ip_sans?: readonly string[];
-    /** Addresses of servers: `host` or `host:port`. */
+    /** The servers that the agent asks for its settings with `auto_config`, each as `host` or `host:port`. */
     readonly server_addresses?: readonly string[];
   };
   readonly auto_encrypt?: {
-    /** The server issues such certificates, and accepts them on port 8300. Set it on all servers. Default: false. */
+    /** Makes the server issue certificates to client agents with `auto_encrypt.tls`, and accept those certificates on port 8300. Set it on all servers. Default: false. */
     readonly allow_tls?: boolean;
-    /** DNS names of that certificate, besides `localhost`. */
+    /** DNS names to include, besides `localhost`, in the certificate that the agent gets with `auto_encrypt.tls`. */
     readonly dns_san?: readonly string[];
-    /** IP addresses of that certificate, besides `127.0.0.1` and `::1`. */
+    /** IP addresses to include, besides `127.0.0.1` and `::1`, in the certificate that the agent gets with `auto_encrypt.tls`. */
     readonly ip_san?: readonly string[];
     /** The client agent gets its certificate from the servers, and renews it. It uses the configured certificate only on the HTTPS and gRPC ports. Default: false. */
     readonly tls?: boolean;
@@ -189,100 +189,172 @@ export interface Settings {
   readonly bootstrap?: boolean;
   /** Number of servers to wait for before a new cluster elects a leader. By default, autopilot also keeps this many voters. Use the same value on all servers. Default: 0. */
   readonly bootstrap_expect?: number;
-  /** Certificates of the authorities that sign the certificates of agents and clients (PEM). */
+  /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. */
   readonly ca_file?: string;
-  /** Directory with such files, if `ca_file` is not set. */
+  /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. */
   readonly ca_path?: string;
   readonly cache?: {
-    /** Refreshes that can exceed `cache.entry_fetch_rate` at once. Default: 2. */
+    /** Number of times that the agent may refresh a cached result in quick succession, before `cache.entry_fetch_rate` slows it down. Default: 2. */
     readonly entry_fetch_max_burst?: number;
     /** Maximum refreshes per second of each result in the agent cache. Default: no limit. Default: -1. */
     readonly entry_fetch_rate?: number;
     /** A client agent saves the results of its cache, and uses them for this long if it starts without servers. At most `72h`. 0 saves nothing. Default: "0s". */
     readonly persist?: string;
   };
-  /** The agent's certificate (PEM), followed by intermediate ones. */
+  /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. */
   readonly cert_file?: string;
-  /** A check of this node, or of one of its services (`service_id`). */
+  /** Registers a health check of this node, or with `service_id` a check of one of its service instances. */
   readonly check?: {
+    /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
     readonly id?: string;
+    /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
     readonly name?: string;
+    /** A free text for people, such as what the check tests. It is only stored and shown. */
     readonly notes?: string;
+    /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
     readonly service_id?: string;
+    /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
     readonly token?: string;
+    /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
     readonly status?: string;
+    /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
     readonly args?: readonly string[];
+    /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
     readonly http?: string;
+    /** The headers that an HTTP check sends. Each name has a list of values. */
     readonly header?: Readonly<Record<string, readonly string[]>>;
+    /** The method of the requests of an HTTP check. Default: `GET`. */
     readonly method?: string;
+    /** The body that an HTTP check sends with each request. Default: none. */
     readonly body?: string;
+    /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
     readonly output_max_size?: number;
+    /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
     readonly disable_redirects?: boolean;
+    /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
     readonly tcp?: string;
+    /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
     readonly tcp_use_tls?: boolean;
+    /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
     readonly udp?: string;
+    /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
     readonly interval?: string;
+    /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
     readonly docker_container_id?: string;
+    /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
     readonly shell?: string;
+    /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
     readonly grpc?: string;
+    /** If true, a gRPC check connects with TLS. Default: false. */
     readonly grpc_use_tls?: boolean;
+    /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
     readonly h2ping?: string;
+    /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
     readonly h2ping_use_tls?: boolean;
+    /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
     readonly os_service?: string;
+    /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
     readonly tls_server_name?: string;
+    /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
     readonly tls_skip_verify?: boolean;
+    /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
     readonly alias_node?: string;
+    /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
     readonly alias_service?: string;
+    /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
     readonly timeout?: string;
+    /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
     readonly ttl?: string;
+    /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
     readonly success_before_passing?: number;
+    /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
     readonly failures_before_warning?: number;
+    /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
     readonly failures_before_critical?: number;
+    /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
     readonly start_period?: string;
+    /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
     readonly initial_delay?: string;
+    /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
     readonly deregister_critical_service_after?: string;
   };
   /** Maximum size of a check's output, in bytes. Default: 4096. */
   readonly check_output_max_size?: number;
   /** Interval for updating a check's output in the catalog while its status does not change. Default: "5m". */
   readonly check_update_interval?: string;
-  /** A list of checks. */
+  /** Registers several health checks, as a list of `check` blocks. */
   readonly checks?: readonly {
+    /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
     readonly id?: string;
+    /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
     readonly name?: string;
+    /** A free text for people, such as what the check tests. It is only stored and shown. */
     readonly notes?: string;
+    /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
     readonly service_id?: string;
+    /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
     readonly token?: string;
+    /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
     readonly status?: string;
+    /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
     readonly args?: readonly string[];
+    /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
     readonly http?: string;
+    /** The headers that an HTTP check sends. Each name has a list of values. */
     readonly header?: Readonly<Record<string, readonly string[]>>;
+    /** The method of the requests of an HTTP check. Default: `GET`. */
     readonly method?: string;
+    /** The body that an HTTP check sends with each request. Default: none. */
     readonly body?: string;
+    /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
     readonly output_max_size?: number;
+    /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
     readonly disable_redirects?: boolean;
+    /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
     readonly tcp?: string;
+    /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
     readonly tcp_use_tls?: boolean;
+    /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
     readonly udp?: string;
+    /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
     readonly interval?: string;
+    /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
     readonly docker_container_id?: string;
+    /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
     readonly shell?: string;
+    /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
     readonly grpc?: string;
+    /** If true, a gRPC check connects with TLS. Default: false. */
     readonly grpc_use_tls?: boolean;
+    /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
     readonly h2ping?: string;
+    /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
     readonly h2ping_use_tls?: boolean;
+    /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
     readonly os_service?: string;
+    /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
     readonly tls_server_name?: string;
+    /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
     readonly tls_skip_verify?: boolean;
+    /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
     readonly alias_node?: string;
+    /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
     readonly alias_service?: string;
+    /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
     readonly timeout?: string;
+    /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
     readonly ttl?: string;
+    /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
     readonly success_before_passing?: number;
+    /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
     readonly failures_before_warning?: number;
+    /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
     readonly failures_before_critical?: number;
+    /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
     readonly start_period?: string;
+    /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
     readonly initial_delay?: string;
+    /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
     readonly deregister_critical_service_after?: string;
   }[];
   /** Addresses to bind the HTTP and DNS servers to, separated by spaces. Default: "127.0.0.1". */
@@ -298,22 +370,22 @@ export interface Settings {
     readonly ca_provider?: string;
     /** Reaches the servers of other datacenters only through mesh gateways. Default: false. */
     readonly enable_mesh_gateway_wan_federation?: boolean;
-    /** Servers issue certificates for services. Set it on all servers. Default: true in the primary datacenter, unless `api_compatibility` is `1.8`. Default: false. */
+    /** Enables the service mesh, for which the servers issue certificates to services. Set it on all servers. If the key is not set, the mesh is enabled in the primary datacenter, unless `api_compatibility` is `1.8`. Default: false. */
     readonly enabled?: boolean;
   };
   readonly containers?: {
     /** Registers the containers of the local Docker or Podman engine by their labels (Containers). Default: false. */
     readonly enabled?: boolean;
-    /** Address of the engine, `unix:///path` or `tcp://host:port`. Default: the environment variable `DOCKER_HOST`, or Docker's socket. */
+    /** Address of the Docker or Podman engine whose containers the agent registers: `unix:///path` or `tcp://host:port`. Default: the environment variable `DOCKER_HOST`, or Docker's socket. */
     readonly host?: string;
   };
   /** Directory for data that survives a restart. Required, except with `-dev`. */
   readonly data_dir?: string;
-  /** Datacenter of the agent. Default: "dc1". */
+  /** Name of the datacenter that the agent belongs to: a group of agents in one network, with servers of its own. Default: "dc1". */
   readonly datacenter?: string;
   /** Decision about connections to which no intention applies: `allow` or `deny`. Default: `acl.default_policy`, which only Envoy follows without ACLs. Set it on all agents. */
   readonly default_intention_policy?: string;
-  /** Default wait time of a blocking query. Default: "300s". */
+  /** How long a blocking query waits for a change if the request has no parameter `wait`. Default: "300s". */
   readonly default_query_time?: string;
   /** Disables network coordinates. `?near=` then has no effect. Default: false. */
   readonly disable_coordinates?: boolean;
@@ -327,43 +399,43 @@ export interface Settings {
   readonly disable_keyring_file?: boolean;
   /** Ignores the commands of `rollcall exec` and `consul exec`. If false, every client of the API can run programs. Default: true. */
   readonly disable_remote_exec?: boolean;
-  /** Discards the output of checks. Default: false. */
+  /** Keeps only the status of health checks, and not their output, so that a changing output causes no writes to the catalog. Default: false. */
   readonly discard_check_output?: boolean;
-  /** Maximum age of service discovery results. Above 0, any server may answer. Default: "0s". */
+  /** If it is above 0, any server may answer reads of `/v1/catalog` and `/v1/health` from its own data, unless that server is further behind the leader than this. Default: "0s". */
   readonly discovery_max_stale?: string;
   readonly dns_config?: {
     /** Maximum number of A and AAAA records in a response. 0: no limit. Default: 0. */
     readonly a_record_limit?: number;
     /** Lets any server answer DNS queries, not only the leader. Default: true. */
     readonly allow_stale?: boolean;
-    /** Maximum age of a result from the agent cache. 0: no limit. Default: "0s". */
+    /** With `dns_config.use_cache`, the age at which the agent refreshes a cached result before it answers. With 0, there is no limit. Default: "0s". */
     readonly cache_max_age?: string;
     /** Disables compression of names in responses. Default: false. */
     readonly disable_compression?: boolean;
-    /** Adds a node's metadata as TXT records. Default: true. */
+    /** Adds the metadata of nodes to DNS responses, as TXT records in the additional section. Default: true. */
     readonly enable_additional_node_meta_txt?: boolean;
     /** Sets the truncated flag on shortened UDP responses, so that clients retry over TCP. Default: false. */
     readonly enable_truncate?: boolean;
-    /** Maximum age of a stale result. Older ones are read from the leader. Default: "87600h". */
+    /** With `dns_config.allow_stale`, how far the answering server may be behind the leader. If it is further behind, the agent asks the leader. Default: "87600h". */
     readonly max_stale?: string;
-    /** TTL of node lookups. Default: "0s". */
+    /** How long resolvers may cache the answer for the name of a node (the TTL of its records). Default: "0s". */
     readonly node_ttl?: string;
-    /** Excludes instances with warning checks, not only critical ones. Default: false. */
+    /** Leaves instances with a warning out of DNS answers. Instances with a critical check are always left out. Default: false. */
     readonly only_passing?: boolean;
     /** Order in which upstream DNS servers are queried: `sequential` or `random`. Default: "sequential". */
     readonly recursor_strategy?: string;
     /** Timeout of a query to one upstream DNS server. Default: "2s". */
     readonly recursor_timeout?: string;
-    /** TTL of service lookups by service name. `*` matches all services, `web*` a prefix. */
+    /** How long resolvers may cache the answer for a service (the TTL of its records), by the name of the service. `*` matches all services, and `web*` all that start with `web`. Default: 0 seconds. */
     readonly service_ttl?: Readonly<Record<string, string>>;
     readonly soa?: {
-      /** Expiry in the SOA record, in seconds. Default: 86400. */
+      /** The value `expire` in the SOA record of the domain: how long secondary DNS servers answer without a refresh, in seconds. Default: 86400. */
       readonly expire?: number;
       /** Minimum TTL in the SOA record, in seconds. Resolvers cache negative responses for this time. Default: 0. */
       readonly min_ttl?: number;
-      /** Refresh interval in the SOA record, in seconds. Default: 3600. */
+      /** The value `refresh` in the SOA record of the domain: how often secondary DNS servers check for changes, in seconds. Default: 3600. */
       readonly refresh?: number;
-      /** Retry interval in the SOA record, in seconds. Default: 600. */
+      /** The value `retry` in the SOA record of the domain: how long secondary DNS servers wait after a failed refresh, in seconds. Default: 600. */
       readonly retry?: number;
     };
     /** Maximum number of records in a UDP response. Default: 3. */
@@ -371,11 +443,11 @@ export interface Settings {
     /** Answers from the agent cache, also while no server responds. Default: false. */
     readonly use_cache?: boolean;
   };
-  /** Domain of DNS queries that the agent answers. Default: "consul.". */
+  /** DNS domain for which the agent answers from the catalog, as in `web.service.consul`. Default: "consul.". */
   readonly domain?: string;
   /** Deprecated name of `acl.enable_token_replication`. Default: false. */
   readonly enable_acl_replication?: boolean;
-  /** Checks with TLS use `ca_file`, the agent's certificate and `server_name`. Default: false. */
+  /** Makes health checks with TLS trust the authorities of `ca_file`, show the agent's certificate, and expect the name in `server_name`. Default: false. */
   readonly enable_agent_tls_for_checks?: boolean;
   /** Adds the settings of config entries to the registrations of this agent's proxies. Default: true. */
   readonly enable_central_service_config?: boolean;
@@ -396,11 +468,11 @@ export interface Settings {
   /** Networks, addresses and names (also `*.example.com`) that this server calls for external nodes. Loopback and link-local addresses need an entry of their own. */
   readonly external_check_targets?: readonly string[];
   readonly gossip_lan?: {
-    /** Time between gossip messages. Default: "200ms". */
+    /** Time between two rounds in which the agent sends news about members to other members. A shorter time spreads news faster, and uses more bandwidth. Default: "200ms". */
     readonly gossip_interval?: string;
     /** Number of members that each gossip message is sent to. Default: 3. */
     readonly gossip_nodes?: number;
-    /** Time between probes of other members. Default: "1s". */
+    /** Time between two probes, each of which tests whether one other member is alive. A shorter time detects failures sooner. Default: "1s". */
     readonly probe_interval?: string;
     /** Time to wait for a response to a probe before other members probe too. Default: "500ms". */
     readonly probe_timeout?: string;
@@ -410,11 +482,11 @@ export interface Settings {
     readonly suspicion_mult?: number;
   };
   readonly gossip_wan?: {
-    /** Time between gossip messages. Default: "500ms". */
+    /** Time between two rounds in which the agent sends news about members to other members. A shorter time spreads news faster, and uses more bandwidth. Default: "500ms". */
     readonly gossip_interval?: string;
     /** Number of members that each gossip message is sent to. Default: 3. */
     readonly gossip_nodes?: number;
-    /** Time between probes of other members. Default: "5s". */
+    /** Time between two probes, each of which tests whether one other member is alive. A shorter time detects failures sooner. Default: "5s". */
     readonly probe_interval?: string;
     /** Time to wait for a response to a probe before other members probe too. Default: "3s". */
     readonly probe_timeout?: string;
@@ -434,16 +506,16 @@ export interface Settings {
     readonly allow_write_http_from?: readonly string[];
     /** Host names that are accepted in addition to `localhost` and the node's name: in writes from web pages, and in requests to a loopback address. */
     readonly allowed_hosts?: readonly string[];
-    /** Path prefixes of HTTP endpoints to block. */
+    /** Prefixes of paths, such as `/v1/kv`, for which the agent refuses all HTTP requests with status 403. */
     readonly block_endpoints?: readonly string[];
     /** Maximum size of a request's headers, in bytes. Default: 1048576. */
     readonly max_header_bytes?: number;
     /** Headers to add to all HTTP responses. */
     readonly response_headers?: Readonly<Record<string, string>>;
-    /** Enables `?cached` in HTTP requests. Default: true. */
+    /** Lets HTTP requests with the parameter `cached` be answered from the agent's cache. If false, the agent ignores that parameter. Default: true. */
     readonly use_cache?: boolean;
   };
-  /** Private key of the certificate (PEM), not encrypted. */
+  /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. */
   readonly key_file?: string;
   /** Leaves the cluster on SIGTERM. Default: true for clients, false for servers. */
   readonly leave_on_terminate?: boolean;
@@ -459,24 +531,24 @@ export interface Settings {
     /** Memory for requests, replies, caches, proxies and local registrations, in bytes. 0: a quarter of the memory limit of the process. Default: 0. */
     readonly memory_max_bytes?: number;
     readonly request_limits?: {
-      /** `enforcing` refuses the heaviest callers above the limits, `permissive` only counts them, `disabled` ignores the limits. The log level `debug` shows each. Default: "disabled". */
+      /** What a server does above `read_rate` and `write_rate`: `enforcing` refuses the requests of the heaviest callers, `permissive` only counts those requests, and `disabled` ignores the rates. The log level `debug` shows each such request. Default: "disabled". */
       readonly mode?: string;
-      /** Reads that this server accepts in a second, including those that it forwards. A burst can have as many as ten seconds. -1: no limit. Default: -1. */
+      /** Number of reads that this server accepts in a second, including those that it forwards. A burst can use the allowance of ten seconds. With -1, there is no limit. Default: -1. */
       readonly read_rate?: number;
-      /** The same for writes. Default: -1. */
+      /** Number of writes that this server accepts in a second, including those that it forwards. A burst can use the allowance of ten seconds. With -1, there is no limit. Default: -1. */
       readonly write_rate?: number;
     };
     /** Time for a server to respond to this agent, except for blocking queries. 0s: no limit while the connection works. Default: "0s". */
     readonly rpc_client_timeout?: string;
-    /** Time for a new connection to send its protocol byte. Default: "5s". */
+    /** How long a server waits for a new connection to port 8300 to say which protocol it speaks, before it closes the connection. Default: "5s". */
     readonly rpc_handshake_timeout?: string;
-    /** Calls that `limits.rpc_rate` allows at once. Default: 1000. */
+    /** Number of calls that this agent may make to the servers in a burst, before `limits.rpc_rate` applies. Default: 1000. */
     readonly rpc_max_burst?: number;
     /** Maximum number of connections to port 8300 per IP address. Default: 100. */
     readonly rpc_max_conns_per_client?: number;
-    /** Calls that this agent makes to the servers in a second. Further requests fail with status 429. -1: no limit. Default: -1. */
+    /** The largest number of calls that this agent makes to the servers in a second. Further requests fail with status 429. With -1, there is no limit. Default: -1. */
     readonly rpc_rate?: number;
-    /** Estimated memory of the data above which the leader refuses to add more, in bytes. 0: a quarter of the memory limit of the process. Default: 0. */
+    /** The storage quota, in bytes: the leader refuses to add data while the estimated memory of all data is above it. With 0, it is a quarter of the memory limit of the process. Default: 0. */
     readonly storage_max_bytes?: number;
     /** Maximum number of services that intentions may permit a transparent proxy to reach. Default: 10000. */
     readonly transparent_proxy_max_services?: number;
@@ -486,22 +558,22 @@ export interface Settings {
   readonly locality?: {
     /** Region of the node, which its record in the catalog shows. */
     readonly region?: string;
-    /** Zone of the node, within its region. */
+    /** Zone of the node within its region, which its record in the catalog shows. */
     readonly zone?: string;
   };
   /** File to log to. A path that ends with `/` is a directory. */
   readonly log_file?: string;
   /** Writes each log line as a JSON object. Default: false. */
   readonly log_json?: boolean;
-  /** `TRACE`, `DEBUG`, `INFO`, `WARN` or `ERR`. Default: "INFO". */
+  /** The lowest level of the messages that the agent logs: `TRACE`, `DEBUG`, `INFO`, `WARN` or `ERR`. Default: "INFO". */
   readonly log_level?: string;
-  /** Size at which the log file is rotated. 0: no limit. Default: 0. */
+  /** Size, in bytes, at which the agent starts a new log file. With 0, there is no limit. Default: 0. */
   readonly log_rotate_bytes?: number;
   /** Age at which the log file is rotated. Default: "24h". */
   readonly log_rotate_duration?: string;
-  /** Number of rotated log files to keep. 0: all, -1: none. Default: 0. */
+  /** Number of older log files to keep. With 0, all are kept, and with -1, none. Default: 0. */
   readonly log_rotate_max_files?: number;
-  /** Maximum wait time of a blocking query. Default: "600s". */
+  /** The longest time that a blocking query waits for a change, whatever its parameter `wait` asks for. Default: "600s". */
   readonly max_query_time?: string;
   /** UUID of the node. Default: the one in `<data_dir>/node-id`, created at the first start. */
   readonly node_id?: string;
@@ -512,54 +584,54 @@ export interface Settings {
   /** Earlier name of `read_replica`. Default: false. */
   readonly non_voting_server?: boolean;
   readonly peering?: {
-    /** Allows peerings with other clusters. Without it, servers keep stored peerings, but open no streams. Default: true. */
+    /** Allows peerings with other clusters. If false, the servers keep their stored peerings, but do not connect to the peers. Default: true. */
     readonly enabled?: boolean;
   };
   readonly performance?: {
-    /** Time that a server continues to respond after it left. Default: "5s". */
+    /** How long a server continues to answer requests after it has left the cluster, so that other agents can switch to another server. Default: "5s". */
     readonly leave_drain_time?: string;
     /** Multiplies Raft's timeouts. 1 detects a failed leader fastest, 5 suits small machines, 10 is the maximum. Default: 5. */
     readonly raft_multiplier?: number;
-    /** Time that an RPC waits for a leader before it fails. Default: "7s". */
+    /** How long a request waits and is retried while the servers have no leader, before it fails. Default: "7s". */
     readonly rpc_hold_timeout?: string;
   };
   /** File to write the process ID to. */
   readonly pid_file?: string;
   readonly ports?: {
-    /** DNS port, TCP and UDP. -1 disables DNS. Default: 8600. */
+    /** Port on which the agent answers DNS queries, over TCP and UDP. -1 disables DNS. Default: 8600. */
     readonly dns?: number;
-    /** Last port for such checks. Default: 21755. */
+    /** Highest port that the agent assigns to a health check that it runs through a proxy with `expose { checks = true }`. Default: 21755. */
     readonly expose_max_port?: number;
-    /** First port on which proxies with `expose { checks = true }` serve checks. Default: 21500. */
+    /** Lowest port that the agent assigns to a health check that it runs through a proxy with `expose { checks = true }`. Default: 21500. */
     readonly expose_min_port?: number;
-    /** Port from which Envoys get their configuration, without TLS, usually 8502. An agent with a certificate must also set `ports.grpc_tls`. Default: -1 (disabled), 8502 with `-dev` if that rule allows it. Default: -1. */
+    /** Port from which Envoy proxies get their configuration without TLS, usually 8502. -1 disables the port. An agent that has a certificate can use it only if `ports.grpc_tls` is set too. With `-dev`, the default is 8502 where that is allowed. Default: -1. */
     readonly grpc?: number;
-    /** The same with TLS. Peers dial it too. Servers use 8503 unless it is set, if they have a certificate or accept peers. Default: -1. */
+    /** Port from which Envoy proxies get their configuration with TLS. The servers of peers connect to it too. -1 disables the port. If the key is not set, a server that has a certificate or accepts peers uses 8503. Default: -1. */
     readonly grpc_tls?: number;
-    /** HTTP port. -1 disables HTTP. Default: 8500. */
+    /** Port on which the agent serves the HTTP API and the web UI without TLS. -1 disables the port. Default: 8500. */
     readonly http?: number;
-    /** HTTPS port, usually 8501. -1 disables HTTPS. Default: -1. */
+    /** Port on which the agent serves the HTTP API and the web UI with TLS, usually 8501. -1 disables the port. Default: -1. */
     readonly https?: number;
-    /** LAN gossip port, TCP and UDP. Default: 8301. */
+    /** Port, TCP and UDP, on which the agents of a datacenter exchange gossip: the messages by which they find each other and detect failures. Default: 8301. */
     readonly serf_lan?: number;
-    /** WAN gossip port, TCP and UDP. -1 disables WAN gossip. Default: 8302. */
+    /** Port, TCP and UDP, on which a server exchanges gossip with the servers of other datacenters. -1 disables it. Default: 8302. */
     readonly serf_wan?: number;
-    /** Port for RPC and Raft, TCP. Default: 8300. */
+    /** TCP port on which a server receives the requests of other agents, and replicates data with the other servers. Default: 8300. */
     readonly server?: number;
-    /** Last port for such sidecars. Default: 21255. */
+    /** Highest port that the agent assigns to a sidecar proxy whose definition has no port. Default: 21255. */
     readonly sidecar_max_port?: number;
-    /** First port for sidecars whose definition has none. 0: their definitions must have one. Default: 21000. */
+    /** Lowest port that the agent assigns to a sidecar proxy whose definition has no port. With 0, each sidecar must define its port. Default: 21000. */
     readonly sidecar_min_port?: number;
   };
   /** Datacenter that manages the policies, roles and global tokens of all datacenters. Set it in every datacenter. Default: `datacenter`. */
   readonly primary_datacenter?: string;
-  /** Mesh gateways of the primary datacenter, as `host:port` or with `provider=`, through which a secondary one joins it. */
+  /** Mesh gateways of the primary datacenter, through which the servers of a secondary datacenter first reach it. Each is `host:port`, or a search in a cloud that starts with `provider=`. */
   readonly primary_gateways?: readonly string[];
-  /** Time after which providers are asked again for `primary_gateways`. Default: "30s". */
+  /** Time between two attempts to find the addresses of `primary_gateways` at a cloud provider. Default: "30s". */
   readonly primary_gateways_interval?: string;
-  /** Time between checks of `raft_snapshot_threshold`. Default: "30s". */
+  /** How often a server checks whether its Raft log has enough new entries for a snapshot (`raft_snapshot_threshold`). Default: "30s". */
   readonly raft_snapshot_interval?: string;
-  /** Number of new log entries that trigger a snapshot. Default: 16384. */
+  /** Number of new entries in the Raft log after which a server writes a snapshot of its data, so that it can delete older entries. Default: 16384. */
   readonly raft_snapshot_threshold?: number;
   /** Number of log entries to keep after a snapshot, so that followers can catch up without it. Default: 10240. */
   readonly raft_trailing_logs?: number;
@@ -569,17 +641,20 @@ export interface Settings {
   readonly reconnect_timeout?: string;
   /** Time until a failed server of another datacenter is removed. Default: "72h". */
   readonly reconnect_timeout_wan?: string;
-  /** Upstream DNS servers for all other domains. */
+  /** DNS servers to which the agent forwards the queries for names outside its own `domain`. */
   readonly recursors?: readonly string[];
   /** Rejoins the cluster at a restart even if the agent left it before. Default: false. */
   readonly rejoin_after_leave?: boolean;
-  /** KV prefixes to copy from other datacenters: blocks with `prefix`, `from`, `writable`. */
+  /** Makes the leader copy keys from other datacenters, with one block for each prefix. */
   readonly replicate?: readonly {
+    /** The prefix of the keys to copy, such as `global/`. Required, and it must not overlap with the prefix of another block. */
     readonly prefix?: string;
+    /** The name of the datacenter from which the keys are copied. Required. */
     readonly from?: string;
+    /** Allows clients to write to the copied keys. The next change in the source, or the next full comparison, overwrites what they wrote. Default: false. */
     readonly writable?: boolean;
   }[];
-  /** Time between attempts to join. Default: "30s". */
+  /** Time between two attempts to join the agents of `retry_join`. Default: "30s". */
   readonly retry_interval?: string;
   /** Time between attempts to join other datacenters. Default: "30s". */
   readonly retry_interval_wan?: string;
@@ -587,12 +662,12 @@ export interface Settings {
   readonly retry_join?: readonly string[];
   /** Servers of other datacenters to join, retried until one responds, and again after all of them are lost. */
   readonly retry_join_wan?: readonly string[];
-  /** Maximum number of attempts to join; the agent then exits. 0: no limit. Default: 0. */
+  /** Number of failed attempts to join the agents of `retry_join` after which the agent exits. With 0, it tries forever. Default: 0. */
   readonly retry_max?: number;
-  /** Maximum number of attempts to join other datacenters. 0: no limit. Default: 0. */
+  /** Number of failed attempts to join the servers of `retry_join_wan` after which the agent exits. With 0, it tries forever. Default: 0. */
   readonly retry_max_wan?: number;
   readonly rpc?: {
-    /** Whether a server accepts subscriptions to services. Consul agents since 1.10 need them, unless they have `use_streaming_backend = false`. Default: true. */
+    /** Lets agents of Consul subscribe to the changes of services at this server. Since version 1.10 they need that, unless they have `use_streaming_backend = false`. Default: true. */
     readonly enable_streaming?: boolean;
   };
   readonly segment?: string;
@@ -607,659 +682,1239 @@ export interface Settings {
   readonly serf_wan_allowed_cidrs?: readonly string[];
   /** Runs the agent as a server, which stores the catalog and the KV store. Default: false. */
   readonly server?: boolean;
-  /** Name that such checks expect in certificates. Default: `node_name`. */
+  /** With `enable_agent_tls_for_checks`, the name that health checks expect in the certificates of their targets. Default: `node_name`. */
   readonly server_name?: string;
   /** A server that was stopped for longer does not start, since its cluster may have been replaced. At least `6h`. Default: "168h". */
   readonly server_rejoin_age_max?: string;
-  /** A service of this node. May occur more than once. */
+  /** Registers a service instance that runs on this node. The block may occur more than once. */
   readonly service?: {
+    /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
     readonly kind?: string;
+    /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
     readonly id?: string;
+    /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
     readonly name?: string;
+    /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
     readonly tags?: readonly string[];
+    /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
     readonly address?: string;
+    /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
     readonly tagged_addresses?: Readonly<Record<string, {
+      /** The IP address or host name at which the instance is reached from the network that the tag names. */
       readonly address?: string;
+      /** The port on which the instance is reached at this tagged address. */
       readonly port?: number;
     }>>;
+    /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
     readonly meta?: Readonly<Record<string, string>>;
+    /** The port on which the instance listens. If the instance has `ports`, this is the number of its default port. */
     readonly port?: number;
+    /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
     readonly ports?: readonly {
+      /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
       readonly name?: string;
+      /** The number of the port, which must be greater than 0. */
       readonly port?: number;
+      /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
       readonly default?: boolean;
     }[];
+    /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
     readonly socket_path?: string;
+    /** One health check of the instance, which the agent runs. */
     readonly check?: {
+      /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
       readonly id?: string;
+      /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
       readonly name?: string;
+      /** A free text for people, such as what the check tests. It is only stored and shown. */
       readonly notes?: string;
+      /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
       readonly service_id?: string;
+      /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
       readonly token?: string;
+      /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
       readonly status?: string;
+      /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
       readonly args?: readonly string[];
+      /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
       readonly http?: string;
+      /** The headers that an HTTP check sends. Each name has a list of values. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
+      /** The method of the requests of an HTTP check. Default: `GET`. */
       readonly method?: string;
+      /** The body that an HTTP check sends with each request. Default: none. */
       readonly body?: string;
+      /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
       readonly output_max_size?: number;
+      /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
       readonly disable_redirects?: boolean;
+      /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
       readonly tcp?: string;
+      /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
       readonly tcp_use_tls?: boolean;
+      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
       readonly udp?: string;
+      /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
       readonly interval?: string;
+      /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
       readonly docker_container_id?: string;
+      /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
       readonly shell?: string;
+      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
       readonly grpc?: string;
+      /** If true, a gRPC check connects with TLS. Default: false. */
       readonly grpc_use_tls?: boolean;
+      /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
       readonly h2ping?: string;
+      /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
       readonly h2ping_use_tls?: boolean;
+      /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
       readonly os_service?: string;
+      /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
       readonly tls_server_name?: string;
+      /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
       readonly tls_skip_verify?: boolean;
+      /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
       readonly alias_node?: string;
+      /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
       readonly alias_service?: string;
+      /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
       readonly timeout?: string;
+      /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
       readonly ttl?: string;
+      /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
       readonly success_before_passing?: number;
+      /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
       readonly failures_before_warning?: number;
+      /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
       readonly failures_before_critical?: number;
+      /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
       readonly start_period?: string;
+      /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
       readonly initial_delay?: string;
+      /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
       readonly deregister_critical_service_after?: string;
     };
+    /** Several health checks of the instance, in addition to `check`. The worst status among them is the health of the instance. */
     readonly checks?: readonly {
+      /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
       readonly id?: string;
+      /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
       readonly name?: string;
+      /** A free text for people, such as what the check tests. It is only stored and shown. */
       readonly notes?: string;
+      /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
       readonly service_id?: string;
+      /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
       readonly token?: string;
+      /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
       readonly status?: string;
+      /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
       readonly args?: readonly string[];
+      /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
       readonly http?: string;
+      /** The headers that an HTTP check sends. Each name has a list of values. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
+      /** The method of the requests of an HTTP check. Default: `GET`. */
       readonly method?: string;
+      /** The body that an HTTP check sends with each request. Default: none. */
       readonly body?: string;
+      /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
       readonly output_max_size?: number;
+      /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
       readonly disable_redirects?: boolean;
+      /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
       readonly tcp?: string;
+      /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
       readonly tcp_use_tls?: boolean;
+      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
       readonly udp?: string;
+      /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
       readonly interval?: string;
+      /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
       readonly docker_container_id?: string;
+      /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
       readonly shell?: string;
+      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
       readonly grpc?: string;
+      /** If true, a gRPC check connects with TLS. Default: false. */
       readonly grpc_use_tls?: boolean;
+      /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
       readonly h2ping?: string;
+      /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
       readonly h2ping_use_tls?: boolean;
+      /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
       readonly os_service?: string;
+      /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
       readonly tls_server_name?: string;
+      /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
       readonly tls_skip_verify?: boolean;
+      /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
       readonly alias_node?: string;
+      /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
       readonly alias_service?: string;
+      /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
       readonly timeout?: string;
+      /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
       readonly ttl?: string;
+      /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
       readonly success_before_passing?: number;
+      /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
       readonly failures_before_warning?: number;
+      /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
       readonly failures_before_critical?: number;
+      /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
       readonly start_period?: string;
+      /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
       readonly initial_delay?: string;
+      /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
       readonly deregister_critical_service_after?: string;
     }[];
+    /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
     readonly token?: string;
+    /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
     readonly weights?: {
+      /** The weight of the instance while all its checks pass, from 1 to 65535. */
       readonly passing?: number;
+      /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
       readonly warning?: number;
     };
+    /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
     readonly enable_tag_override?: boolean;
+    /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
     readonly proxy?: {
+      /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
       readonly destination_service_name?: string;
+      /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
       readonly destination_service_id?: string;
+      /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
       readonly local_service_address?: string;
+      /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
       readonly local_service_port?: number;
+      /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
       readonly local_service_socket_path?: string;
+      /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
       readonly mode?: string;
+      /** The settings that apply if the proxy has the mode `transparent`. */
       readonly transparent_proxy?: {
+        /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
         readonly outbound_listener_port?: number;
+        /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
         readonly dialed_directly?: boolean;
       };
+      /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
       readonly mutual_tls_mode?: string;
+      /** Makes Envoy log each connection or request. */
       readonly access_logs?: {
+        /** If true, the proxy writes a line for each request or connection. Default: false. */
         readonly enabled?: boolean;
+        /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
         readonly disable_listener_logs?: boolean;
+        /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
         readonly type?: string;
+        /** The path of the log file on the proxy's machine. Required with the `type` `file`, and not allowed otherwise. */
         readonly path?: string;
+        /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
         readonly json_format?: string;
+        /** The format of each line as plain text with Envoy's variables. It cannot be combined with `json_format`. */
         readonly text_format?: string;
       };
+      /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
+      /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
       readonly config?: Readonly<Record<string, unknown>>;
+      /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
       readonly upstreams?: readonly {
+        /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
         readonly destination_type?: string;
+        /** Rollcall has no namespaces, so this field must be empty or `default`. */
         readonly destination_namespace?: string;
+        /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
         readonly destination_name?: string;
+        /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
         readonly datacenter?: string;
+        /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
         readonly local_bind_address?: string;
+        /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
         readonly local_bind_port?: number;
+        /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
         readonly config?: Readonly<Record<string, unknown>>;
+        /** Says whether connections to other datacenters and peers pass through mesh gateways. */
         readonly mesh_gateway?: {
+          /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
           readonly mode?: string;
         };
+        /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `datacenter`. */
         readonly destination_peer?: string;
+        /** Rollcall has no admin partitions, so this field must be empty or `default`. */
         readonly destination_partition?: string;
+        /** The path of a Unix socket on which the proxy listens for this upstream, in place of `local_bind_port`. */
         readonly local_bind_socket_path?: string;
+        /** The file mode of `local_bind_socket_path` as an octal number, such as `0600`. */
         readonly local_bind_socket_mode?: string;
+        /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
         readonly destination_port?: string;
       }[];
+      /** Says whether connections to other datacenters and peers pass through mesh gateways. */
       readonly mesh_gateway?: {
+        /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
         readonly mode?: string;
       };
+      /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
       readonly expose?: {
+        /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
         readonly checks?: boolean;
+        /** Has no effect, as in Consul. Each exposed path has a `listener_port` of its own. */
         readonly port?: number;
+        /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
         readonly paths?: readonly {
+          /** The exact HTTP path to expose, such as `/metrics`. Required. */
           readonly path?: string;
+          /** The port on which the service itself serves this path. */
           readonly local_path_port?: number;
+          /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
           readonly listener_port?: number;
+          /** The protocol of the exposed path: `http` (the default) or `http2`. */
           readonly protocol?: string;
         }[];
       };
     };
+    /** The region and zone in which the instance runs. They are only stored and returned. */
     readonly locality?: {
+      /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
       readonly region?: string;
+      /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
       readonly zone?: string;
     };
+    /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
     readonly connect?: {
+      /** If true, the service itself uses the certificates of the service mesh, and needs no proxy. Default: false. */
       readonly native?: boolean;
+      /** Registers a sidecar proxy together with the service. An empty block is enough: the proxy gets the name `NAME-sidecar-proxy`, a port from `ports.sidecar_min_port` on, the address, tags and metadata of the service, and two checks. The block has the fields of a service, except `id`. */
       readonly sidecar_service?: {
+        /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
         readonly kind?: string;
+        /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
         readonly id?: string;
+        /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
         readonly name?: string;
+        /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
         readonly tags?: readonly string[];
+        /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
         readonly address?: string;
+        /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
         readonly tagged_addresses?: Readonly<Record<string, {
+          /** The IP address or host name at which the instance is reached from the network that the tag names. */
           readonly address?: string;
+          /** The port on which the instance is reached at this tagged address. */
           readonly port?: number;
         }>>;
+        /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
         readonly meta?: Readonly<Record<string, string>>;
+        /** The port on which the instance listens. If the instance has `ports`, this is the number of its default port. */
         readonly port?: number;
+        /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
         readonly ports?: readonly {
+          /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
           readonly name?: string;
+          /** The number of the port, which must be greater than 0. */
           readonly port?: number;
+          /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
           readonly default?: boolean;
         }[];
+        /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
         readonly socket_path?: string;
+        /** One health check of the instance, which the agent runs. */
         readonly check?: {
+          /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
           readonly id?: string;
+          /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
           readonly name?: string;
+          /** A free text for people, such as what the check tests. It is only stored and shown. */
           readonly notes?: string;
+          /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
           readonly service_id?: string;
+          /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
           readonly token?: string;
+          /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
           readonly status?: string;
+          /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
           readonly args?: readonly string[];
+          /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
           readonly http?: string;
+          /** The headers that an HTTP check sends. Each name has a list of values. */
           readonly header?: Readonly<Record<string, readonly string[]>>;
+          /** The method of the requests of an HTTP check. Default: `GET`. */
           readonly method?: string;
+          /** The body that an HTTP check sends with each request. Default: none. */
           readonly body?: string;
+          /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
           readonly output_max_size?: number;
+          /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
           readonly disable_redirects?: boolean;
+          /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
           readonly tcp?: string;
+          /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
           readonly tcp_use_tls?: boolean;
+          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
           readonly udp?: string;
+          /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
           readonly interval?: string;
+          /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
           readonly docker_container_id?: string;
+          /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
           readonly shell?: string;
+          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
           readonly grpc?: string;
+          /** If true, a gRPC check connects with TLS. Default: false. */
           readonly grpc_use_tls?: boolean;
+          /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
           readonly h2ping?: string;
+          /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
           readonly h2ping_use_tls?: boolean;
+          /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
           readonly os_service?: string;
+          /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
           readonly tls_server_name?: string;
+          /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
           readonly tls_skip_verify?: boolean;
+          /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
           readonly alias_node?: string;
+          /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
           readonly alias_service?: string;
+          /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
           readonly timeout?: string;
+          /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
           readonly ttl?: string;
+          /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
           readonly success_before_passing?: number;
+          /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
           readonly failures_before_warning?: number;
+          /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
           readonly failures_before_critical?: number;
+          /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
           readonly start_period?: string;
+          /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
           readonly initial_delay?: string;
+          /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
           readonly deregister_critical_service_after?: string;
         };
+        /** Several health checks of the instance, in addition to `check`. The worst status among them is the health of the instance. */
         readonly checks?: readonly {
+          /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
           readonly id?: string;
+          /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
           readonly name?: string;
+          /** A free text for people, such as what the check tests. It is only stored and shown. */
           readonly notes?: string;
+          /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
           readonly service_id?: string;
+          /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
           readonly token?: string;
+          /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
           readonly status?: string;
+          /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
           readonly args?: readonly string[];
+          /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
           readonly http?: string;
+          /** The headers that an HTTP check sends. Each name has a list of values. */
           readonly header?: Readonly<Record<string, readonly string[]>>;
+          /** The method of the requests of an HTTP check. Default: `GET`. */
           readonly method?: string;
+          /** The body that an HTTP check sends with each request. Default: none. */
           readonly body?: string;
+          /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
           readonly output_max_size?: number;
+          /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
           readonly disable_redirects?: boolean;
+          /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
           readonly tcp?: string;
+          /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
           readonly tcp_use_tls?: boolean;
+          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
           readonly udp?: string;
+          /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
           readonly interval?: string;
+          /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
           readonly docker_container_id?: string;
+          /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
           readonly shell?: string;
+          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
           readonly grpc?: string;
+          /** If true, a gRPC check connects with TLS. Default: false. */
           readonly grpc_use_tls?: boolean;
+          /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
           readonly h2ping?: string;
+          /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
           readonly h2ping_use_tls?: boolean;
+          /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
           readonly os_service?: string;
+          /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
           readonly tls_server_name?: string;
+          /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
           readonly tls_skip_verify?: boolean;
+          /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
           readonly alias_node?: string;
+          /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
           readonly alias_service?: string;
+          /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
           readonly timeout?: string;
+          /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
           readonly ttl?: string;
+          /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
           readonly success_before_passing?: number;
+          /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
           readonly failures_before_warning?: number;
+          /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
           readonly failures_before_critical?: number;
+          /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
           readonly start_period?: string;
+          /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
           readonly initial_delay?: string;
+          /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
           readonly deregister_critical_service_after?: string;
         }[];
+        /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
         readonly token?: string;
+        /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
         readonly weights?: {
+          /** The weight of the instance while all its checks pass, from 1 to 65535. */
           readonly passing?: number;
+          /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
           readonly warning?: number;
         };
+        /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
         readonly enable_tag_override?: boolean;
+        /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
         readonly proxy?: {
+          /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
           readonly destination_service_name?: string;
+          /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
           readonly destination_service_id?: string;
+          /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
           readonly local_service_address?: string;
+          /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
           readonly local_service_port?: number;
+          /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
           readonly local_service_socket_path?: string;
+          /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
           readonly mode?: string;
+          /** The settings that apply if the proxy has the mode `transparent`. */
           readonly transparent_proxy?: {
+            /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
             readonly outbound_listener_port?: number;
+            /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
             readonly dialed_directly?: boolean;
           };
+          /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
           readonly mutual_tls_mode?: string;
+          /** Makes Envoy log each connection or request. */
           readonly access_logs?: {
+            /** If true, the proxy writes a line for each request or connection. Default: false. */
             readonly enabled?: boolean;
+            /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
             readonly disable_listener_logs?: boolean;
+            /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
             readonly type?: string;
+            /** The path of the log file on the proxy's machine. Required with the `type` `file`, and not allowed otherwise. */
             readonly path?: string;
+            /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
             readonly json_format?: string;
+            /** The format of each line as plain text with Envoy's variables. It cannot be combined with `json_format`. */
             readonly text_format?: string;
           };
+          /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
+          /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
           readonly config?: Readonly<Record<string, unknown>>;
+          /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
           readonly upstreams?: readonly {
+            /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
             readonly destination_type?: string;
+            /** Rollcall has no namespaces, so this field must be empty or `default`. */
             readonly destination_namespace?: string;
+            /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
             readonly destination_name?: string;
+            /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
             readonly datacenter?: string;
+            /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
             readonly local_bind_address?: string;
+            /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
             readonly local_bind_port?: number;
+            /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
             readonly config?: Readonly<Record<string, unknown>>;
+            /** Says whether connections to other datacenters and peers pass through mesh gateways. */
             readonly mesh_gateway?: {
+              /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
               readonly mode?: string;
             };
+            /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `datacenter`. */
             readonly destination_peer?: string;
+            /** Rollcall has no admin partitions, so this field must be empty or `default`. */
             readonly destination_partition?: string;
+            /** The path of a Unix socket on which the proxy listens for this upstream, in place of `local_bind_port`. */
             readonly local_bind_socket_path?: string;
+            /** The file mode of `local_bind_socket_path` as an octal number, such as `0600`. */
             readonly local_bind_socket_mode?: string;
+            /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
             readonly destination_port?: string;
           }[];
+          /** Says whether connections to other datacenters and peers pass through mesh gateways. */
           readonly mesh_gateway?: {
+            /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
             readonly mode?: string;
           };
+          /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
           readonly expose?: {
+            /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
             readonly checks?: boolean;
+            /** Has no effect, as in Consul. Each exposed path has a `listener_port` of its own. */
             readonly port?: number;
+            /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
             readonly paths?: readonly {
+              /** The exact HTTP path to expose, such as `/metrics`. Required. */
               readonly path?: string;
+              /** The port on which the service itself serves this path. */
               readonly local_path_port?: number;
+              /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
               readonly listener_port?: number;
+              /** The protocol of the exposed path: `http` (the default) or `http2`. */
               readonly protocol?: string;
             }[];
           };
         };
+        /** The region and zone in which the instance runs. They are only stored and returned. */
         readonly locality?: {
+          /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
           readonly region?: string;
+          /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
           readonly zone?: string;
         };
+        /** A sidecar is a proxy, so it can neither be native nor have a sidecar. Leave this block out. */
         readonly connect?: {
+          /** Must be false, because a proxy cannot be a native service of the mesh. */
           readonly native?: boolean;
+          /** Must be absent, because a sidecar cannot have a sidecar of its own. */
           readonly sidecar_service?: Readonly<Record<string, unknown>>;
         };
       };
     };
   };
-  /** A list of services. */
+  /** Registers several service instances that run on this node, as a list of `service` blocks. */
   readonly services?: readonly {
+    /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
     readonly kind?: string;
+    /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
     readonly id?: string;
+    /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
     readonly name?: string;
+    /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
     readonly tags?: readonly string[];
+    /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
     readonly address?: string;
+    /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
     readonly tagged_addresses?: Readonly<Record<string, {
+      /** The IP address or host name at which the instance is reached from the network that the tag names. */
       readonly address?: string;
+      /** The port on which the instance is reached at this tagged address. */
       readonly port?: number;
     }>>;
+    /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
     readonly meta?: Readonly<Record<string, string>>;
+    /** The port on which the instance listens. If the instance has `ports`, this is the number of its default port. */
     readonly port?: number;
+    /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
     readonly ports?: readonly {
+      /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
       readonly name?: string;
+      /** The number of the port, which must be greater than 0. */
       readonly port?: number;
+      /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
       readonly default?: boolean;
     }[];
+    /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
     readonly socket_path?: string;
+    /** One health check of the instance, which the agent runs. */
     readonly check?: {
+      /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
       readonly id?: string;
+      /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
       readonly name?: string;
+      /** A free text for people, such as what the check tests. It is only stored and shown. */
       readonly notes?: string;
+      /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
       readonly service_id?: string;
+      /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
       readonly token?: string;
+      /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
       readonly status?: string;
+      /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
       readonly args?: readonly string[];
+      /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
       readonly http?: string;
+      /** The headers that an HTTP check sends. Each name has a list of values. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
+      /** The method of the requests of an HTTP check. Default: `GET`. */
       readonly method?: string;
+      /** The body that an HTTP check sends with each request. Default: none. */
       readonly body?: string;
+      /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
       readonly output_max_size?: number;
+      /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
       readonly disable_redirects?: boolean;
+      /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
       readonly tcp?: string;
+      /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
       readonly tcp_use_tls?: boolean;
+      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
       readonly udp?: string;
+      /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
       readonly interval?: string;
+      /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
       readonly docker_container_id?: string;
+      /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
       readonly shell?: string;
+      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
       readonly grpc?: string;
+      /** If true, a gRPC check connects with TLS. Default: false. */
       readonly grpc_use_tls?: boolean;
+      /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
       readonly h2ping?: string;
+      /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
       readonly h2ping_use_tls?: boolean;
+      /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
       readonly os_service?: string;
+      /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
       readonly tls_server_name?: string;
+      /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
       readonly tls_skip_verify?: boolean;
+      /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
       readonly alias_node?: string;
+      /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
       readonly alias_service?: string;
+      /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
       readonly timeout?: string;
+      /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
       readonly ttl?: string;
+      /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
       readonly success_before_passing?: number;
+      /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
       readonly failures_before_warning?: number;
+      /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
       readonly failures_before_critical?: number;
+      /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
       readonly start_period?: string;
+      /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
       readonly initial_delay?: string;
+      /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
       readonly deregister_critical_service_after?: string;
     };
+    /** Several health checks of the instance, in addition to `check`. The worst status among them is the health of the instance. */
     readonly checks?: readonly {
+      /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
       readonly id?: string;
+      /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
       readonly name?: string;
+      /** A free text for people, such as what the check tests. It is only stored and shown. */
       readonly notes?: string;
+      /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
       readonly service_id?: string;
+      /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
       readonly token?: string;
+      /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
       readonly status?: string;
+      /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
       readonly args?: readonly string[];
+      /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
       readonly http?: string;
+      /** The headers that an HTTP check sends. Each name has a list of values. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
+      /** The method of the requests of an HTTP check. Default: `GET`. */
       readonly method?: string;
+      /** The body that an HTTP check sends with each request. Default: none. */
       readonly body?: string;
+      /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
       readonly output_max_size?: number;
+      /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
       readonly disable_redirects?: boolean;
+      /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
       readonly tcp?: string;
+      /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
       readonly tcp_use_tls?: boolean;
+      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
       readonly udp?: string;
+      /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
       readonly interval?: string;
+      /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
       readonly docker_container_id?: string;
+      /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
       readonly shell?: string;
+      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
       readonly grpc?: string;
+      /** If true, a gRPC check connects with TLS. Default: false. */
       readonly grpc_use_tls?: boolean;
+      /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
       readonly h2ping?: string;
+      /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
       readonly h2ping_use_tls?: boolean;
+      /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
       readonly os_service?: string;
+      /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
       readonly tls_server_name?: string;
+      /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
       readonly tls_skip_verify?: boolean;
+      /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
       readonly alias_node?: string;
+      /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
       readonly alias_service?: string;
+      /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
       readonly timeout?: string;
+      /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
       readonly ttl?: string;
+      /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
       readonly success_before_passing?: number;
+      /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
       readonly failures_before_warning?: number;
+      /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
       readonly failures_before_critical?: number;
+      /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
       readonly start_period?: string;
+      /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
       readonly initial_delay?: string;
+      /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
       readonly deregister_critical_service_after?: string;
     }[];
+    /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
     readonly token?: string;
+    /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
     readonly weights?: {
+      /** The weight of the instance while all its checks pass, from 1 to 65535. */
       readonly passing?: number;
+      /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
       readonly warning?: number;
     };
+    /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
     readonly enable_tag_override?: boolean;
+    /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
     readonly proxy?: {
+      /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
       readonly destination_service_name?: string;
+      /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
       readonly destination_service_id?: string;
+      /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
       readonly local_service_address?: string;
+      /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
       readonly local_service_port?: number;
+      /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
       readonly local_service_socket_path?: string;
+      /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
       readonly mode?: string;
+      /** The settings that apply if the proxy has the mode `transparent`. */
       readonly transparent_proxy?: {
+        /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
         readonly outbound_listener_port?: number;
+        /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
         readonly dialed_directly?: boolean;
       };
+      /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
       readonly mutual_tls_mode?: string;
+      /** Makes Envoy log each connection or request. */
       readonly access_logs?: {
+        /** If true, the proxy writes a line for each request or connection. Default: false. */
         readonly enabled?: boolean;
+        /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
         readonly disable_listener_logs?: boolean;
+        /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
         readonly type?: string;
+        /** The path of the log file on the proxy's machine. Required with the `type` `file`, and not allowed otherwise. */
         readonly path?: string;
+        /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
         readonly json_format?: string;
+        /** The format of each line as plain text with Envoy's variables. It cannot be combined with `json_format`. */
         readonly text_format?: string;
       };
+      /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
+      /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
       readonly config?: Readonly<Record<string, unknown>>;
+      /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
       readonly upstreams?: readonly {
+        /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
         readonly destination_type?: string;
+        /** Rollcall has no namespaces, so this field must be empty or `default`. */
         readonly destination_namespace?: string;
+        /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
         readonly destination_name?: string;
+        /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
         readonly datacenter?: string;
+        /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
         readonly local_bind_address?: string;
+        /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
         readonly local_bind_port?: number;
+        /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
         readonly config?: Readonly<Record<string, unknown>>;
+        /** Says whether connections to other datacenters and peers pass through mesh gateways. */
         readonly mesh_gateway?: {
+          /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
           readonly mode?: string;
         };
+        /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `datacenter`. */
         readonly destination_peer?: string;
+        /** Rollcall has no admin partitions, so this field must be empty or `default`. */
         readonly destination_partition?: string;
+        /** The path of a Unix socket on which the proxy listens for this upstream, in place of `local_bind_port`. */
         readonly local_bind_socket_path?: string;
+        /** The file mode of `local_bind_socket_path` as an octal number, such as `0600`. */
         readonly local_bind_socket_mode?: string;
+        /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
         readonly destination_port?: string;
       }[];
+      /** Says whether connections to other datacenters and peers pass through mesh gateways. */
       readonly mesh_gateway?: {
+        /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
         readonly mode?: string;
       };
+      /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
       readonly expose?: {
+        /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
         readonly checks?: boolean;
+        /** Has no effect, as in Consul. Each exposed path has a `listener_port` of its own. */
         readonly port?: number;
+        /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
         readonly paths?: readonly {
+          /** The exact HTTP path to expose, such as `/metrics`. Required. */
           readonly path?: string;
+          /** The port on which the service itself serves this path. */
           readonly local_path_port?: number;
+          /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
           readonly listener_port?: number;
+          /** The protocol of the exposed path: `http` (the default) or `http2`. */
           readonly protocol?: string;
         }[];
       };
     };
+    /** The region and zone in which the instance runs. They are only stored and returned. */
     readonly locality?: {
+      /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
       readonly region?: string;
+      /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
       readonly zone?: string;
     };
+    /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
     readonly connect?: {
+      /** If true, the service itself uses the certificates of the service mesh, and needs no proxy. Default: false. */
       readonly native?: boolean;
+      /** Registers a sidecar proxy together with the service. An empty block is enough: the proxy gets the name `NAME-sidecar-proxy`, a port from `ports.sidecar_min_port` on, the address, tags and metadata of the service, and two checks. The block has the fields of a service, except `id`. */
       readonly sidecar_service?: {
+        /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
         readonly kind?: string;
+        /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
         readonly id?: string;
+        /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
         readonly name?: string;
+        /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
         readonly tags?: readonly string[];
+        /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
         readonly address?: string;
+        /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
         readonly tagged_addresses?: Readonly<Record<string, {
+          /** The IP address or host name at which the instance is reached from the network that the tag names. */
           readonly address?: string;
+          /** The port on which the instance is reached at this tagged address. */
           readonly port?: number;
         }>>;
+        /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
         readonly meta?: Readonly<Record<string, string>>;
+        /** The port on which the instance listens. If the instance has `ports`, this is the number of its default port. */
         readonly port?: number;
+        /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
         readonly ports?: readonly {
+          /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
           readonly name?: string;
+          /** The number of the port, which must be greater than 0. */
           readonly port?: number;
+          /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
           readonly default?: boolean;
         }[];
+        /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
         readonly socket_path?: string;
+        /** One health check of the instance, which the agent runs. */
         readonly check?: {
+          /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
           readonly id?: string;
+          /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
           readonly name?: string;
+          /** A free text for people, such as what the check tests. It is only stored and shown. */
           readonly notes?: string;
+          /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
           readonly service_id?: string;
+          /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
           readonly token?: string;
+          /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
           readonly status?: string;
+          /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
           readonly args?: readonly string[];
+          /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
           readonly http?: string;
+          /** The headers that an HTTP check sends. Each name has a list of values. */
           readonly header?: Readonly<Record<string, readonly string[]>>;
+          /** The method of the requests of an HTTP check. Default: `GET`. */
           readonly method?: string;
+          /** The body that an HTTP check sends with each request. Default: none. */
           readonly body?: string;
+          /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
           readonly output_max_size?: number;
+          /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
           readonly disable_redirects?: boolean;
+          /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
           readonly tcp?: string;
+          /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
           readonly tcp_use_tls?: boolean;
+          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
           readonly udp?: string;
+          /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
           readonly interval?: string;
+          /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
           readonly docker_container_id?: string;
+          /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
           readonly shell?: string;
+          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
           readonly grpc?: string;
+          /** If true, a gRPC check connects with TLS. Default: false. */
           readonly grpc_use_tls?: boolean;
+          /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
           readonly h2ping?: string;
+          /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
           readonly h2ping_use_tls?: boolean;
+          /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
           readonly os_service?: string;
+          /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
           readonly tls_server_name?: string;
+          /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
           readonly tls_skip_verify?: boolean;
+          /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
           readonly alias_node?: string;
+          /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
           readonly alias_service?: string;
+          /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
           readonly timeout?: string;
+          /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
           readonly ttl?: string;
+          /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
           readonly success_before_passing?: number;
+          /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
           readonly failures_before_warning?: number;
+          /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
           readonly failures_before_critical?: number;
+          /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
           readonly start_period?: string;
+          /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
           readonly initial_delay?: string;
+          /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
           readonly deregister_critical_service_after?: string;
         };
+        /** Several health checks of the instance, in addition to `check`. The worst status among them is the health of the instance. */
         readonly checks?: readonly {
+          /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
           readonly id?: string;
+          /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
           readonly name?: string;
+          /** A free text for people, such as what the check tests. It is only stored and shown. */
           readonly notes?: string;
+          /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
           readonly service_id?: string;
+          /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
           readonly token?: string;
+          /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
           readonly status?: string;
+          /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
           readonly args?: readonly string[];
+          /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
           readonly http?: string;
+          /** The headers that an HTTP check sends. Each name has a list of values. */
           readonly header?: Readonly<Record<string, readonly string[]>>;
+          /** The method of the requests of an HTTP check. Default: `GET`. */
           readonly method?: string;
+          /** The body that an HTTP check sends with each request. Default: none. */
           readonly body?: string;
+          /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
           readonly output_max_size?: number;
+          /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
           readonly disable_redirects?: boolean;
+          /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
           readonly tcp?: string;
+          /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
           readonly tcp_use_tls?: boolean;
+          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
           readonly udp?: string;
+          /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
           readonly interval?: string;
+          /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
           readonly docker_container_id?: string;
+          /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
           readonly shell?: string;
+          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
           readonly grpc?: string;
+          /** If true, a gRPC check connects with TLS. Default: false. */
           readonly grpc_use_tls?: boolean;
+          /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
           readonly h2ping?: string;
+          /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
           readonly h2ping_use_tls?: boolean;
+          /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
           readonly os_service?: string;
+          /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
           readonly tls_server_name?: string;
+          /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
           readonly tls_skip_verify?: boolean;
+          /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
           readonly alias_node?: string;
+          /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
           readonly alias_service?: string;
+          /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
           readonly timeout?: string;
+          /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
           readonly ttl?: string;
+          /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
           readonly success_before_passing?: number;
+          /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
           readonly failures_before_warning?: number;
+          /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
           readonly failures_before_critical?: number;
+          /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
           readonly start_period?: string;
+          /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
           readonly initial_delay?: string;
+          /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
           readonly deregister_critical_service_after?: string;
         }[];
+        /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
         readonly token?: string;
+        /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
         readonly weights?: {
+          /** The weight of the instance while all its checks pass, from 1 to 65535. */
           readonly passing?: number;
+          /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
           readonly warning?: number;
         };
+        /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
         readonly enable_tag_override?: boolean;
+        /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
         readonly proxy?: {
+          /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
           readonly destination_service_name?: string;
+          /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
           readonly destination_service_id?: string;
+          /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
           readonly local_service_address?: string;
+          /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
           readonly local_service_port?: number;
+          /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
           readonly local_service_socket_path?: string;
+          /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
           readonly mode?: string;
+          /** The settings that apply if the proxy has the mode `transparent`. */
           readonly transparent_proxy?: {
+            /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
             readonly outbound_listener_port?: number;
+            /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
             readonly dialed_directly?: boolean;
           };
+          /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
           readonly mutual_tls_mode?: string;
+          /** Makes Envoy log each connection or request. */
           readonly access_logs?: {
+            /** If true, the proxy writes a line for each request or connection. Default: false. */
             readonly enabled?: boolean;
+            /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
             readonly disable_listener_logs?: boolean;
+            /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
             readonly type?: string;
+            /** The path of the log file on the proxy's machine. Required with the `type` `file`, and not allowed otherwise. */
             readonly path?: string;
+            /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
             readonly json_format?: string;
+            /** The format of each line as plain text with Envoy's variables. It cannot be combined with `json_format`. */
             readonly text_format?: string;
           };
+          /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
+          /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
           readonly config?: Readonly<Record<string, unknown>>;
+          /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
           readonly upstreams?: readonly {
+            /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
             readonly destination_type?: string;
+            /** Rollcall has no namespaces, so this field must be empty or `default`. */
             readonly destination_namespace?: string;
+            /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
             readonly destination_name?: string;
+            /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
             readonly datacenter?: string;
+            /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
             readonly local_bind_address?: string;
+            /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
             readonly local_bind_port?: number;
+            /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
             readonly config?: Readonly<Record<string, unknown>>;
+            /** Says whether connections to other datacenters and peers pass through mesh gateways. */
             readonly mesh_gateway?: {
+              /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
               readonly mode?: string;
             };
+            /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `datacenter`. */
             readonly destination_peer?: string;
+            /** Rollcall has no admin partitions, so this field must be empty or `default`. */
             readonly destination_partition?: string;
+            /** The path of a Unix socket on which the proxy listens for this upstream, in place of `local_bind_port`. */
             readonly local_bind_socket_path?: string;
+            /** The file mode of `local_bind_socket_path` as an octal number, such as `0600`. */
             readonly local_bind_socket_mode?: string;
+            /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
             readonly destination_port?: string;
           }[];
+          /** Says whether connections to other datacenters and peers pass through mesh gateways. */
           readonly mesh_gateway?: {
+            /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
             readonly mode?: string;
           };
+          /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
           readonly expose?: {
+            /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
             readonly checks?: boolean;
+            /** Has no effect, as in Consul. Each exposed path has a `listener_port` of its own. */
             readonly port?: number;
+            /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
             readonly paths?: readonly {
+              /** The exact HTTP path to expose, such as `/metrics`. Required. */
               readonly path?: string;
+              /** The port on which the service itself serves this path. */
               readonly local_path_port?: number;
+              /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
               readonly listener_port?: number;
+              /** The protocol of the exposed path: `http` (the default) or `http2`. */
               readonly protocol?: string;
             }[];
           };
         };
+        /** The region and zone in which the instance runs. They are only stored and returned. */
         readonly locality?: {
+          /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
           readonly region?: string;
+          /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
           readonly zone?: string;
         };
+        /** A sidecar is a proxy, so it can neither be native nor have a sidecar. Leave this block out. */
         readonly connect?: {
+          /** Must be false, because a proxy cannot be a native service of the mesh. */
           readonly native?: boolean;
+          /** Must be absent, because a sidecar cannot have a sidecar of its own. */
           readonly sidecar_service?: Readonly<Record<string, unknown>>;
         };
       };
     };
   }[];
-  /** Minimum TTL of a session. Default: "10s". */
+  /** The shortest TTL that the servers accept for a new session. Shorter TTLs make clients renew their sessions more often. Default: "10s". */
   readonly session_ttl_min?: string;
   /** Stops on SIGINT (Ctrl-C) without leaving the cluster. Default: true for servers, false for clients. */
   readonly skip_leave_on_interrupt?: boolean;
@@ -1267,16 +1922,16 @@ export interface Settings {
   readonly skip_record_types?: readonly number[];
   /** Agents to join at startup. If none responds, they are retried like `retry_join`. */
   readonly start_join?: readonly string[];
-  /** Servers of other datacenters to join at startup, like `start_join`. */
+  /** Servers of other datacenters to join at startup. If none responds, they are retried like those of `retry_join_wan`. */
   readonly start_join_wan?: readonly string[];
-  /** Syslog facility: `LOCAL0` to `LOCAL7`, `DAEMON` and so on. Default: "LOCAL0". */
+  /** The facility under which `enable_syslog` sends the log to syslog: `LOCAL0` to `LOCAL7`, `DAEMON` and so on. Default: "LOCAL0". */
   readonly syslog_facility?: string;
   /** Additional addresses of the node by tag, listed in the catalog. */
   readonly tagged_addresses?: Readonly<Record<string, string>>;
   readonly telemetry?: {
     /** Omits the hostname from the names of gauges. Default: false. */
     readonly disable_hostname?: boolean;
-    /** `host:port` of a DogStatsD server. */
+    /** Sends the agent's metrics, with their labels as tags, to the DogStatsD server at this `host:port`. */
     readonly dogstatsd_addr?: string;
     /** Tags to add to all metrics for DogStatsD. */
     readonly dogstatsd_tags?: readonly string[];
@@ -1288,118 +1943,118 @@ export interface Settings {
     readonly prefix_filter?: readonly string[];
     /** A value above 0 enables `/v1/agent/metrics?format=prometheus`. A metric with many label sets loses those that are idle for this long. Default: "0s". */
     readonly prometheus_retention_time?: string;
-    /** `host:port` of a StatsD server. */
+    /** Sends the agent's metrics over UDP to the StatsD server at this `host:port`. */
     readonly statsd_address?: string;
-    /** `host:port` of a statsite server. */
+    /** Sends the agent's metrics over TCP to the statsite server at this `host:port`. */
     readonly statsite_address?: string;
   };
   readonly tls?: {
     readonly defaults?: {
-      /** Like `ca_file`, for all kinds of connections. */
+      /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. This key applies to all kinds of connections, unless their own block sets it. */
       readonly ca_file?: string;
-      /** Like `ca_path`, for all kinds of connections. */
+      /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. This key applies to all kinds of connections, unless their own block sets it. */
       readonly ca_path?: string;
-      /** Like `cert_file`, for all kinds of connections. */
+      /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. This key applies to all kinds of connections, unless their own block sets it. */
       readonly cert_file?: string;
-      /** Like `key_file`, for all kinds of connections. */
+      /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. This key applies to all kinds of connections, unless their own block sets it. */
       readonly key_file?: string;
-      /** Like `tls_cipher_suites`, for all kinds of connections. */
+      /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies to all kinds of connections, unless their own block sets it. */
       readonly tls_cipher_suites?: string;
-      /** Permitted key exchanges for all kinds of connections, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. */
+      /** The permitted key exchanges of TLS, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies to all kinds of connections, unless their own block sets it. */
       readonly tls_ecdh_curves?: unknown;
-      /** Like `tls_min_version`, for all kinds of connections. */
+      /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies to all kinds of connections, unless their own block sets it. */
       readonly tls_min_version?: string;
-      /** Like `verify_incoming`, for all kinds of connections. Default: false. */
+      /** Accepts connections only with a client certificate from a trusted authority. This key applies to all kinds of connections, unless their own block sets it. Default: false. */
       readonly verify_incoming?: boolean;
-      /** Like `verify_outgoing`. Default: false. */
+      /** Makes the agent connect to servers with TLS, and verify that a trusted authority has signed their certificates. Default: false. */
       readonly verify_outgoing?: boolean;
-      /** Like `verify_server_hostname`. Default: false. */
+      /** Makes the agent verify that the certificate of a server has the name `server.<datacenter>.<domain>`, so that a client agent cannot pose as a server. It enables `verify_outgoing`. Default: false. */
       readonly verify_server_hostname?: boolean;
     };
     readonly grpc?: {
-      /** Like `ca_file`, for `ports.grpc_tls` only. */
+      /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. This key applies only to `ports.grpc_tls`. */
       readonly ca_file?: string;
-      /** Like `ca_path`, for `ports.grpc_tls` only. */
+      /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. This key applies only to `ports.grpc_tls`. */
       readonly ca_path?: string;
-      /** Like `cert_file`, for `ports.grpc_tls` only. */
+      /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. This key applies only to `ports.grpc_tls`. */
       readonly cert_file?: string;
-      /** Like `key_file`, for `ports.grpc_tls` only. */
+      /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. This key applies only to `ports.grpc_tls`. */
       readonly key_file?: string;
-      /** Like `tls_cipher_suites`, for `ports.grpc_tls` only. */
+      /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies only to `ports.grpc_tls`. */
       readonly tls_cipher_suites?: string;
-      /** Permitted key exchanges for `ports.grpc_tls` only, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. */
+      /** The permitted key exchanges of TLS, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies only to `ports.grpc_tls`. */
       readonly tls_ecdh_curves?: unknown;
-      /** Like `tls_min_version`, for `ports.grpc_tls` only. */
+      /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies only to `ports.grpc_tls`. */
       readonly tls_min_version?: string;
       /** Demands TLS for gRPC with the certificate of `auto_encrypt` or `auto_config`: the agent does not start with `ports.grpc` unless `ports.grpc_tls` is set. Default: false. */
       readonly use_auto_cert?: boolean;
-      /** Like `verify_incoming`, for `ports.grpc_tls` only. Default: false. */
+      /** Accepts connections only with a client certificate from a trusted authority. This key applies only to `ports.grpc_tls`. Default: false. */
       readonly verify_incoming?: boolean;
     };
     readonly https?: {
-      /** Like `ca_file`, for the HTTPS port only. */
+      /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. This key applies only to the HTTPS port. */
       readonly ca_file?: string;
-      /** Like `ca_path`, for the HTTPS port only. */
+      /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. This key applies only to the HTTPS port. */
       readonly ca_path?: string;
-      /** Like `cert_file`, for the HTTPS port only. */
+      /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. This key applies only to the HTTPS port. */
       readonly cert_file?: string;
-      /** Like `key_file`, for the HTTPS port only. */
+      /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. This key applies only to the HTTPS port. */
       readonly key_file?: string;
-      /** Like `tls_cipher_suites`, for the HTTPS port only. */
+      /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies only to the HTTPS port. */
       readonly tls_cipher_suites?: string;
-      /** Permitted key exchanges for the HTTPS port only, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. */
+      /** The permitted key exchanges of TLS, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies only to the HTTPS port. */
       readonly tls_ecdh_curves?: unknown;
-      /** Like `tls_min_version`, for the HTTPS port only. */
+      /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies only to the HTTPS port. */
       readonly tls_min_version?: string;
-      /** Like `verify_incoming`, for the HTTPS port only. Default: false. */
+      /** Accepts connections only with a client certificate from a trusted authority. This key applies only to the HTTPS port. Default: false. */
       readonly verify_incoming?: boolean;
     };
     readonly internal_rpc?: {
-      /** Like `ca_file`, for port 8300 only. */
+      /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. This key applies only to port 8300. */
       readonly ca_file?: string;
-      /** Like `ca_path`, for port 8300 only. */
+      /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. This key applies only to port 8300. */
       readonly ca_path?: string;
-      /** Like `cert_file`, for port 8300 only. */
+      /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. This key applies only to port 8300. */
       readonly cert_file?: string;
-      /** Like `key_file`, for port 8300 only. */
+      /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. This key applies only to port 8300. */
       readonly key_file?: string;
-      /** Like `tls_cipher_suites`, for port 8300 only. */
+      /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies only to port 8300. */
       readonly tls_cipher_suites?: string;
-      /** Permitted key exchanges for port 8300 only, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. */
+      /** The permitted key exchanges of TLS, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies only to port 8300. */
       readonly tls_ecdh_curves?: unknown;
-      /** Like `tls_min_version`, for port 8300 only. */
+      /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies only to port 8300. */
       readonly tls_min_version?: string;
-      /** Like `verify_incoming`, for port 8300 only. Default: false. */
+      /** Accepts connections only with a client certificate from a trusted authority. This key applies only to port 8300. Default: false. */
       readonly verify_incoming?: boolean;
-      /** Like `verify_outgoing`. Default: false. */
+      /** Makes the agent connect to servers with TLS, and verify that a trusted authority has signed their certificates. Default: false. */
       readonly verify_outgoing?: boolean;
-      /** Like `verify_server_hostname`. Default: false. */
+      /** Makes the agent verify that the certificate of a server has the name `server.<datacenter>.<domain>`, so that a client agent cannot pose as a server. It enables `verify_outgoing`. Default: false. */
       readonly verify_server_hostname?: boolean;
     };
   };
   /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. */
   readonly tls_cipher_suites?: string;
-  /** Oldest accepted version: `tls10`, `tls11`, `tls12` (default) or `tls13`. */
+  /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. */
   readonly tls_min_version?: string;
   /** Selects the cipher suite in the agent's order, not in that of the client. Default: false. */
   readonly tls_prefer_server_cipher_suites?: boolean;
-  /** Returns WAN addresses for nodes and services in other datacenters. Default: false. */
+  /** Makes DNS and the HTTP API return the `wan` address of nodes and services that are in another datacenter, for networks in which their local addresses cannot be reached. Default: false. */
   readonly translate_wan_addrs?: boolean;
-  /** Serves the web UI below `ui_content_path`. Default: only with `-dev`. Default: false. */
+  /** Serves the web UI on the HTTP port, below `ui_content_path`. `-dev` enables it too. Default: false. */
   readonly ui?: boolean;
   readonly ui_config?: {
-    /** Newer name of `ui_content_path`. */
+    /** The path in the URL under which the agent serves the web UI. It is the newer name of `ui_content_path`. */
     readonly content_path?: string;
-    /** The URL `service` is linked on the page of each service. It can contain `{{Service.Name}}` and `{{Datacenter}}`. */
+    /** Links from the web UI to your dashboards. The page of each service links to the URL under the key `service`, in which `{{Service.Name}}` and `{{Datacenter}}` are replaced. */
     readonly dashboard_url_templates?: Readonly<Record<string, string>>;
-    /** Newer name of `ui_dir`. */
+    /** Serves the files in this directory in place of the built-in web UI. It is the newer name of `ui_dir`. */
     readonly dir?: string;
-    /** Newer name of `ui`. */
+    /** Serves the web UI on the HTTP port. It is the newer name of `ui`. */
     readonly enabled?: boolean;
-    /** With `prometheus` and a proxy, the topology of a service shows rates and errors. */
+    /** With the value `prometheus`, the web UI shows request rates and errors in the topology of a service. It also needs `ui_config.metrics_proxy.base_url`. */
     readonly metrics_provider?: string;
     readonly metrics_proxy?: {
-      /** The `name` and `value` of each header that the agent adds to these queries. Browsers do not see them. */
+      /** Headers, such as credentials, that the agent adds to the metrics queries that it forwards for the web UI. Browsers do not see them. */
       readonly add_headers?: readonly Readonly<Record<string, unknown>>[];
       /** The agent forwards the metrics queries of the web UI to this URL. */
       readonly base_url?: string;
@@ -1407,27 +2062,27 @@ export interface Settings {
       readonly path_allowlist?: readonly string[];
     };
   };
-  /** Path of the web UI. Default: "/ui/". */
+  /** The path in the URL under which the agent serves the web UI. Default: "/ui/". */
   readonly ui_content_path?: string;
-  /** Serves another UI from this directory instead. Cannot be combined with `ui`. */
+  /** Serves the files in this directory in place of the built-in web UI. It cannot be combined with `ui`. */
   readonly ui_dir?: string;
   readonly unix_sockets?: {
-    /** Group of Unix sockets: a number. */
+    /** Numeric ID of the group that owns the Unix sockets that the agent listens on. Default: the group of the agent. */
     readonly group?: string;
-    /** File mode of Unix sockets, octal. */
+    /** Permissions of the Unix sockets that the agent listens on, as an octal number such as `0660`. */
     readonly mode?: string;
-    /** Owner of Unix sockets: a name or a number. */
+    /** Name or ID of the user who owns the Unix sockets that the agent listens on. Default: the user of the agent. */
     readonly user?: string;
   };
-  /** Requires TLS with a certificate from clients of port 8300, and a certificate from those of the HTTPS port. Applies to the gRPC port only in the `tls` block. Default: false. */
+  /** Accepts connections to port 8300 and to the HTTPS port only with TLS and a client certificate from a trusted authority. For the gRPC port, use the `tls` block. Default: false. */
   readonly verify_incoming?: boolean;
-  /** Like `verify_incoming`, for the HTTPS port only. Default: false. */
+  /** Accepts connections to the HTTPS port only with a client certificate from a trusted authority. Default: false. */
   readonly verify_incoming_https?: boolean;
-  /** Like `verify_incoming`, for port 8300 only. Default: false. */
+  /** Accepts connections to port 8300 only with TLS and a client certificate from a trusted authority. Default: false. */
   readonly verify_incoming_rpc?: boolean;
-  /** Calls servers with TLS, and verifies who signed their certificates. Default: false. */
+  /** Makes the agent connect to servers with TLS, and verify that a trusted authority has signed their certificates. Default: false. */
   readonly verify_outgoing?: boolean;
-  /** Also verifies that the certificate is for `server.<datacenter>.<domain>`. Enables `verify_outgoing`. Default: false. */
+  /** Makes the agent verify that the certificate of a server has the name `server.<datacenter>.<domain>`, so that a client agent cannot pose as a server. It enables `verify_outgoing`. Default: false. */
   readonly verify_server_hostname?: boolean;
   /** Programs to run, or URLs to call, when the watched data changes. */
   readonly watches?: readonly Readonly<Record<string, unknown>>[];

@@ -2,7 +2,7 @@
 import type { Route } from "./route.ts";
 
 /** By the name of the parameter. */
-const MEANINGS: Readonly<Record<string, string>> = {
+const MEANINGS = {
   accessor: "The accessor ID of the token, which is its public UUID.",
   address: "The address of an agent that is a member of the cluster, as `host` or `host:port`.",
   check: "The ID of a check that is registered with this agent.",
@@ -40,6 +40,10 @@ const MEANINGS_BY_PATH: Readonly<Record<string, string>> = {
   "/v1/agent/health/service/id/": INSTANCE,
   "/v1/agent/service/": INSTANCE,
   "/v1/event/fire/": "The name of the event, such as `deploy`, by which watches select it.",
+  "/v1/usage/key/": "The text with which the names of the keys start, such as `app/config/`.",
+  "/v1/usage/policy/": MEANINGS.policy,
+  "/v1/usage/service/": MEANINGS.service,
+  "/v1/usage/token/": MEANINGS.accessor,
   "/v1/peering/": "The name under which this cluster knows the other cluster.",
 };
 
@@ -47,5 +51,5 @@ const MEANINGS_BY_PATH: Readonly<Record<string, string>> = {
 export function pathParameterMeaning({ prefix, parameter = "" }: Route): string {
   const [, own] =
     Object.entries(MEANINGS_BY_PATH).find(([start]) => prefix.startsWith(start)) ?? [];
-  return own ?? MEANINGS[parameter] ?? "";
+  return own ?? (MEANINGS as Readonly<Record<string, string>>)[parameter] ?? "";
 }

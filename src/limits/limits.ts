@@ -31,68 +31,70 @@ export const LIMITS = {
     value: 2 * COMMAND_BYTES,
     unit: "bytes",
     code: "request/too-large",
-    reason: "The body of an HTTP request, and the arguments of a write on port 8300.",
+    reason:
+      "The size of the body of one HTTP request, or of one write that an agent sends to a server on port 8300.",
   },
   command_size: {
     value: COMMAND_BYTES,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "One write in the Raft log, except that of a key. The names and tags of a service count once more for each check in the same write.",
+      "The size of one write in the Raft log. Writes of keys are exempt, because they are split. The name and tags of a service count once more for each check in the same write.",
   },
   query_size: {
     value: MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The arguments of a read on port 8300. Servers copy them into the keys of their caches. A request to authorize can have a quarter.",
+      "The size of the arguments of one read that an agent sends to a server, because servers copy them into their caches. A request that asks for the permissions of a token can have a quarter of this size.",
   },
   request_values: {
     value: 262_144,
     unit: "values",
     code: "request/too-large",
-    reason: "All values in one request. One list can have an eighth of them.",
+    reason:
+      "The number of all values (texts, numbers, lists and objects) in one request. One list can have an eighth of this number.",
   },
   map_keys: {
     value: INTEGER_KEYS_MAX,
     unit: "keys",
     code: "request/too-large",
     reason:
-      "One map in a request, and all keys of a request that are integers. Large maps are slow in V8.",
+      "The number of keys in one map of a request, and the number of keys in the whole request that are integers. Larger maps would block the agent for too long.",
   },
   name_length: {
     value: HASHED_MAX_CHARS,
     unit: "characters",
     code: "request/too-large",
     reason:
-      "Each name, ID, tag and address in a request, the keys of its maps, and new keys of the KV store. Longer texts collide in hash tables.",
+      "The length of each name, ID, tag, address and map key in a request, and of the name of a new key in the KV store. Longer texts would make lookups slow.",
   },
   txn_trees: {
     value: 4,
     unit: "operations",
     code: "request/too-large",
-    reason: "The `get-tree` operations of one transaction that read the same key.",
+    reason: "The number of `get-tree` operations in one transaction that read the same key.",
   },
   waiting_requests: {
     value: 128,
     unit: "requests",
     code: "request/overloaded",
     reason:
-      "Logins that wait for one identity provider, and summaries of the catalog that wait for their turn. Both need no permission.",
+      "The number of logins that wait for one identity provider, and the number of requests that wait for a summary of the catalog. They are limited because clients can send them without any permission.",
   },
   top_recordings: {
     value: 2,
     unit: "recordings",
     code: "request/rate-limited",
     reason:
-      "Requests of `rollcall top` that run on one agent at a time. Each slows down all calls.",
+      "The number of `rollcall top` recordings that run on one agent at a time, because each slows down all calls.",
   },
   reply_size: {
     value: 256 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "One reply of a server to another agent. A JSON response can have twice as much, and an event of a watch half. Read less at once, for example with a filter.",
+      "The size of one reply of a server to another agent. A JSON response can be twice as large, and one event of `/v1/watch` half as large. Read less at once, for example with a filter.",
   },
 
   // Work that cannot yield.
@@ -101,21 +103,21 @@ export const LIMITS = {
     unit: "steps",
     code: "request/too-large",
     reason:
-      "Operators and steps of regular expressions that a filter applies to all records: about 200 ms. An expression can have 65,536 characters.",
+      "The work of one filter expression on all records, counted in comparisons and in steps of regular expressions. It takes about 200 ms. The expression itself can have 65,536 characters.",
   },
   acl_rules_size: {
     value: 2 * MIB,
     unit: "characters",
     code: "request/too-large",
     reason:
-      "The rules of all policies of a token, which are parsed at its first use. An identity counts as 100.",
+      "The total length of the rules in all policies of one token, which the agent parses when the token is first used. Each service or node identity counts as 100 characters.",
   },
   query_template_size: {
     value: 16_384,
     unit: "characters",
     code: "request/too-large",
     reason:
-      "Texts with expressions in a prepared query template, which each lookup evaluates. Their results can have 64 times as many.",
+      "The total length of the texts with `${…}` in a prepared query template, because each lookup evaluates them. The evaluated texts can be 64 times as long.",
   },
 
   // Storage.
@@ -135,7 +137,7 @@ export const LIMITS = {
     code: "request/overloaded",
     key: "limits.memory_max_bytes",
     reason:
-      "Connections, streams, TLS handshakes and requests in progress. In a full pool, the address with the most bytes loses its largest request or connection.",
+      "The memory of an agent for connections, streams, TLS handshakes and requests in progress. When it is used up, the agent ends the largest request or connection of the client address that uses the most.",
   },
   memory_replies: {
     value: "22 % of the memory budget",
@@ -143,14 +145,15 @@ export const LIMITS = {
     code: "request/overloaded",
     key: "limits.memory_max_bytes",
     reason:
-      "Large results and responses that wait to be encoded or read, the results of `/v1/watch`, and feeds. Blocking queries replace a feed that does not fit. One HTTP or RPC reply of any size fits; one gRPC message must fit into the pool.",
+      "The memory of an agent for large responses that wait to be encoded or read, for the results of `/v1/watch`, and for the changes that servers push to client agents. If pushed changes do not fit, the client agent uses blocking queries instead. A single HTTP or RPC reply is sent whatever its size, but a gRPC message must fit into this memory.",
   },
   memory_mesh: {
     value: "20 % of the memory budget",
     unit: "bytes",
     code: "request/overloaded",
     key: "limits.memory_max_bytes",
-    reason: "The settings and configurations of the proxies of an agent.",
+    reason:
+      "The memory of an agent for the settings of its proxies, and for the configurations that it sends to Envoy.",
   },
   memory_local: {
     value: "8 % of the memory budget",
@@ -158,7 +161,7 @@ export const LIMITS = {
     code: "storage/full",
     key: "limits.memory_max_bytes",
     reason:
-      "The services and checks that are registered with an agent. Those of its configuration and data directory are never refused.",
+      "The memory of an agent for the services and checks that are registered with it. Those in its configuration files and its data directory are never refused.",
   },
   memory_raft: {
     value: "2 % of the memory budget, and 160 MiB at least",
@@ -166,7 +169,7 @@ export const LIMITS = {
     code: "request/overloaded",
     key: "limits.memory_max_bytes",
     reason:
-      "Incomplete Raft messages from the addresses of servers. Other clients cannot use this pool.",
+      "The memory of a server for Raft messages that other servers have not yet sent completely. Other clients cannot use this memory, so they cannot stop the replication.",
   },
   http_connections: {
     value: "200 by default",
@@ -174,21 +177,21 @@ export const LIMITS = {
     code: "request/rate-limited",
     key: "limits.http_max_conns_per_client",
     reason:
-      "HTTP connections from one address. Consul has the same limit. On the HTTPS port, and in a flood, a further connection is closed without a response.",
+      "The number of HTTP connections from one IP address. Consul has the same limit. On the HTTPS port, or if very many arrive, a further connection is closed without a response.",
   },
   open_files: {
     value: "90 % of the limit of open files",
     unit: "connections",
     code: "request/overloaded",
     reason:
-      "Accepted connections on Linux, so that files can still be opened. A new one closes the oldest one of the address with the most.",
+      "The number of connections that an agent on Linux keeps open, so that it can still open files. At the limit, each new connection makes the agent close the oldest connection of the address that has the most.",
   },
   heap: {
     value: "90 % of the memory limit",
     unit: "bytes",
     code: "request/overloaded",
     reason:
-      "The heap after a full garbage collection. Above it, an agent clears its caches, and accepts only deletes, renewals of sessions, updates of checks, and requests for its status and metrics.",
+      "The size of the JavaScript heap after a full garbage collection. Above this size, an agent clears its caches, and accepts only deletes, renewals of sessions, updates of checks, and requests for its status and metrics.",
   },
 
   metric_labels: {
@@ -196,7 +199,7 @@ export const LIMITS = {
     unit: "labels",
     code: "request/too-large",
     reason:
-      "All label sets of one metric, such as the services that clients have looked up. Further measurements are dropped; the request succeeds.",
+      "The number of labels in all series of one metric, such as one for each service that clients have looked up. Measurements with further labels are dropped, but their requests succeed.",
   },
 
   // Service mesh.
@@ -206,69 +209,70 @@ export const LIMITS = {
     code: "request/too-large",
     key: "limits.transparent_proxy_max_services",
     reason:
-      "Services that intentions permit a transparent proxy to reach, and those of peers. Each needs two blocking queries. Beyond it, the proxy keeps its clusters and routes.",
+      "The number of services that a transparent proxy may reach, by intentions or as imports from peers, because each needs two blocking queries. Beyond this number, the proxy keeps its previous destinations and routes.",
   },
   xds_request_size: {
     value: 8 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "One request of an Envoy, which lists all its clusters: about 20,000. A proxy that would need more keeps its clusters and routes.",
+      "The size of one request from Envoy to its agent. Such a request lists all destinations of the proxy, and about 20,000 fit. A proxy that would need more keeps its previous destinations and routes.",
   },
   peering_message_size: {
     value: 8 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "All instances of one service that a cluster exports to a peer, about 20,000. Consul has the same limit.",
+      "The size of all instances of one service that a cluster exports to a peer. About 20,000 instances fit. Consul has the same limit.",
   },
   envoy_json_values: {
     value: 200_000,
     unit: "values",
     code: "request/too-large",
     reason:
-      "All `envoy_…_json` settings of a proxy and its upstreams, which are parsed without a pause. Those beyond it count as invalid.",
+      "The number of JSON values in all `envoy_…_json` settings of a proxy and its upstreams, because parsing them blocks the agent. Settings beyond this number count as invalid.",
   },
   intention_rules_size: {
     value: 64 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The intentions for one service as rules of Envoy: about 60,000 sources, or 400 permissions of one source. The proxy denies all further sources.",
+      "The size of the rules that Envoy gets for the intentions of one service. About 60,000 sources fit, or 400 permissions of one source. The proxy denies all further sources.",
   },
   pending_certificates: {
     value: 8192,
     unit: "requests",
     code: "request/rate-limited",
     reason:
-      "Certificates for services that an agent waits for. One token can have a quarter. The agent caches the same number.",
+      "The number of certificates for services that an agent has requested and not yet received. The requests of one token can take a quarter of this number. The agent also caches at most this many certificates.",
   },
   certificate_request_size: {
     value: 131_072,
     unit: "characters",
     code: "request/too-large",
     reason:
-      "One request for a certificate: about 3,000 hosts of a gateway. Clients with OpenSSL refuse a larger certificate.",
+      "The size of one request for a certificate. About 3,000 host names of a gateway fit. Clients that use OpenSSL would refuse a larger certificate.",
   },
   repeated_mesh_records: {
     value: 100_000,
     unit: "records",
     code: "request/too-large",
     reason:
-      "Records that wildcards repeat in one result: the services of a gateway, or the intentions that match several names. Also the addresses that a transparent proxy repeats for each port of its destinations.",
+      "The number of records in one result that arise from a `*`: the services of a gateway, or the intentions that match several names. It also limits the addresses that a transparent proxy repeats for each port of its destinations.",
   },
   merged_settings_size: {
     value: 128 * MIB,
     unit: "bytes",
     code: "request/too-large",
-    reason: "The settings of all proxies in one result with `?merge-central-config`.",
+    reason:
+      "The total size of the settings of all proxies in one response to a request with `?merge-central-config`.",
   },
   discovery_chain_size: {
     value: 64 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "One discovery chain, which is compiled without a pause: about 20,000 routes, 8,000 subsets or 1,000 splitters.",
+      "The size of the discovery chain of one service (its routers, splitters and resolvers together), because computing it blocks the server. About 20,000 routes, 8,000 subsets or 1,000 splitters fit.",
   },
 } as const satisfies Readonly<Record<string, Limit>>;
 

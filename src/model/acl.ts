@@ -417,7 +417,7 @@ export const AclOidcCallbackParams = struct("ACLOIDCCallbackParams", {
       "The parameter `code` of the URL to which the provider has redirected the browser.",
   }),
   ClientNonce: text({
-    description: "The same secret that the client sent when it started the login.",
+    description: "The secret that the client chose and sent when it started the login.",
   }),
   Meta: map(text(), { description: ACL_MEANINGS.LoginMeta }),
 });

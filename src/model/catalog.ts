@@ -66,7 +66,7 @@ export const ServiceAddress = struct("ServiceAddress", {
     description:
       "The IP address or host name at which the instance is reached from the network that the tag names.",
   }),
-  Port: int({ description: "The port that belongs to this address." }),
+  Port: int({ description: "The port on which the instance is reached at this tagged address." }),
 });
 export type ServiceAddress = Static<typeof ServiceAddress>;
 

@@ -92,7 +92,7 @@ export function searchKeys(keys: readonly string[], search: string): readonly st
 
 export const ServiceCheck = struct("ServiceCheck", {
   ID: text({ description: "The ID of a check on the session's node." }),
-  Namespace: text({ description: COMMON_MEANINGS.Namespace }),
+  Namespace: text({ description: "Only stored, because Rollcall has no namespaces." }),
 });
 export type ServiceCheck = Static<typeof ServiceCheck>;
 

@@ -2,6 +2,7 @@
 import { invalidConfig, type RollcallError, messageOf } from "../../errors/index.ts";
 import { durationError, MILLISECOND, parseDuration } from "../../go/index.ts";
 import { parseUrl, type HeaderLists, type HttpUrl } from "../../http-client/index.ts";
+import { HTTP_HANDLER_FIELDS, WATCH_FIELDS } from "./watch-fields.ts";
 import { planWatch, type WatchParameter, type WatchPlan } from "./watch-plan.ts";
 
 export interface WatchDefinition {
@@ -26,17 +27,8 @@ export interface HookRequest {
 
 const TIMEOUT_DEFAULT_MS = 10_000;
 /** Keys that are valid for every type of watch. */
-const COMMON = new Set([
-  "type",
-  "datacenter",
-  "token",
-  "stale",
-  "handler",
-  "handler_type",
-  "http_handler_config",
-  "args",
-]);
-const HOOK_KEYS = new Set(["path", "method", "timeout", "header", "tls_skip_verify"]);
+const COMMON = new Set(Object.keys(WATCH_FIELDS));
+const HOOK_KEYS = new Set(Object.keys(HTTP_HANDLER_FIELDS));
 
 type WatchConfig = Readonly<Record<string, unknown>>;
 

@@ -13,6 +13,7 @@ import {
   type Static,
   type TSchema,
 } from "../../model/index.ts";
+import type { WATCH_PARAMETERS } from "./watch-fields.ts";
 import {
   AgentService,
   KeyValue,
@@ -22,16 +23,7 @@ import {
   WatchedNode,
 } from "./watch-records.ts";
 
-export type WatchParameter =
-  | "key"
-  | "prefix"
-  | "service"
-  | "service_id"
-  | "tag"
-  | "passingonly"
-  | "state"
-  | "name"
-  | "filter";
+export type WatchParameter = keyof typeof WATCH_PARAMETERS;
 
 /** The given parameters. Only `tag` can have several values. */
 export type WatchParameters = ReadonlyMap<WatchParameter, readonly string[]>;

@@ -81,7 +81,7 @@ const authMethodKind = defineKind({
     ),
 });
 
-const nameFlag = flag("text", "name", "Name of the auth method.");
+const nameFlag = flag("text", "name", "Unique name of the auth method, which each login gives.");
 const contentFlags: readonly CommandFlag[] = [
   flag(
     "text",
@@ -89,7 +89,7 @@ const contentFlags: readonly CommandFlag[] = [
     "Settings of the auth method, as JSON: @FILE reads them from a file, - from standard input.",
     { value: "json" },
   ),
-  flag("text", "description", "Description of the auth method."),
+  flag("text", "description", "Free text that tells people what the auth method is for."),
   flag("text", "display-name", "Name that user interfaces show."),
   flag(
     "text",

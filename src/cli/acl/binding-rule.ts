@@ -52,7 +52,11 @@ const bindingRuleKind = defineKind({
 });
 
 const idFlag = flag("text", "id", "ID of the binding rule, or a unique prefix of it.");
-const methodFlag = flag("text", "method", "Name of the auth method.");
+const methodFlag = flag(
+  "text",
+  "method",
+  "Unique name of the auth method, which each login gives.",
+);
 const contentFlags: readonly CommandFlag[] = [
   flag(
     "text",
@@ -68,7 +72,7 @@ const contentFlags: readonly CommandFlag[] = [
   flag("list", "bind-vars", "Variable of the templated policy, as NAME:VALUE.", {
     value: "name:value",
   }),
-  flag("text", "description", "Description of the binding rule."),
+  flag("text", "description", "Free text that tells people what the binding rule is for."),
   flag(
     "text",
     "selector",

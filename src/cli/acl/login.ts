@@ -51,7 +51,7 @@ Usage: rollcall login [options]
       value: "file",
     }),
     flag("pairs", "meta", "Metadata for the token's description, as key=value. May be repeated."),
-    flag("text", "method", "Name of the auth method."),
+    flag("text", "method", "Unique name of the auth method, which each login gives."),
     flag(
       "text",
       "oidc-callback-listen-addr",

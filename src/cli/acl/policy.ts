@@ -14,9 +14,13 @@ import { readRecord, requireSelector, selectedId, writeRecord } from "./record-k
 import { openAclApi, outputFlags, printRecord } from "./record-output.ts";
 
 const idFlag = flag("text", "id", "ID of the policy, or a unique prefix of it.");
-const nameFlag = flag("text", "name", "Name of the policy.");
+const nameFlag = flag(
+  "text",
+  "name",
+  "Unique name of the policy, by which tokens and roles refer to it.",
+);
 const contentFlags: readonly CommandFlag[] = [
-  flag("text", "description", "Description of the policy."),
+  flag("text", "description", "Free text that tells people what the policy is for."),
   flag(
     "text",
     "rules",

@@ -24,8 +24,16 @@ import {
 } from "./templated-policy-flags.ts";
 
 const idFlag = flag("text", "id", "ID of the role, or a unique prefix of it.");
-const nameFlag = flag("text", "name", "Name of the role.");
-const descriptionFlag = flag("text", "description", "Description of the role.");
+const nameFlag = flag(
+  "text",
+  "name",
+  "Unique name of the role, by which tokens and binding rules refer to it.",
+);
+const descriptionFlag = flag(
+  "text",
+  "description",
+  "Free text that tells people what the role is for.",
+);
 
 const NEW = { ID: "", Name: "", Description: "", Hash: null, CreateIndex: 0, ModifyIndex: 0 };
 

@@ -28,7 +28,11 @@ const idFlags: readonly CommandFlag[] = [
   ),
   flag("text", "id", "Older name of -accessor-id."),
 ];
-const descriptionFlag = flag("text", "description", "Description of the token.");
+const descriptionFlag = flag(
+  "text",
+  "description",
+  "Free text that tells people who uses the token, and for what.",
+);
 
 export const aclTokenCreate: Command = {
   name: "acl token create",

@@ -70,7 +70,7 @@ Usage: rollcall connect proxy [options]
       "listen",
       "Address on which to accept connections for the service. Needs -service and -service-addr.",
     ),
-    flag("bool", "log-json", "Log as JSON."),
+    flag("bool", "log-json", "Write each line of the log as a JSON object."),
     flag("text", "log-level", "Log level: trace, debug, info, warn or error. Default: info."),
     flag(
       "text",

@@ -21,7 +21,15 @@ Usage: rollcall services fail-open [options] SERVICE
 
       $ rollcall services fail-open web
       $ rollcall services fail-open -disable web`,
-  flags: [...clientFlags, ...serverFlags, flag("bool", "disable", "Switch it off.")],
+  flags: [
+    ...clientFlags,
+    ...serverFlags,
+    flag(
+      "bool",
+      "disable",
+      "Stop failing open, so that lookups return only healthy instances again.",
+    ),
+  ],
   async run(context) {
     const { args, flags, stdout } = context;
     const [name = ""] = args;

@@ -4,7 +4,7 @@ import { copied, derived, type KeyRow } from "./key-row.ts";
 // oxfmt-ignore
 export const NODE_KEYS: readonly KeyRow[] = [
   derived("datacenter", "text", "dc1",
-    "Datacenter of the agent."),
+    "Name of the datacenter that the agent belongs to: a group of agents in one network, with servers of its own."),
   derived("primary_datacenter", "text", undefined,
     "Datacenter that manages the policies, roles and global tokens of all datacenters. Set it in every datacenter. Default: `datacenter`."),
   derived("acl_datacenter", "text", undefined,
@@ -31,7 +31,7 @@ export const NODE_KEYS: readonly KeyRow[] = [
   copied("locality.region", "text", "", "locality.region",
     "Region of the node, which its record in the catalog shows."),
   copied("locality.zone", "text", "", "locality.zone",
-    "Zone of the node, within its region."),
+    "Zone of the node within its region, which its record in the catalog shows."),
   copied("auto_reload_config", "flag", false, "autoReload",
     "Reloads the configuration within 10 seconds after one of its files has changed.",
     { debugName: "AutoReloadConfig" }),

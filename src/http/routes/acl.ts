@@ -35,7 +35,7 @@ import { ACL_TAG, aclOperation, aclQuery, auditToken } from "./acl-operation.ts"
 
 /** `ID` is the secret, as in Consul before 1.4. */
 const BOOTSTRAPPED = struct("aclBootstrapResponse", {
-  ID: text({ description: "The same secret as `SecretID`, for clients from before Consul 1.4." }),
+  ID: text({ description: "A copy of `SecretID`, for clients from before Consul 1.4." }),
   ...AclToken.properties,
 });
 const bootstrappedBody = jsonBody(BOOTSTRAPPED);

@@ -60,7 +60,8 @@ function usageRoute(path: string, summary: string, needs: string, more: Paramete
       query: {
         ...DC_PARAMETERS,
         since: {
-          description: "Length of the period, such as 12h or 7d; default: 30d, maximum: 90d",
+          description:
+            "How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`.",
           type: "text",
         },
         ...more,

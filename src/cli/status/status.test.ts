@@ -141,6 +141,22 @@ test("follows a cluster from health to the loss of all servers", async () => {
   expect(down.elapsedMs).toBeLessThanOrEqual(5000);
 });
 
+test("the recovery token of a client agent shows that all servers are down", async () => {
+  await using cluster = await startAgentCluster(1, ACLS);
+  const { clock } = cluster.world;
+  const server = await cluster.leader();
+  const client = await cluster.addClient(
+    ACLS.replace("initial_management", 'agent_recovery = "r" default'),
+  );
+  await clock.until(client.agent.joinConfigured("lan"));
+  await clock.until(Promise.resolve(server[Symbol.asyncDispose]()));
+  await clock.until(new Promise<void>((resolve) => clock.after(30_000, resolve)));
+  const { text, exitCode, elapsedMs } = await runStatus(client, "-token=r");
+  expect(text).toContain("  - s1 is unreachable\n");
+  expect(exitCode).toBe(2);
+  expect(elapsedMs).toBeLessThanOrEqual(5000);
+});
+
 test.for([
   ["no agent listens", ["-http-addr=127.0.0.1:1"]],
   ["the agent returns only errors", []],
@@ -212,9 +228,8 @@ async function checkRandomPolicies(count: number): Promise<void> {
   function drawRules(resource: string, names: readonly string[]) {
     const draw = (keys: readonly string[]) =>
       new Map(
-        keys.flatMap(
-          (key) =>
-            pick([], [], [[key, "read"]], [[key, "write"]], [[key, "deny"]]) as [string, string][],
+        keys.flatMap((key) =>
+          pick<[string, string][]>([], [], [[key, "read"]], [[key, "write"]], [[key, "deny"]]),
         ),
       );
     const exact = draw(names);

@@ -36,7 +36,7 @@ const register = (agent: TestAgent, Node: string, Service: string, Status: strin
     Check: { CheckID: Service, Name: "ready", ServiceID: Service, Status, Output },
   });
 
-test("follows a cluster from health to the loss of all servers", async () => {
+test("follows a cluster from health to the loss of all servers", { tags: "slow" }, async () => {
   await using cluster = await startAgentCluster(3, BACKUPS);
   const { clock } = cluster.world;
   const leader = await cluster.leader();

@@ -898,7 +898,7 @@ export interface Endpoints {
       readonly request?: number;
       /** Continues a list with its next page. Pass the field `Next` of the previous response. */
       readonly before?: string;
-      /** Adds the value that each record had before its change, if the caller may write that record. */
+      /** Adds the value that each record had before its change, if the caller may write that record. For ACL records, `acl:read` is enough. */
       readonly values?: boolean;
       /** The largest number of changes in the response. Default: 100; at most 1,000. */
       readonly limit?: number;
@@ -1167,6 +1167,12 @@ export interface Endpoints {
     };
     readonly body: undefined;
     readonly answer: ACLRecording;
+  };
+  /** Restore a policy, role or binding rule with its ID. */
+  "PUT /v1/acl/restore": {
+    readonly query: DcQuery;
+    readonly body: ACLRestore;
+    readonly answer: boolean;
   };
   /** List the tokens. */
   "GET /v1/acl/tokens": {
@@ -1940,6 +1946,21 @@ export interface ACLReplicationStatus {
   readonly LastError: string;
   /** The reason why the last failed round of the replication failed. */
   readonly LastErrorMessage: string;
+}
+
+export interface ACLRestore {
+  /** The policy to write, with its ID. */
+  readonly Policy?: ACLPolicyInput;
+  /** The role to write, with its ID. */
+  readonly Role?: ACLRoleInput;
+  /** The binding rule to write, with its ID. */
+  readonly BindingRule?: ACLBindingRuleInput;
+  /** The `ModifyIndex` that the stored record must have. Default: 0, which means that the record must not exist. */
+  readonly Index?: number;
+  /** If true, deletes the record, which then needs only its ID. Default: false. */
+  readonly Delete?: boolean;
+  /** If true, the leader only checks the request, and writes nothing. Default: false. */
+  readonly DryRun?: boolean;
 }
 
 export interface ACLRole {
@@ -5126,7 +5147,7 @@ export interface PreviousValue {
   readonly Index: number;
   /** The flags that the key had before the change. */
   readonly Flags: number;
-  /** The value before the change, in Base64. For a config entry or an intention, it is the JSON of the whole entry. */
+  /** The value before the change, in Base64. For a config entry or an intention, it is the JSON of the whole entry, and likewise for a policy, a role or a binding rule. For a token, it has only the policies and roles. */
   readonly Value: string | null;
 }
 
@@ -6209,6 +6230,8 @@ export interface StateChange {
   readonly Action: string;
   /** The name of the changed record, as `KIND/NAME` for config entries and ACL records. If the row stands for several changes, it is the common prefix of their names. */
   readonly Name: string;
+  /** The ID of the changed policy, role or binding rule. */
+  readonly ID?: string;
   /** The name of the node that the changed record belongs to. */
   readonly Node?: string;
   /** The name of the service that the changed instance or check belongs to. */

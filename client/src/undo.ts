@@ -11,6 +11,7 @@ import { Kv, type KvEntry } from "./resources/kv.ts";
 import { runTxn } from "./resources/txn.ts";
 import { parseStoredValue } from "./stored-value.ts";
 import type { Transport } from "./transport.ts";
+import { describeLostLinks, readAclVersions, requireAclUndo, restoreAcl } from "./undo-acl.ts";
 
 export interface UndoOptions extends Omit<CallOptions, "consistency"> {
   readonly dc?: string;
@@ -22,10 +23,10 @@ export interface UndoOptions extends Omit<CallOptions, "consistency"> {
   readonly ignoreGaps?: boolean;
 }
 export interface UndoStep {
-  readonly kind: "key" | "config-entry" | "intention";
-  /** The key, `KIND/NAME`, or the destination of the intentions. */
+  readonly kind: "key" | "config-entry" | "intention" | "acl";
+  /** The key, `KIND/NAME` of a config entry or an ACL object, or the destination of the intentions. */
   readonly name: string;
-  /** undefined if the record does not exist. Entries and intentions are indented JSON, for display. */
+  /** undefined if the record does not exist. Records other than keys are text for display. */
   readonly current: Uint8Array | undefined;
   /** undefined if the undo deletes the record. */
   readonly restored: Uint8Array | undefined;
@@ -48,11 +49,15 @@ export interface UndoPlan {
   readonly ignoreGaps: boolean;
 }
 interface Write extends UndoStep {
+  /** Of an ACL object; otherwise "". */
+  readonly id: string;
+  /** Of a role: the names of its policies that do not exist. */
+  readonly deletedPolicies?: readonly string[];
   /** Of the current record; 0 if there is none. */
   readonly modifyIndex: number;
   /** The reason why the record must not be written. */
   readonly obstacle: string | undefined;
-  /** The JSON of an entry to write. */
+  /** The JSON of an entry or an ACL object to write. */
   readonly body?: string | undefined;
 }
 
@@ -63,7 +68,7 @@ interface Api {
 type Call = UndoPlan["call"];
 
 const CHANGED = "was changed later";
-const KINDS: readonly string[] = ["key", "config-entry", "intention"];
+const KINDS: readonly string[] = ["key", "config-entry", "intention", "acl"];
 /** They share their index with an unrelated request. */
 const EVENTS = new Set(["leader", "snapshot"]);
 const TXN_OPS_MAX = 128;
@@ -86,15 +91,16 @@ export async function planUndo(api: Api, index: number, options: UndoOptions): P
     return readKeys(api, keys, (opsMax = OLD_TXN_OPS_MAX), call);
   });
   const all = await Promise.all(
-    rows.map(async (row) =>
-      row.Kind === "key" ? keyStep(row, entries.get(row.Name)) : entryStep(api, row, call),
-    ),
+    rows.map(async (row) => {
+      if (row.Kind === "key") return keyStep(row, entries.get(row.Name));
+      return row.Kind === "acl" ? aclStep(api, row, call) : entryStep(api, row, call);
+    }),
   );
   const pending = all.filter(
     (one) => one.currentFlags !== one.restoredFlags || !isSame(one.current, one.restored),
   );
   const unproven = pending.filter((one) => !one.obstacle && one.modifyIndex !== index);
-  const { ids, gap } = await readLaterChanges(api, index, unproven, { call, ignoreGaps });
+  const { ids, gap, aclRows } = await readLaterChanges(api, index, unproven, { call, ignoreGaps });
   const isOpen = (one: Write): boolean => !one.obstacle && !ids.has(idOf(one));
   const [steps, skipped] = [pending.filter(isOpen), pending.filter((one) => !isOpen(one))];
   if (skipped[0] !== undefined && !skipChanged) {
@@ -102,6 +108,9 @@ export async function planUndo(api: Api, index: number, options: UndoOptions): P
     const more = skipped.length > 1 ? `, and ${skipped.length - 1} more are changed or locked` : "";
     throw new UndoError("changed", `${kind} ${name} ${obstacle}${more}`);
   }
+  const aclSteps = steps.filter(({ kind }) => kind === "acl");
+  // The leader knows the other obstacles: a missing permission, a name that is taken, a secondary datacenter.
+  for (const step of aclSteps) await restoreAcl(api.transport, step, { ...call, DryRun: true });
   const writes = [
     ...inTransactions(steps.filter(isKey), opsMax, (one) => sizeOf(one.name, one.restored)),
     ...steps.filter((one) => !isKey(one)).map((one) => [one]),
@@ -115,6 +124,13 @@ export async function planUndo(api: Api, index: number, options: UndoOptions): P
       "The intentions of this destination lose their IDs and metadata. Afterward, write them by name or as a config entry.",
     keys.length > 0 &&
       "Keys that the token may not read, or that the history does not record, stay as they are.",
+    ...aclSteps.flatMap((step) => [
+      ...(step.current === undefined ? describeLostLinks(step, aclRows, textOf) : []),
+      ...(step.deletedPolicies ?? []).map(
+        (policy) =>
+          `The policy ${policy} of ${step.name} is deleted. It applies again if you also undo its deletion.`,
+      ),
+    ]),
   ].filter((text) => text !== false);
   const names = skipped.map(({ name }) => name);
   const isAtomic = writes.length <= 1;
@@ -157,9 +173,11 @@ async function readRequest(
   if (rows.length === 0) {
     throw new UndoError("unknown", `the index ${index} has no change that the token may read`);
   }
-  for (const { Kind, Name, Action, Previous, Withheld } of rows) {
+  for (const row of rows) {
+    const { Kind, Name, Action, Previous, Withheld } = row;
+    if (Kind === "acl") requireAclUndo(row);
     if (!KINDS.includes(Kind)) {
-      const text = `the request has changed ${Kind} ${Name}; only keys, config entries and intentions have an undo`;
+      const text = `the request has changed ${Kind} ${Name}; only keys, config entries, intentions, policies, roles and binding rules have an undo`;
       throw new UndoError("unsupported", text);
     }
     // JSON replaces such bytes, so the name would be that of another key.
@@ -188,14 +206,22 @@ function describeGap(
   return undefined;
 }
 
-/** Returns the IDs of records with a change after an index, at least those of `steps`, the index of the last one, and an ignored gap. */
+/**
+ * Returns the IDs of records with a change after an index, at least those of `steps`, the index of the last one, an ignored gap,
+ * and the changes of ACL objects.
+ */
 async function readLaterChanges(
   { history }: Api,
   after: number,
   steps: readonly UndoStep[],
   { call, ignoreGaps }: Pick<UndoPlan, "call" | "ignoreGaps">,
 ) {
-  const found = { ids: new Set<string>(), lastIndex: after, gap: undefined as string | undefined };
+  const found = {
+    ids: new Set<string>(),
+    lastIndex: after,
+    gap: undefined as string | undefined,
+    aclRows: [] as StateChange[],
+  };
   if (steps[0] === undefined) return found;
   const kinds = [...new Set(steps.map(({ kind }) => kind))];
   let prefix = steps[0].name;
@@ -209,8 +235,10 @@ async function readLaterChanges(
     // Only the history shows whether a gateway or a route, which exists, has a later value.
     const isHarmless = ignoreGaps && steps.every(({ current }) => current === undefined);
     if (found.gap !== undefined && !isHarmless) throw new UndoError("gap", found.gap);
-    for (const { Kind, Name, Index } of page.Changes ?? []) {
-      found.ids.add(idOf({ kind: Kind, name: Name }));
+    for (const row of page.Changes ?? []) {
+      const { Kind, Name, ID = "", Index } = row;
+      if (Kind === "acl") found.aclRows.push(row);
+      found.ids.add(idOf({ kind: Kind, name: Name, id: ID }));
       found.lastIndex = Math.max(found.lastIndex, Index);
     }
   }
@@ -237,7 +265,16 @@ function keyStep(row: StateChange, entry: KvEntry | undefined): Write {
   const isUnchanged = modifyIndex === (row.Action === "deleted" ? 0 : row.Index);
   const obstacle = Session ? "is locked" : isUnchanged ? undefined : CHANGED;
   const restored = previousOf(row);
-  return { kind: "key", name: row.Name, current, restored, ...flags, modifyIndex, obstacle };
+  return {
+    kind: "key",
+    name: row.Name,
+    id: "",
+    current,
+    restored,
+    ...flags,
+    modifyIndex,
+    obstacle,
+  };
 }
 
 /** Servers set these fields. The times and the ID belong to intentions of the legacy API. */
@@ -246,7 +283,7 @@ const GENERATED =
 type Entry = Readonly<{ ModifyIndex: number; Status?: object; Sources?: readonly object[] }>;
 
 async function entryStep({ transport }: Api, row: StateChange, call: Call): Promise<Write> {
-  const step = { kind: row.Kind as UndoStep["kind"], name: row.Name };
+  const step = { kind: row.Kind as UndoStep["kind"], name: row.Name, id: "" };
   const request = { ...call, ...READ, path: pathOf(step) };
   const answer = await unlessMissing(transport.call("GET /v1/config/:kindAndName", request));
   const entry = answer?.value as Entry | undefined;
@@ -267,6 +304,15 @@ async function entryStep({ transport }: Api, row: StateChange, call: Call): Prom
   return { ...step, ...values, currentFlags: 0n, restoredFlags: 0n, modifyIndex, obstacle, body };
 }
 
+async function aclStep({ transport }: Api, row: StateChange, call: Call): Promise<Write> {
+  const body = row.Previous ? textOf(row) : undefined;
+  const versions = await readAclVersions(transport, row, body, call);
+  const isUnchanged = versions.modifyIndex === (row.Action === "deleted" ? 0 : row.Index);
+  const step = { kind: "acl", name: row.Name, id: row.ID ?? "", body } as const;
+  const obstacle = isUnchanged ? undefined : CHANGED;
+  return { ...step, ...versions, currentFlags: 0n, restoredFlags: 0n, obstacle };
+}
+
 /** Indents an entry, without the fields that servers set. The keys of `Meta` and `Config` are the user's. */
 function formatEntry(json: string | undefined): Uint8Array | undefined {
   if (json === undefined) return undefined;
@@ -285,6 +331,8 @@ async function write(
 ): Promise<Write | undefined> {
   const [first] = steps as [Write];
   const { name, body, restored, modifyIndex: cas } = first;
+  if (first.kind === "acl")
+    return (await restoreAcl(transport, first, { ...call, DryRun: false })) ? undefined : first;
   if (!isKey(first)) {
     const { value } = await (body === undefined
       ? transport.call("DELETE /v1/config/:kindAndName", { ...call, cas, path: pathOf(first) })
@@ -333,8 +381,8 @@ const sizeOf = (key: string, value?: Uint8Array): number =>
 const refusal = (text = ""): ApiError => new ApiError(409, text, "PUT /v1/txn");
 const isKey = ({ kind }: UndoStep): boolean => kind === "key";
 /** Only the names of keys are case-sensitive. */
-const idOf = ({ kind, name }: Readonly<{ kind: string; name: string }>): string =>
-  `${kind} ${kind === "key" ? name : name.toLowerCase()}`;
+const idOf = ({ kind, name, id }: Readonly<Record<"kind" | "name" | "id", string>>): string =>
+  `${kind} ${kind === "key" ? name : (id || name).toLowerCase()}`;
 const pathOf = ({ kind, name }: Pick<UndoStep, "kind" | "name">): string =>
   kind === "intention" ? `service-intentions/${name}` : name;
 const previousOf = ({ Previous }: StateChange): Uint8Array | undefined =>

@@ -173,6 +173,7 @@ const EXTRA_REQUESTS: ReadonlyArray<readonly [method: string, path: string, body
   ["GET", "/v1/acl/explain?resource=key&name=a&access=read"],
   ["GET", "/v1/acl/explain/tokens?resource=key&name=a&access=read"],
   ["PUT", "/v1/acl/record/{{t1}}"],
+  ["PUT", "/v1/acl/restore", '{"Policy":{"ID":"{{p1}}","Name":"p1"},"DryRun":true}'],
   ["GET", "/v1/acl/policy/name/p1"],
   ["GET", `/v1/acl/info/${MANAGEMENT_SECRET}`],
   ["GET", "/v1/acl/list"],

@@ -7,7 +7,7 @@ select_machine() {
   export MACHINE_ADDRESS=$1 MACHINE=$HOME/machines/$1
   mkdir -p "$MACHINE/etc/rollcall.d" "$MACHINE/var/lib" "$MACHINE/run"
 }
-to_machine_paths() { sed -E "s#/(etc/rollcall\.d|var/lib/rollcall)#$MACHINE&#g" "$@"; }
+to_machine_paths() { sed -E "s#/(etc/rollcall\.d|etc/shop|var/lib/rollcall)#$MACHINE&#g" "$@"; }
 is_running() { [ -e "$MACHINE/pid" ] && kill -0 "$(<"$MACHINE/pid")" 2>/dev/null; }
 
 read_config() {
@@ -31,11 +31,21 @@ stop() {
   while is_running; do sleep 0.05; done
 }
 
+# The sidecar proxy of docs/runbooks/tokens.md.
+restart_proxy() {
+  local file=$MACHINE/proxy-pid
+  if [ -e "$file" ]; then while kill "$(<"$file")" 2>/dev/null; do sleep 0.2; done; fi
+  setsid rollcall connect proxy -sidecar-for=shop -token-file="$MACHINE/etc/shop/token" >>"$MACHINE/proxy-log" 2>&1 </dev/null &
+  echo $! >"$file"
+}
+
 case ${0##*/} in
   ssh)
     select_machine "$1"
     shift
     unset "${!CONSUL_@}"
+    # On a real machine, commands find the agent at 127.0.0.1.
+    export CONSUL_HTTP_ADDR=$MACHINE_ADDRESS:8500
     bash -c "$(to_machine_paths <<<"$*")" 2>&1 | sed "s#$MACHINE##g"
     ;;
   scp)
@@ -47,6 +57,7 @@ case ${0##*/} in
     cp "${arguments[@]}"
     ;;
   systemctl)
+    if [ "${2-}" = shop-proxy ]; then restart_proxy && exit; fi
     case $1 in
       start | enable) start ;;
       stop | disable) stop TERM ;;

@@ -23,6 +23,7 @@ const CLUSTERS: readonly (readonly string[])[] = [
     "loss-of-quorum",
   ],
   ["hidden-failures"],
+  ["tokens"],
   ["renew-certificates", "failed-backups", "replace-mesh-ca", "restore", "old-answers"],
 ];
 /** Pages that promise that no request fails, with the agent that gets requests meanwhile. */

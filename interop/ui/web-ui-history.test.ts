@@ -269,6 +269,29 @@ describe("history in the web UI", () => {
     expect(faults).toEqual([]);
   });
 
+  test("restores a deleted policy, so that its token works again", async () => {
+    const token = await createToken("billing", 'key_prefix "billing/" {\n  policy = "write"\n}');
+    const { ID } = JSON.parse(await send("GET acl/policy/name/billing")) as { ID: string };
+    await send(`DELETE acl/policy/${ID}`);
+    await using opened = await visit("root", "changes?kind=access");
+    const { page } = opened;
+    const rowOf = (name: RegExp) => page.getByRole("row", { name }).first();
+    await rowOf(/billing ACL policy deleted/)
+      .getByRole("button", { name: /^Undo/ })
+      .click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByText('+ key_prefix "billing/" {').waitFor();
+    await screenshot(page, "undo-policy");
+    await dialog.getByRole("button", { name: "Undo" }).click();
+    await page.getByText("Undid the change of policy/billing", { exact: true }).waitFor();
+    await send("PUT kv/billing/a", "1", token);
+    expect(
+      await rowOf(/ACL token created/)
+        .getByRole("button", { name: /^Undo/ })
+        .count(),
+    ).toBe(0);
+  });
+
   test("offers to undo a recursive delete in the empty folder, and explains what a reader may not do", async () => {
     await fill("shop/prices/", 2);
     await send("DELETE kv/shop/prices/?recurse", "", team);

@@ -169,6 +169,7 @@ const REQUESTS: Readonly<Record<string, readonly [suffix: string, body?: unknown
   "POST /v1/acl/templated-policy/preview/:name": ["builtin/node", { Name: "x" }],
   "GET /v1/acl/explain": ["?resource=key&access=read"],
   "GET /v1/acl/explain/tokens": ["?resource=key&access=read"],
+  "PUT /v1/acl/restore": ["", { Policy: { ID, Name: "x" } }],
   "PUT /v1/acl/record/:accessor": ["anonymous"],
   "POST /v1/internal/acl/authorize": ["", [{ Resource: "key", Access: "read" }]],
   "PUT /v1/acl/token": ["", {}],

@@ -275,10 +275,10 @@ function splitWords(line: string): string[] {
   );
 }
 
-/** Keeps only the first line of a usage text, with the program name `consul`. */
+/** Keeps only the first line of a usage text, with the program name `consul`. Omits the help that `acl bootstrap` adds to its error. */
 export function withoutUsageTexts(text: string): string {
   const lines: string[] = [];
-  for (const line of text.split("\n")) {
+  for (const line of text.replace(/\nIf you have lost all management tokens.*/s, "").split("\n")) {
     lines.push(line.replace(/^Usage: rollcall/, "Usage: consul"));
     if (line.startsWith("Usage:")) return [...lines, "...", ""].join("\n");
   }

@@ -294,6 +294,33 @@ export const AclBindingRule = struct("ACLBindingRule", {
 });
 export type AclBindingRule = Static<typeof AclBindingRule>;
 
+/** The part of a token that the history keeps. */
+export const AclTokenLinks = struct("ACLTokenLinks", {
+  Policies: omitEmpty(list(AclTokenPolicyLink)),
+  Roles: omitEmpty(list(AclTokenRoleLink)),
+});
+
+/** A write of one record with its ID, and with check-and-set. Consul has none. */
+export const AclRestore = struct("ACLRestore", {
+  Policy: described("The policy to write, with its ID.", omitEmpty(pointer(AclPolicy))),
+  Role: described("The role to write, with its ID.", omitEmpty(pointer(AclRole))),
+  BindingRule: described(
+    "The binding rule to write, with its ID.",
+    omitEmpty(pointer(AclBindingRule)),
+  ),
+  Index: int({
+    description:
+      "The `ModifyIndex` that the stored record must have. Default: 0, which means that the record must not exist.",
+  }),
+  Delete: bool({
+    description: "If true, deletes the record, which then needs only its ID. Default: false.",
+  }),
+  DryRun: bool({
+    description: "If true, the leader only checks the request, and writes nothing. Default: false.",
+  }),
+});
+export type AclRestore = Static<typeof AclRestore>;
+
 export const AclAuthMethod = struct("ACLAuthMethod", {
   MaxTokenTTL: omitEmpty(duration({ output: "string", description: ACL_MEANINGS.MaxTokenTTL })),
   Name: text({ description: ACL_MEANINGS.MethodName }),

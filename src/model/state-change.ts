@@ -57,7 +57,7 @@ const PreviousValue = struct("PreviousValue", {
   Flags: uint64({ description: "The flags that the key had before the change." }),
   Value: bytes({
     description:
-      "The value before the change, in Base64. For a config entry or an intention, it is the JSON of the whole entry.",
+      "The value before the change, in Base64. For a config entry or an intention, it is the JSON of the whole entry, and likewise for a policy, a role or a binding rule. For a token, it has only the policies and roles.",
   }),
 });
 
@@ -81,6 +81,7 @@ export const StateChange = struct("StateChange", {
     description:
       "The name of the changed record, as `KIND/NAME` for config entries and ACL records. If the row stands for several changes, it is the common prefix of their names.",
   }),
+  ID: optional(text({ description: "The ID of the changed policy, role or binding rule." })),
   Node: omitEmpty(
     text({ description: "The name of the node that the changed record belongs to." }),
   ),

@@ -85,7 +85,7 @@ export function changeLines(
     const { Kind, Action, Name, Node = "", ServiceID = "", Status = "", Output } = change;
     const author = authorOf(change);
     const edit = Kind === "intention" ? Output : "";
-    const equal = [Kind, Action, Name, Node, ServiceID, Status, author, edit].join("\0");
+    const equal = [Kind, Action, Name, change.ID, Node, ServiceID, Status, author, edit].join("\0");
     const atMs = parseTimeMs(change.Time ?? "");
     const place = places.get(equal) ?? lines.length;
     const later = lines[place];
@@ -95,7 +95,7 @@ export function changeLines(
     }
     places.set(equal, lines.length);
     const key = `${change.Index} ${equal}`;
-    const canUndo = UNDO_KINDS.includes(Kind);
+    const canUndo = UNDO_KINDS.includes(Kind) || (Kind === "acl" && Boolean(change.ID));
     lines.push({
       key,
       index: change.Index,

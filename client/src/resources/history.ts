@@ -36,6 +36,7 @@ export class History {
   /**
    * Returns the writes that revert the request with this Raft index, without those that were made already. Writes nothing.
    * @throws {UndoError} for a gap in the history, a withheld value, a locked key, a later change, or a kind without undo
+   * @throws {ApiError} if the leader would refuse to restore an ACL object, for example because another one has its name
    */
   async planUndo(index: number, options: UndoOptions = {}): Promise<UndoPlan> {
     return (await loadUndo()).planUndo(

@@ -209,6 +209,17 @@ test("acl bootstrap reads the secret from a file or standard input", async () =>
   }
 });
 
+test("a refused acl bootstrap names the reset file, with the index to write", async () => {
+  const body = "Permission denied: ACL bootstrap no longer allowed (reset index: 22)";
+  const { exitCode, stderr } = await runScripted({
+    args: ["acl", "bootstrap"],
+    responses: [{ status: 403, body }],
+  });
+  expect(exitCode).toBe(1);
+  expect(stderr).toContain("echo 22 > DATA_DIR/acl-bootstrap-reset");
+  expect(stderr.match(/reset index/g)).toHaveLength(1);
+});
+
 test("login writes the secret to a file", async () => {
   const args = "login -method=m -bearer-token-file=jwt -token-sink-file=new/token".split(" ");
   const { exitCode, stdout, disk } = await runScripted({

@@ -1,4 +1,5 @@
 /** `rollcall acl bootstrap`: creates the first token. */
+import { messageOf } from "../../errors/index.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, readNamedFile, type Command } from "../command.ts";
 import { formatFlag, openAclApi, printRecord } from "./record-output.ts";
@@ -12,6 +13,10 @@ Usage: rollcall acl bootstrap [options] [FILE]
   Creates the first token of a cluster, which has all permissions. This works
   once. FILE contains the secret of the token (UUID); - is standard input. By
   default, the secret is random.
+
+  If you have lost all management tokens, run the command again. Its error has
+  a reset index. Write that number into the file acl-bootstrap-reset in the
+  data directory of the leader, and the command works once more.
 
       $ rollcall acl bootstrap
       $ uuidgen | rollcall acl bootstrap -`,
@@ -34,7 +39,22 @@ Usage: rollcall acl bootstrap [options] [FILE]
     const request =
       secret === undefined ? {} : { body: `${JSON.stringify({ BootstrapSecret })}\n` };
     const creating = api.fetch("PUT", "/v1/acl/bootstrap", request).then(tokenKind.decode);
-    printRecord(context, tokenKind, await prefixErrors("Failed ACL bootstrapping", creating));
+    const token = await prefixErrors("Failed ACL bootstrapping", creating).catch(addResetSteps);
+    printRecord(context, tokenKind, token);
     return 0;
   },
 };
+
+/** Throws the error again. Its first line stays that of Consul, from which scripts read the index. */
+function addResetSteps(error: unknown): never {
+  const [, index] = /reset index: (\d+)/.exec(messageOf(error)) ?? [];
+  if (index === undefined) throw error;
+  throw new Failure(`${messageOf(error)}
+
+If you have lost all management tokens, allow one more bootstrap:
+  1. Find the leader. GET /v1/status/leader returns its address, and needs no token.
+  2. On the leader, run: echo ${index} > DATA_DIR/acl-bootstrap-reset
+     DATA_DIR is the setting data_dir of that server.
+  3. Run this command again at once, because any caller can now get the new token.
+The existing tokens stay valid. See docs/runbooks/tokens.md.`);
+}

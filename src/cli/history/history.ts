@@ -43,7 +43,8 @@ Usage: rollcall history [options] [PREFIX]
 
   Prints who changed what, the latest change first. With PREFIX, only names
   that start with it. Instances and checks also need node:read, authors need
-  acl:read, and -diff needs the permission to write the record.
+  acl:read, and -diff needs the permission to write the record. For policies,
+  roles and binding rules, acl:read is enough.
   "rollcall history purge" deletes the history.
 
       $ rollcall history -since=2h -service=web
@@ -184,12 +185,15 @@ async function readDifferences(
   rows: readonly StateChange[],
   prefix: string,
 ): Promise<readonly string[]> {
-  const idOf = ({ Kind, Name }: StateChange, index = 0): string => `${index} ${Kind} ${Name}`;
-  const hasValue = ({ Kind }: StateChange): boolean => VALUE_KINDS.includes(Kind);
+  const idOf = ({ Kind, Name, ID }: StateChange, index = 0): string =>
+    `${index} ${Kind} ${ID || Name}`;
+  const hasValue = ({ Kind, ID }: StateChange): boolean => ID !== "" || VALUE_KINDS.includes(Kind);
+  const kinds = new Set(rows.filter(hasValue).map(({ Kind }) => Kind));
   const wanted = new Set(rows.filter(hasValue).map((row) => idOf(row, row.Index)));
   const query = Object.entries({
-    prefix,
-    kind: VALUE_KINDS.join(),
+    // A later change can have given a policy or role another name.
+    prefix: kinds.has("acl") ? "" : prefix,
+    kind: [...kinds].join(),
     values: "",
     after: String(rows.at(-1)?.Index),
   });
@@ -217,23 +221,29 @@ async function formatRow(api: ApiClient, row: StateChange, replaced: Version): P
     if (!version) return [];
     const value = Buffer.from(version.Value ?? []);
     if (row.Kind === "key") return linesOf(value, version.Flags);
+    // The rules of a policy follow its other fields, line by line.
+    const { Rules } = JSON.parse(value.toString()) as { readonly Rules?: unknown };
+    const rules = typeof Rules === "string" && Rules !== "" ? Rules.split("\n") : [];
     return prettyJson(value.toString())
       .split("\n")
-      .filter((line) => !/^ {4}"(Hash|\w+Index)"/.test(line));
+      .filter((line) => !/^ {4}("(Hash|\w+Index)"|"Rules": ")/.test(line))
+      .concat(rules);
   };
   return formatDifference(lines(row.Previous), lines(next));
 }
 
 async function readCurrent(
   api: ApiClient,
-  { Kind, Name }: StateChange,
+  { Kind, Name, ID }: StateChange,
 ): Promise<Version | undefined> {
   if (Kind === "key") {
     const { entry } = await readKey(api, Name);
     return entry && { ...entry, Index: entry.ModifyIndex };
   }
   const json = await api.fetchIfFound(
-    `/v1/config/${Kind === "intention" ? "service-intentions/" : ""}${Name}`,
+    Kind === "acl"
+      ? `/v1/acl/${Name.split("/")[0]}/${ID}`
+      : `/v1/config/${Kind === "intention" ? "service-intentions/" : ""}${Name}`,
   );
   if (json === undefined) return undefined;
   const { ModifyIndex } = JSON.parse(json) as { readonly ModifyIndex: number };

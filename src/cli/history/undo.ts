@@ -31,9 +31,11 @@ export const undo: Command = {
   usage: `
 Usage: rollcall undo [options] INDEX
 
-  Reverts the changes of keys, config entries or intentions that one request
-  has made. "rollcall history" prints its index. Prints the differences, asks
-  for a confirmation, and never overwrites a later write.
+  Reverts the changes that one request has made to keys, config entries,
+  intentions, policies, roles or binding rules. "rollcall history" prints the
+  index of the request. Prints the differences, asks for a confirmation, and
+  never overwrites a later write. A deleted policy or role returns with its ID,
+  so that its tokens work again; that needs acl:write.
 
       $ rollcall undo 844`,
   flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale"), ...undoFlags],
@@ -85,7 +87,9 @@ export async function runUndo(
     return 0;
   }
   const count = plan.steps.length === 1 ? "1 change" : `${plan.steps.length} changes`;
-  stdout(`\n${[`This reverts ${count} of the request ${index}.`, ...plan.warnings].join("\n")}\n`);
+  stdout(
+    `\n${[`This reverts ${count} of the request ${index}.`, ...plan.warnings.map(printable)].join("\n")}\n`,
+  );
   if (!flags.bool("yes")) {
     stdout('Type "yes" to continue: ');
     if ((await context.readLine()).trim() !== "yes") throw new Failure("\nNothing was changed.");

@@ -150,7 +150,7 @@ export const historyRoute = defineRoute("/v1/history", "History", {
       ...FILTERS,
       values: {
         description:
-          "Adds the value that each record had before its change, if the caller may write that record.",
+          "Adds the value that each record had before its change, if the caller may write that record. For ACL records, `acl:read` is enough.",
         type: "flag",
       },
       limit: {

@@ -6,6 +6,7 @@ import { aclExplainRoutes } from "./acl-explain.ts";
 import { aclRecordRoutes } from "./acl-record.ts";
 import { aclPolicyRoutes } from "./acl-policy.ts";
 import { aclTokenRoutes } from "./acl-token.ts";
+import { aclRestoreRoute } from "./acl-restore.ts";
 import { aclRoutes } from "./acl.ts";
 import { agentCheckRoutes } from "./agent-check.ts";
 import { agentHealthRoutes } from "./agent-health.ts";
@@ -72,6 +73,7 @@ const API_ROUTES: readonly Route[] = [
   ...aclRoutes,
   ...aclExplainRoutes,
   ...aclRecordRoutes,
+  aclRestoreRoute,
   ...aclTokenRoutes,
   ...aclPolicyRoutes,
   ...aclAuthMethodRoutes,

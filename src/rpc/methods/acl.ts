@@ -13,6 +13,7 @@ import {
   AclPolicyListStub,
   AclRecording,
   AclReplicationStatus,
+  AclRestore,
   AclRole,
   AclToken,
   AclTokenListStub,
@@ -399,6 +400,20 @@ export const ACL = {
     isIdempotent: true,
     args: writeArgs("ACLBindingRuleDeleteRequest", { BindingRuleID: text() }),
     reply: DONE,
+  }),
+
+  /** Writes or deletes a policy, role or binding rule with its ID. Returns false if it has another index. Consul does not have this method. */
+  "ACL.Restore": method<WriteArgs & { readonly Restore: AclRestore }, boolean>({
+    ...WRITE,
+    changesPermissions: () => true,
+    args: writeArgs("ACLRestoreRequest", { Restore: AclRestore }),
+    reply: DONE,
+    fallback: () =>
+      Promise.reject(
+        refused(
+          "a server that runs Consul or Rollcall 1.1.0 cannot restore ACL objects. Upgrade the servers first",
+        ),
+      ),
   }),
 
   "ACL.AuthMethodRead": query<

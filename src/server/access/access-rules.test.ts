@@ -10,6 +10,7 @@ import {
   AclBindingRule,
   AclOidcAuthUrlParams,
   AclOidcCallbackParams,
+  AclRestore,
   AclRole,
   AutoConfigRequest,
   CaConfiguration,
@@ -281,6 +282,12 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "ACL.BindingRuleList": { AuthMethod: "" },
   "ACL.BindingRuleSet": { BindingRule: bindingRule },
   "ACL.BindingRuleDelete": { BindingRuleID: RECORD_ID },
+  "ACL.Restore": {
+    Restore: {
+      ...zeroValue(AclRestore),
+      Role: { ...role, ID: "5e551011-0000-4000-8000-00000000000a", Name: "restored" },
+    },
+  },
   "ACL.AuthMethodRead": { AuthMethodName: "m" },
   "ACL.AuthMethodList": {},
   "ACL.AuthMethodSet": { AuthMethod: authMethod },
@@ -440,6 +447,7 @@ test(
         "ACL.PolicyDelete",
         "ACL.RoleSet",
         "ACL.RoleDelete",
+        "ACL.Restore",
         "ConfigEntry.Apply",
         "ConfigEntry.Delete",
         "Intention.Apply",

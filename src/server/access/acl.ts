@@ -42,6 +42,7 @@ export const aclAccess: AccessRules<"ACL"> = {
   "ACL.BindingRuleList": READ,
   "ACL.BindingRuleSet": WRITE,
   "ACL.BindingRuleDelete": WRITE,
+  "ACL.Restore": WRITE,
   "ACL.AuthMethodRead": READ,
   "ACL.AuthMethodList": READ,
   "ACL.AuthMethodSet": WRITE,

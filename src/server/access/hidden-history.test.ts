@@ -213,13 +213,13 @@ const writeEntry: Draw = (random) => {
   };
 };
 
-/** No token gets the content of ACL objects. */
+/** No token gets the secret or the description of another token. Policies have earlier versions for `acl:read`. */
 const writeAcl: Draw = (random) => {
   const [ID, choice] = [uuid(20 + random.below(2)), random.below(4)];
   return (oracle) => {
     const Description = oracle === ALL ? "one" : "other";
     const commands = [
-      aclCommand.setPolicy({ ...ZERO_POLICY, ID, Name: ID, Description }),
+      aclCommand.setPolicy({ ...ZERO_POLICY, ID, Name: ID }),
       aclCommand.deletePolicies(ID),
       aclCommand.setToken({
         ...ZERO_TOKEN,
@@ -354,7 +354,7 @@ function allowedPartOf(row: Row, { reads, writes, readsEntry, writesEntry }: Ora
     : Kind === "key" || Kind === "acl"
       ? reads(Kind, Kind === "key" ? Name : "")
       : reads(Kind === "session" ? Kind : "node", Node) && (!Service || reads("service", Service));
-  const hasValue = isEntry ? writesEntry(kind, name) : writes("key", Name);
+  const hasValue = isEntry ? writesEntry(kind, name) : Kind === "acl" || writes("key", Name);
   return isShown
     ? [
         summaryOf({

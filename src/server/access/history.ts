@@ -1,4 +1,7 @@
-/** Access to the history. A change needs today's read permission for its record, and its previous value the write permission. */
+/**
+ * Access to the history. A change needs today's read permission for its record, and its previous value the write permission,
+ * except that `acl:read` is enough for ACL objects.
+ */
 import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
 import type { ChangeKind, HistoryFilter, HistoryPage } from "../../model/index.ts";
 import type { Answer } from "../../rpc/index.ts";

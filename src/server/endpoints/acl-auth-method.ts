@@ -78,8 +78,6 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
     const logins = await aclOf(context).logins();
     const { acl } = context.store.view();
     const checked = checkedBindingRule(context, given, logins);
-    if (checked.BindType.endsWith("policy"))
-      requireTemplateSupport(context, `Binding rules of the type ${checked.BindType}`);
     const ID = checked.ID || newId(context, (id) => acl.bindingRule(id) !== undefined);
     const rule = { ...checked, ID };
     valueOf(await context.apply(aclCommand.setBindingRule(rule)));
@@ -164,17 +162,21 @@ function checkAuthMethod(context: EndpointContext, method: AclAuthMethod, logins
   }
 }
 
-/** @returns the rule with the fields that an update may omit */
-function checkedBindingRule(
-  { store }: EndpointContext,
+/**
+ * @param deleted stands for the stored rule if there is none with the ID
+ * @returns the rule with the fields that an update may omit
+ */
+export function checkedBindingRule(
+  context: EndpointContext,
   given: AclBindingRule,
   logins: Logins,
+  deleted?: AclBindingRule,
 ): AclBindingRule {
-  const { acl } = store.view();
+  const { acl } = context.store.view();
   if (given.ID !== "" && validateUuid(given.ID) !== undefined) {
     throw refused("Binding Rule ID invalid UUID");
   }
-  const known = given.ID === "" ? undefined : acl.bindingRule(given.ID);
+  const known = given.ID === "" ? undefined : (acl.bindingRule(given.ID) ?? deleted);
   if (given.ID !== "" && known === undefined) throw refused(`cannot find binding rule ${given.ID}`);
   const rule = { ...given, AuthMethod: given.AuthMethod || (known?.AuthMethod ?? "") };
   const { AuthMethod } = rule;
@@ -188,5 +190,7 @@ function checkedBindingRule(
   }
   const fault = logins.bindingRuleFault(rule, method);
   if (fault !== undefined) throw refused(fault);
+  if (rule.BindType.endsWith("policy"))
+    requireTemplateSupport(context, `Binding rules of the type ${rule.BindType}`);
   return rule;
 }

@@ -8,10 +8,10 @@ import {
   type AclPolicyListStub,
 } from "../../model/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
-import { findUpdated, newId, reportMissing, requireLookupId } from "./acl-id.ts";
+import { findUpdated, newId, reportMissing, requireLookupId, type RecordLookup } from "./acl-id.ts";
 import { findAll, policyLookup } from "./acl-links.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
-import { valueOf, type EndpointContext, type Handlers } from "./handler.ts";
+import { valueOf, type Handlers } from "./handler.ts";
 
 const POLICY_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.aclPolicies),
@@ -39,8 +39,8 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
     ...POLICY_RESULT,
   })),
   "ACL.PolicySet": async (context, { Policy: given }) => {
-    const known = checkPolicy(context, given);
     const { acl } = context.store.view();
+    const known = checkPolicy(given, policyLookup(acl));
     const ID = known?.ID ?? newId(context, (id) => acl.policy(id) !== undefined);
     const policy = { ...given, ID, Syntax: 0 };
     valueOf(await context.apply(aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) })));
@@ -67,8 +67,11 @@ const stubOf = (policy: AclPolicy): AclPolicyListStub => {
 };
 
 /** @returns the policy to update, or undefined for a new one */
-function checkPolicy({ store }: EndpointContext, policy: AclPolicy): AclPolicy | undefined {
-  const known = findUpdated(policy, "Policy", policyLookup(store.view().acl));
+export function checkPolicy(
+  policy: AclPolicy,
+  lookup: RecordLookup<AclPolicy>,
+): AclPolicy | undefined {
+  const known = findUpdated(policy, "Policy", lookup);
   const name = BUILT_IN_POLICIES.get(policy.ID);
   if (name !== undefined && (policy.Datacenters ?? []).length > 0) {
     throw refused(`Changing the Datacenters of the ${name} policy is not permitted`);

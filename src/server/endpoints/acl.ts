@@ -4,6 +4,7 @@ import { aclAuthMethodHandlers } from "./acl-auth-method.ts";
 import { aclCallerHandlers, callerOf } from "./acl-caller.ts";
 import { aclLoginHandlers } from "./acl-login.ts";
 import { aclPolicyHandlers } from "./acl-policy.ts";
+import { restoreAclRecord, restoredIdOf } from "./acl-restore.ts";
 import { aclRoleHandlers } from "./acl-role.ts";
 import { aclTokenHandlers } from "./acl-token.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
@@ -16,6 +17,7 @@ const HANDLERS: Handlers<"ACL"> = {
   ...aclAuthMethodHandlers,
   ...aclLoginHandlers,
   ...aclCallerHandlers,
+  "ACL.Restore": restoreAclRecord,
 };
 
 /**
@@ -34,6 +36,7 @@ const CHANGED_IDS: {
   "ACL.RoleDelete": ({ RoleID }) => RoleID,
   "ACL.BindingRuleSet": ({ BindingRule }) => BindingRule.ID,
   "ACL.BindingRuleDelete": ({ BindingRuleID }) => BindingRuleID,
+  "ACL.Restore": ({ Restore }) => restoredIdOf(Restore),
 };
 
 /** Refuses the call if access control is disabled, and queues the change of a record. */

@@ -3,6 +3,10 @@ import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { timeAt } from "../../go/index.ts";
 import {
+  AclBindingRule,
+  AclPolicy,
+  AclRole,
+  AclTokenLinks,
   ENTRY_JSON,
   foldCase,
   HISTORY_PAGE_ROWS_MAX,
@@ -22,7 +26,12 @@ import {
   type Journal,
   type JournalEntry,
 } from "../history/index.ts";
-import { commonLengthOf, decodeEntryBytes, type RecordedChange } from "../state/index.ts";
+import {
+  commonLengthOf,
+  decodeEntryBytes,
+  decodeRecordBytes,
+  type RecordedChange,
+} from "../state/index.ts";
 import type { HandlerContext } from "./handler.ts";
 
 /** A page ends after this much of the journals, of names and values, or of gaps. */
@@ -68,6 +77,13 @@ export async function readPage(request: PageRequest): Promise<HistoryPage> {
 
 const timeOrNull = (wallMs: number): StateChange["Time"] => (wallMs === 0 ? null : timeAt(wallMs));
 const encoderOf = oncePer((schema: TSchema) => jsonEncoder(schema));
+/** The schemas of the previous values of ACL objects, by the start of their names. */
+const ACL_SCHEMAS: Readonly<Record<string, TSchema>> = {
+  policy: AclPolicy,
+  role: AclRole,
+  "binding-rule": AclBindingRule,
+  token: AclTokenLinks,
+};
 
 class PageReader {
   readonly #request: PageRequest;
@@ -232,8 +248,11 @@ class PageReader {
     Count: number,
   ): void {
     const { Kind, Action, Name, IsRecursive, details } = change;
-    const hasValue =
-      Action !== "created" && (Kind === "key" || Kind === "config-entry" || Kind === "intention");
+    const ID = Kind === "acl" ? details.ServiceID : "";
+    const hasLinks = Kind === "acl" && Action === "changed" && Name.startsWith("token/");
+    const isVersioned =
+      ID !== "" || Kind === "key" || Kind === "config-entry" || Kind === "intention";
+    const hasValue = hasLinks || (isVersioned && Action !== "created");
     const value = hasValue && this.#request.filter.HasValues ? this.#valueOf(change) : "";
     const [Previous, Withheld] =
       typeof value === "string" ? ([null, value] as const) : ([value, ""] as const);
@@ -244,7 +263,9 @@ class PageReader {
       Kind,
       Action,
       Name,
+      ID,
       ...details,
+      ServiceID: ID === "" ? details.ServiceID : "",
       Count,
       IsRecursive,
       Author,
@@ -267,6 +288,11 @@ class PageReader {
     // A view would keep its whole segment in memory.
     if (Kind === "key" || Value === null)
       return { Index, Flags, Value: Value && Uint8Array.from(Value) };
+    if (Kind === "acl") {
+      const schema = ACL_SCHEMAS[Name.slice(0, Name.indexOf("/"))] as TSchema;
+      const record = decodeRecordBytes(schema, Value);
+      return { Index, Flags, Value: Buffer.from(encoderOf(schema)(record)) };
+    }
     const entry = decodeEntryBytes(Value);
     if (entry === undefined) return "not-kept";
     if (caller !== undefined && !canWriteEntry(caller, entry)) return "permission";

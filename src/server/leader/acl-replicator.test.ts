@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { replyTooLarge } from "../../limits/index.ts";
 import {
+  AclRestore,
   AclRole,
   GLOBAL_MANAGEMENT_ID,
   ZERO_POLICY,
@@ -130,6 +131,22 @@ test("copies policies, roles and global tokens, then changes and deletions at on
   const callCount = wan.callCount;
   await clock.run(600_000);
   expect(wan.callCount - callCount).toBeLessThanOrEqual(6);
+});
+
+test("copies the links to a restored policy, if their tokens and roles were copied without them", async () => {
+  const { primary, clock, start, setPolicy, setToken, expectEqual } = await setUp();
+  const Policy = await setPolicy({ Name: "p" });
+  await primary.call("ACL.RoleSet", {
+    Role: { ...zeroValue(AclRole), Name: "r", Policies: link(Policy.ID) },
+  });
+  await setToken({ Policies: link(Policy.ID) });
+  await primary.call("ACL.PolicyDelete", { PolicyID: Policy.ID });
+  using _replicator = start();
+  await clock.run(1000);
+  await primary.call("ACL.Restore", { Restore: { ...zeroValue(AclRestore), Policy } });
+  // The lists of tokens and roles return only when their blocking queries time out.
+  await clock.run(360_000);
+  expectEqual();
 });
 
 test("copies changes and deletions while the list of tokens is too long for a reply", async () => {

@@ -126,10 +126,7 @@ export class AclReplicator implements Disposable {
   ): Promise<void> {
     if (type.name === "policies") return;
     const { platform, store } = this.#options;
-    const lacksLink = ({
-      Policies,
-      Roles,
-    }: Partial<Pick<AclToken, "Policies" | "Roles">>): boolean => {
+    const lacksLink = ({ Policies, Roles }: Linked): boolean => {
       const { acl } = store.view();
       return (
         (Policies ?? []).some(({ ID }) => acl.policy(ID) === undefined) ||
@@ -245,6 +242,8 @@ interface Summary {
   readonly name: string;
   readonly hash: Uint8Array | null;
   readonly modifyIndex: number;
+  /** The IDs of its policies and roles, without the deleted ones. */
+  readonly links: readonly string[];
 }
 
 /**
@@ -266,6 +265,8 @@ function differences(
       current === undefined ||
       !isSameRecord(current, record) ||
       !sameBytes(current.hash ?? NO_BYTES, record.hash ?? NO_BYTES) ||
+      // A record that was copied while its policy was deleted lacks that link. An undo returns the link, but changes no hash.
+      record.links.some((id) => !current.links.includes(id)) ||
       // Different records can have the same hash.
       (since > 0 && record.modifyIndex > since)
     );
@@ -326,15 +327,19 @@ function commandLimits<T extends TSchema>(schema: T): BatchLimits<Static<T>> {
   };
 }
 
-type Named = Pick<AclRole, "ID" | "Name" | "Hash" | "ModifyIndex">;
-const summaryOf = ({ ID, Name, Hash, ModifyIndex }: Named): Summary => {
-  return { id: ID, createdMs: 0, name: Name, hash: Hash, modifyIndex: ModifyIndex };
+type Linked = Partial<Pick<AclToken, "Policies" | "Roles">>;
+const linksOf = ({ Policies, Roles }: Linked): readonly string[] =>
+  [...(Policies ?? []), ...(Roles ?? [])].map(({ ID }) => ID);
+type Named = Linked & Pick<AclRole, "ID" | "Name" | "Hash" | "ModifyIndex">;
+const summaryOf = (record: Named): Summary => {
+  const { ID: id, Name: name, Hash: hash, ModifyIndex: modifyIndex } = record;
+  return { id, createdMs: 0, name, hash, modifyIndex, links: linksOf(record) };
 };
 type AnyToken = Pick<AclTokenListStub, "AccessorID" | "CreateTime" | "Hash" | "ModifyIndex">;
-const tokenSummaryOf = ({ AccessorID, CreateTime, Hash, ModifyIndex }: AnyToken): Summary => {
-  const createdMs = wallMsOf(CreateTime);
-  return { id: AccessorID, createdMs, name: "", hash: Hash, modifyIndex: ModifyIndex };
-};
+const tokenSummaryOf = (token: AnyToken & Linked): Summary => ({
+  ...summaryOf({ ...token, ID: token.AccessorID, Name: "" }),
+  createdMs: wallMsOf(token.CreateTime),
+});
 
 const POLICIES: RecordType<AclPolicy> = {
   name: "policies",

@@ -67,6 +67,13 @@ const ACL_RULES: Rules = {
   "ACL.PolicyDelete": forwardAlways,
   "ACL.RoleSet": forwardAlways,
   "ACL.RoleDelete": forwardAlways,
+  // The indexes in the history of this datacenter mean nothing in the primary one. Binding rules are not replicated.
+  "ACL.Restore": ({ Restore }) => {
+    if (Restore.BindingRule !== null) return undefined;
+    throw refused(
+      "policies and roles belong to the primary datacenter. Run history and undo there, with -datacenter",
+    );
+  },
   "ACL.TokenSet": (args, { allowsLocalTokens }) => {
     if (!args.ACLToken.Local) return args;
     if (allowsLocalTokens) return undefined;

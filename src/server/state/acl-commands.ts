@@ -82,7 +82,7 @@ export const aclCommand = {
   replicatePolicies: (policies: readonly AclPolicy[]): Command =>
     setPolicies({ Policies: policies }),
   setRole: (role: AclRole): Command => setRoles({ Roles: [role], AllowMissingLinks: false }),
-  /** Sets roles of the primary datacenter. Their policies may be missing here. */
+  /** Sets roles of the primary datacenter, or restored ones. Their policies may be missing here. */
   replicateRoles: (roles: readonly AclRole[]): Command =>
     setRoles({ Roles: roles, AllowMissingLinks: true }),
   setBindingRule: (rule: AclBindingRule): Command => setBindingRules({ BindingRules: [rule] }),

@@ -34,8 +34,9 @@ export interface RecordedChange {
   readonly Action: string;
   readonly Name: string;
   readonly IsRecursive: boolean;
-  /** The value of a config entry is its record in msgpack. */
+  /** The value of a config entry or an ACL object is its record in msgpack. */
   readonly previous: Pick<DirEntry, "ModifyIndex" | "LockIndex" | "Flags" | "Value"> | undefined;
+  /** For a policy, role or binding rule, `ServiceID` has its ID: version 1.1.0 could not read a journal with another field. */
   readonly details: Details;
   /** Set in a summary: the number of changes that this one stands for. `Name` is then their common prefix. */
   readonly count?: number;
@@ -156,11 +157,36 @@ function describeRecord(
     case tables.intentions:
       return describeLegacyIntention(versions());
     default:
-      return ACL_TABLES.filter(([name]) => tables[name] === table).map(([, kind, field]) =>
-        eventOf("acl", Action, `${kind}/${getText(record as OpaqueRecord, field)}`),
+      return ACL_TABLES.filter(([name]) => tables[name] === table).map((row) =>
+        describeAclObject(row, versions(), selection),
       );
   }
 }
+
+/** Tokens and auth methods have secrets. Only the links of an updated token are kept, so that an undo can name the tokens that have lost one. */
+function describeAclObject(
+  [, type, field]: (typeof ACL_TABLES)[number],
+  { before, after }: Versions<OpaqueRecord>,
+  { keepsValues }: Selection,
+): RecordedChange {
+  const record = (after ?? before) as OpaqueRecord;
+  const hasSecret = type === "token" || type === "auth-method";
+  const name = `${type}/${getText(record, field)}`;
+  const details = hasSecret ? {} : { ServiceID: getText(record, "ID") };
+  const change = eventOf("acl", actionOf({ before, after }), name, details);
+  if (!keepsValues || before === undefined) return change;
+  if (!hasSecret) return { ...change, previous: versionOf(before) };
+  if (type !== "token" || after === undefined) return change;
+  const { Policies = null, Roles = null, ModifyIndex = 0n } = before;
+  return { ...change, previous: versionOf({ ModifyIndex, Policies, Roles }) };
+}
+
+const versionOf = (record: OpaqueRecord): RecordedChange["previous"] => ({
+  ModifyIndex: getIndex(record, "ModifyIndex"),
+  LockIndex: 0,
+  Flags: 0n,
+  Value: OPAQUE_RECORD.encode(record),
+});
 
 /** Returns a change without a previous value. */
 export function eventOf(
@@ -254,14 +280,7 @@ function describeEntry(
   const Service = kind.startsWith("service-") || kind.endsWith("-gateway") ? name : "";
   // A certificate has its private key.
   const isKept = keepsValues && before !== undefined && kind !== "inline-certificate";
-  const previous = isKept
-    ? {
-        ModifyIndex: getIndex(before, "ModifyIndex"),
-        LockIndex: 0,
-        Flags: 0n,
-        Value: OPAQUE_RECORD.encode(before),
-      }
-    : undefined;
+  const previous = isKept ? versionOf(before) : undefined;
   if (kind !== "service-intentions")
     return [
       { ...eventOf("config-entry", Action, "", { Service }), Name: `${kind}/${name}`, previous },

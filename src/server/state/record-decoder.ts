@@ -31,6 +31,11 @@ export const decodeStoredEntry = oncePer((record: OpaqueRecord): ConfigEntry | u
   isConfigEntryKind(getText(record, "Kind")) ? entryOfRecord(record) : undefined,
 );
 
+const codecOf = oncePer((schema: TSchema) => msgpackCodec(schema));
+/** Decodes a record in msgpack, without the limits of writes. */
+export const decodeRecordBytes = (schema: TSchema, bytes: Uint8Array): unknown =>
+  codecOf(schema).read(new MsgpackReader(bytes, 0, Infinity));
+
 /** Like `decodeStoredEntry`, for a record in msgpack. */
 export const decodeEntryBytes = (bytes: Uint8Array): ConfigEntry | undefined =>
   decodeStoredEntry(OPAQUE_RECORD.read(new MsgpackReader(bytes, 0, Infinity)));

@@ -63,9 +63,11 @@ export function UndoDialog({ index }: { readonly index: number }) {
       )}
       {plan !== undefined && steps.length > 0 && (
         <>
-          <p class="detail">
-            {["A later change is never overwritten.", ...plan.warnings].join(" ")}
-          </p>
+          {["A later change is never overwritten.", ...plan.warnings].map((text) => (
+            <p key={text} class="detail">
+              {text}
+            </p>
+          ))}
           <p class="actions">
             <button
               type="button"
@@ -100,7 +102,7 @@ function Step({
   return (
     <details open={isOpen && !preferences.value.hidesValues}>
       <summary>
-        {verb} {kind.replace("-", " ")} <b>{name}</b>
+        {verb} {kind === "acl" ? "ACL" : kind.replace("-", " ")} <b>{name}</b>
         {currentFlags !== restoredFlags && `, flags ${currentFlags} → ${restoredFlags}`}
       </summary>
       {before === undefined || after === undefined ? (

@@ -1,0 +1,44 @@
+/** `/v1/acl/restore`: the write with which `rollcall undo` reverts a change of a policy, role or binding rule. */
+import { RollcallError } from "../../errors/index.ts";
+import { AclRestore, bool } from "../../model/index.ts";
+import { BLOCKED_TEXT, blockedChangeKinds } from "../blocked-endpoints.ts";
+import { writeOptions } from "../query-options.ts";
+import { jsonBodyReader, type HttpRequest } from "../request.ts";
+import { respond, type HttpResponse } from "../response.ts";
+import { defineRoute, type Audit } from "../route.ts";
+import { ACL_TAG, aclOperation, doneBody } from "./acl-operation.ts";
+
+const readBody = jsonBodyReader(AclRestore, {
+  unknown: "refuse",
+  errorPrefix: "Restore decoding failed: ",
+});
+
+async function restore(request: HttpRequest): Promise<HttpResponse> {
+  // Otherwise this endpoint would make the changes that the operator has blocked at the others.
+  if (blockedChangeKinds(request.config.http.blockEndpoints, "").includes("acl"))
+    throw new RollcallError("request/forbidden", BLOCKED_TEXT);
+  const args = { ...writeOptions(request), Restore: await readBody(request) };
+  return respond(doneBody(await request.context.delegate.call("ACL.Restore", args)));
+}
+
+const audit: Audit<AclRestore> = ({ body: { Policy, Role, BindingRule, Delete, DryRun } }) => {
+  const verb = DryRun ? "dry-run" : Delete ? "delete" : "restore";
+  return [
+    Policy && { kind: "policy", id: Policy.ID, name: Policy.Name, verb },
+    Role && { kind: "role", id: Role.ID, name: Role.Name, verb },
+    BindingRule && { kind: "binding-rule", id: BindingRule.ID, verb },
+  ];
+};
+
+export const aclRestoreRoute = defineRoute("/v1/acl/restore", ACL_TAG, {
+  audit,
+  PUT: aclOperation({
+    summary: "Restore a policy, role or binding rule with its ID",
+    description:
+      "Writes an earlier version, which `GET /v1/history?values` returns. Needs `acl:write`, and for policies and roles the primary datacenter. Consul does not have this endpoint.",
+    permission: "by-server",
+    requestBody: { description: "One record, and the condition", schema: AclRestore },
+    responses: { 200: { description: "False if the record has another index", schema: bool() } },
+    handle: restore,
+  }),
+});

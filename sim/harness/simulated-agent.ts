@@ -209,8 +209,14 @@ export class SimAgent {
     if (agent === undefined) return;
     await agent.leave();
     if (lifetime.isOver) return;
-    await agent[Symbol.asyncDispose]();
+    await this.stop();
     this.hasLeft = true;
+  }
+
+  /** Stops in order, without leaving the cluster. */
+  async stop(): Promise<void> {
+    const lifetime = this.#lifetime;
+    await this.#agent?.[Symbol.asyncDispose]();
     this.#agent = undefined;
     this.isLeader = false;
     lifetime.end();

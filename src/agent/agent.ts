@@ -172,7 +172,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   if (role.kind === "server" && !devMode) {
     scope.use(pools.identity.cluster.follow(pools.lan, role.consensus));
   }
-  const core = createCore({ ...shared, ...current, options, scope, metrics, role, tls });
+  const core = createCore({ ...shared, ...current, options, scope, metrics, role, tls, recorder });
   later.delegate = core.agentDelegate;
   const savesCache = config.cache.persistMs > 0 && config.acl.downPolicy !== "deny";
   if (savesCache && !isServer && dataDir !== "") {

@@ -15,7 +15,7 @@ import {
 } from "../platform/index.ts";
 import { AgentCache, type Delegate } from "../rpc/index.ts";
 import type { ServerRules } from "../server/index.ts";
-import { withMaxStale, withMetrics, withToken } from "./delegate-decorators.ts";
+import { withMaxStale, withMetrics, withToken, withUsage } from "./delegate-decorators.ts";
 import { CaRootsCache } from "./mesh/ca-roots.ts";
 import { describeToken, type DescribeToken } from "./describe-token.ts";
 import { LeafCertificates } from "./mesh/leaf-certificates.ts";
@@ -25,6 +25,7 @@ import type { Pools } from "./pools/pools.ts";
 import type { Role, ServerModule } from "./role.ts";
 import type { RpcRate } from "./rpc-rate.ts";
 import type { TlsConfigurator } from "../tls/index.ts";
+import type { CallRecorder } from "../top/index.ts";
 import { withRecoveryToken } from "./tokens.ts";
 
 export interface StartAgentOptions {
@@ -65,6 +66,7 @@ export interface Core {
   readonly pools: Pools;
   readonly role: Role;
   readonly rpcRate: RpcRate;
+  readonly recorder: CallRecorder;
   readonly tls: TlsConfigurator;
   readonly serverModule: ServerModule | undefined;
   /** Calls the servers. Adds `acl.tokens.default` to calls without a token. */
@@ -128,14 +130,15 @@ export function createCore(parts: Omit<Core, DerivedKeys>): Core {
       },
     }),
   );
+  const recorded = withUsage(tokenlessDelegate, parts.recorder.usage);
   const caching = cachingDelegate(tokenlessDelegate, cache, () => config().dns);
   const dnsDelegate = role.kind === "client" ? role.withOutageDeadline(caching) : caching;
   return {
     ...parts,
     node: () => toNodeInfo(config(), parts.nodeId),
     delegate: withOwnToken("default"),
-    tokenlessDelegate,
-    agentDelegate: withOwnToken("agent"),
+    tokenlessDelegate: recorded,
+    agentDelegate: withOwnToken("agent", recorded),
     dnsDelegate: withOwnToken("dns", dnsDelegate),
     cache,
     permissions,

@@ -8,6 +8,7 @@ import type {
   QueryOptions,
   ServiceQuery,
 } from "../rpc/index.ts";
+import { useOfRpc, type UsageSink } from "../top/index.ts";
 
 /** The names are joined once, because V8 would copy and hash a new text for each lookup. */
 const metricNamesOf = (prefix: string) => ({
@@ -143,6 +144,19 @@ export function withMaxStale(delegate: Delegate): Delegate {
           return { value, meta: { ...leaders, IsRepeatedOnLeader: true } } as typeof stale;
         });
       });
+    },
+  };
+}
+
+/** Records the calls that the agent of a server makes for itself and for its proxies, because these pass neither an API nor port 8300. */
+export function withUsage(delegate: Delegate, usage: UsageSink | undefined): Delegate {
+  if (usage === undefined) return delegate;
+  return {
+    call(method, args, options) {
+      const use = useOfRpc(method, args, "");
+      if (use === undefined) return delegate.call(method, args, options);
+      usage.start(use);
+      return delegate.call(method, args, options).finally(() => usage.end(use));
     },
   };
 }

@@ -57,6 +57,7 @@ test.each([
   "top",
   "troubleshoot a b",
   "undo 1",
+  "usage unused",
   "watch -type=nodes",
 ])("%s prints the reason", async (command) => {
   const responses = Array.from({ length: 5 }, () => ({ status: 403, body: "ACL not found" }));

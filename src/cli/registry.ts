@@ -514,6 +514,26 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Reverts the changes of one request",
     load: async () => (await import("./history/undo.ts")).undo,
   },
+  "usage graph": {
+    synopsis: "Lists which services look up which services",
+    load: async () => (await import("./usage.ts")).usageGraph,
+  },
+  "usage key": {
+    synopsis: "Lists who reads or writes the keys with a prefix",
+    load: async () => (await import("./usage.ts")).usageKey,
+  },
+  "usage service": {
+    synopsis: "Lists who looks up a service",
+    load: async () => (await import("./usage.ts")).usageService,
+  },
+  "usage token": {
+    synopsis: "Lists from where a token is used, and for what",
+    load: async () => (await import("./usage.ts")).usageToken,
+  },
+  "usage unused": {
+    synopsis: "Lists the tokens, services and keys that nobody uses",
+    load: async () => (await import("./usage.ts")).usageUnused,
+  },
   validate: {
     synopsis: "Validates configuration files and directories",
     load: async () => (await import("./validate.ts")).validate,
@@ -757,6 +777,14 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   Run this command in the directory of the authority's files.
 
       $ rollcall tls cert create -server`,
+  },
+  usage: {
+    synopsis: "Tells who uses a service, a key or a token",
+    usage: `
+  The servers record the last uses for 90 days. Ask before you delete:
+
+      $ rollcall usage service payments
+      $ rollcall usage unused -since=30d`,
   },
 };
 

@@ -314,6 +314,7 @@ export interface RuntimeConfig {
   readonly discoveryMaxStaleMs: number;
   /** The first two limit the background queries of each cached result. The rate is per second; -1: no limit. */
   readonly cache: Readonly<Record<"fetchRate" | "fetchMaxBurst" | "persistMs", number>>;
+  readonly usage: { readonly isEnabled: boolean };
   readonly history: { readonly retentionMs: number; readonly excludePrefixes: readonly string[] };
   readonly sessionTtlMinMs: number;
   readonly checkUpdateIntervalMs: number;

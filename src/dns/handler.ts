@@ -9,7 +9,7 @@ import { messageOf } from "../errors/index.ts";
 import { LimitLog } from "../limits/index.ts";
 import type { Clock, Logger, Meter, Random } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
-import { subjectOf, type AnsweredCall, type CallRecorder } from "../top/index.ts";
+import { subjectOf, type AnsweredCall, type CallRecorder, type UsingCall } from "../top/index.ts";
 import { compileReply, type CompiledReply } from "./compile.ts";
 import { createFailureReporter } from "./failure-log.ts";
 import { decodeQuery, RCODES, subnetAddressOf, type Query } from "./message-decode.ts";
@@ -119,6 +119,7 @@ export function createHandler(options: HandlerOptions): Handle {
 
   const counted = (plan: QueryPlan, incoming: IncomingQuery, bytes: Uint8Array): Uint8Array => {
     if (options.recorder?.isRecording) options.recorder.count(describe(plan, incoming, bytes));
+    options.recorder?.usage?.end(useOf(plan, incoming));
     return bytes;
   };
 
@@ -187,6 +188,19 @@ function describe({ parsed }: QueryPlan, incoming: IncomingQuery, bytes: Uint8Ar
     isBlocking: false,
     hasFailed: rcode !== RCODES.NOERROR && rcode !== RCODES.NXDOMAIN,
     sizeBytes: bytes.length,
+  };
+}
+
+function useOf({ parsed: { lookup } }: QueryPlan, incoming: IncomingQuery): UsingCall {
+  const query = lookup.kind === "query" ? `query ${lookup.query}` : "";
+  const isOfService = "service" in lookup && !lookup.peer;
+  return {
+    source: incoming.client,
+    token: incoming.token || incoming.settings.config.tokens.dns,
+    datacenter: "datacenter" in lookup ? lookup.datacenter : "",
+    subjects: [isOfService ? subjectOf("service", lookup.service) : query],
+    isDns: true,
+    isWaiting: false,
   };
 }
 

@@ -1,5 +1,12 @@
-/** Describes the responses of the HTTP API for `rollcall top`. */
-import { subjectOf, type CallRecorder } from "../top/index.ts";
+/** Describes the responses of the HTTP API for `rollcall top`, and its requests for `rollcall usage`. */
+import type { TxnOp } from "../model/index.ts";
+import {
+  subjectOf,
+  subjectOfKeys,
+  subjectsOfOps,
+  type CallRecorder,
+  type UsingCall,
+} from "../top/index.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { tokenOf } from "./query-options.ts";
 import type { HttpRequest } from "./request.ts";
@@ -27,3 +34,38 @@ export const responseCounter =
       sizeBytes,
     });
   };
+
+/** The routes whose parameter is a service that the request looks up. */
+const LOOKUPS = /^\/v1\/(?:health|catalog|watch)\//;
+
+function subjectOfRequest(
+  { prefix, parameter }: Route,
+  { pathParameter, query }: HttpRequest,
+): string {
+  if (parameter === "service")
+    return LOOKUPS.test(prefix) && !query.get("peer") ? subjectOf("service", pathParameter) : "";
+  if (parameter === "query")
+    return pathParameter.endsWith("/execute")
+      ? `query ${pathParameter.slice(0, -"/execute".length)}`
+      : "";
+  if (parameter === "prefix") return subjectOfKeys(pathParameter, "tree");
+  if (parameter !== "key") return "";
+  const isBrowsing = query.get("separator") || query.get("seperator") || query.get("search");
+  if (query.has("count") || (query.has("keys") && isBrowsing))
+    return subjectOfKeys(pathParameter, "names");
+  return subjectOfKeys(pathParameter, query.has("keys") || query.has("recurse") ? "tree" : "key");
+}
+
+export const useOfRequest = (route: Route, request: HttpRequest): UsingCall => ({
+  source: request.peerHost,
+  token: tokenOf(request),
+  datacenter: request.query.get("dc"),
+  subjects: [subjectOfRequest(route, request)],
+  isDns: false,
+  isWaiting: route.prefix.startsWith("/v1/watch/") || Number(request.query.get("index")) > 0,
+});
+
+/** Adds the keys of a transaction to the use of its request, because they are in the body. */
+export function noteKeysOfTransaction({ use }: HttpRequest, ops: readonly TxnOp[]): void {
+  if (use !== undefined) use.subjects = subjectsOfOps(ops);
+}

@@ -29,7 +29,7 @@ import { withAudit } from "./audit.ts";
 import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
 import { BrowserRequests } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
-import { responseCounter } from "./count-response.ts";
+import { responseCounter, useOfRequest } from "./count-response.ts";
 import { legacyError } from "./legacy-api.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
 import { requirePermission, withPermissionChecks } from "./permission.ts";
@@ -135,6 +135,7 @@ export class Dispatcher {
         pathParameter: target.path.slice(route.prefix.length),
         query,
       });
+      recorder.usage?.start((request.use = useOfRequest(route, request)));
       try {
         if (this.#context.memory.isHeapFull && !isVitalRequest(logged)) throw heapFull();
         request.reserveMemory(countHeadBytes(exchange));
@@ -145,6 +146,7 @@ export class Dispatcher {
       } catch (error) {
         if (error instanceof RollcallError && error.code === "request/aborted") {
           responseCounter(recorder, route, exchange, request)(error.status, 0);
+          if (request.use) recorder.usage?.end(request.use);
           exchange.destroy();
           return;
         }
@@ -153,6 +155,8 @@ export class Dispatcher {
         request.releaseMemory();
       }
     }
+    const use = request?.use;
+    if (use && !response.stream) recorder.usage?.end(use, response.status === 403);
     // A stream can outlast the start of a recording.
     const isCounted = recorder.isRecording || response.stream !== undefined;
     const options: ResponseOptions = {
@@ -170,6 +174,7 @@ export class Dispatcher {
     } catch (error) {
       await this.#handleWriteError(error, logged, options);
     }
+    if (use && response.stream) recorder.usage?.end(use);
     const timer = route.timers.get(exchange.method);
     if (timer !== undefined) {
       const tookMs = clock.now() - startedAt;

@@ -12,6 +12,7 @@ import {
   LIMITS,
 } from "../limits/index.ts";
 import { jsonDecoder, type DecodeOptions, type Static, type TSchema } from "../model/index.ts";
+import type { UsingCall } from "../top/index.ts";
 import type { ApiChangeName } from "./legacy-api.ts";
 import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/exchange.ts";
 import type { HttpContext } from "./local-agent.ts";
@@ -49,6 +50,8 @@ export class HttpRequest {
   denial = "";
   /** The decoded JSON body, for the audit log. */
   decodedBody: unknown;
+  /** Set on a server that records usage. */
+  use: UsingCall | undefined;
 
   constructor(
     exchange: Exchange,

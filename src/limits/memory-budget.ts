@@ -19,6 +19,8 @@ const CACHE_SHARES = {
   agent: 0.04,
   acl: 0.03,
   dns: 0.02,
+  /** Only servers have it. They rarely fill the pools `mesh` and `local`, so it is added to the other shares. */
+  usage: 0.04,
 };
 export type Pool = keyof typeof POOL_SHARES;
 type CacheName = keyof typeof CACHE_SHARES;

@@ -57,7 +57,7 @@ const Use = struct("Use", {
   IsPrefix: bool({ description: "Whether the call has read all keys that start with `Name`" }),
   Node: text({
     description:
-      "The node that has made the call, or its IP address if no single agent has that address. `(many)` if rows were merged, `(hidden)` without `node:read`",
+      "The node that has made the call, or its IP address if no single agent has that address. `(many)` if rows were merged, `(unknown)` if no server has noted it, `(hidden)` without `node:read`",
   }),
   AccessorID: text({
     description:
@@ -107,8 +107,8 @@ export const UsageReport = struct("UsageReport", {
 export type UsageReport = Static<typeof UsageReport>;
 
 /**
- * A call between servers. `Table` is JSON: the sender's runs, and the rows that it hands over. The reply has the same form. Its rows are those
- * that `Question` needs: none for "", and all for `copy`.
+ * A call between servers. `Table` has the sender's runs (server/usage/table-text.ts), and in a hand-over also its rows. The reply is
+ * a table with the rows that `Question` needs: none for "", and all for `copy`.
  */
 export const UsageExchange = struct(
   "UsageExchange",

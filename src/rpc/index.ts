@@ -52,6 +52,7 @@ export {
   isNoLeader,
   unknownOutcome,
   isOutage,
+  isUnknownMethod,
   noServers,
   notSent,
   outcomeOf,

@@ -14,7 +14,7 @@ import {
 } from "../limits/index.ts";
 import { codecOf, duration, int64, malformed, MsgpackWriter, struct } from "../msgpack/index.ts";
 import { clientMessageOf, type Job, type Logger, type Scheduler } from "../platform/index.ts";
-import { subjectOfArgs, type CallRecorder } from "../top/index.ts";
+import { subjectOfArgs, useOfRpc, type CallRecorder } from "../top/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import { NO_REPLY } from "./methods/method.ts";
 import { isWatch } from "./methods/query.ts";
@@ -298,7 +298,8 @@ export class ServerStream implements StreamEvents, PushStream {
   #start({ header, body }: RpcMessage<RpcRequestHeader>): void {
     const { handlers, scope, memory, budget, from } = this.#options;
     const { elementsLeft } = body;
-    const source = this.#originOf(header) ?? from;
+    const origin = this.#originOf(header);
+    const source = origin ?? from;
     let decoded: DecodedCall;
     try {
       const codec = serverCodecOf(header.ServiceMethod, scope);
@@ -326,10 +327,23 @@ export class ServerStream implements StreamEvents, PushStream {
     this.#callBytes = callBytes;
     this.#reportedBytes += callBytes;
     this.#aborting = controllers.pop() ?? new AbortController();
+    // A forwarded call counts here too, because the first server may not have its token or its key yet. If it comes from the API of
+    // that server, only that server knows the caller.
+    const usage = handlers.recorder?.usage;
+    const use =
+      usage && useOfRpc(header.ServiceMethod, this.#args, origin === from ? undefined : source);
+    if (use) usage.start(use);
     const handled = decoded(handlers, this.#aborting.signal, source, this);
     (own === undefined ? handled : disposeAfter(handled, own)).then(
-      (write) => this.#reply(header, "", write),
-      (error: unknown) => this.#fail(header, error),
+      (write) => {
+        if (use) usage.end(use);
+        this.#reply(header, "", write);
+      },
+      (error: unknown) => {
+        if (use)
+          usage.end(use, error instanceof RollcallError && error.code === "request/forbidden");
+        this.#fail(header, error);
+      },
     );
   }
 

@@ -45,6 +45,7 @@ import { createEndpointContext } from "./start/endpoint-context.ts";
 import { loadGrpcServices } from "./start/grpc-services.ts";
 import { createPeeringContext, type PeerListener } from "./start/peering-context.ts";
 import { openRpcPort } from "./start/open-rpc-port.ts";
+import { recordUsage } from "./start/record-usage.ts";
 import {
   createSetup,
   createState,
@@ -135,7 +136,9 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
     tokens,
     quota,
   });
-  const endpoints = createEndpointContext(setup, { ...duties, state, raft, rpc, wan, leader, acl });
+  const usage = recordUsage(setup, { store, raft, rpc, wan, acl });
+  const context = { state, raft, rpc, wan, leader, acl, usage };
+  const endpoints = createEndpointContext(setup, { ...duties, ...context });
   const feeds = setup.scope.use(new ServiceFeeds(endpoints, setup.memory));
   const routing = { raft, rpc, wan, feeds, leaderLoop, tokenCatchUp, delegate, isLeaving };
   const path: Delegate = createCallPath(setup, { ...routing, endpoints });
@@ -153,6 +156,7 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
     verifier,
     peering,
     feeds,
+    usage,
     delegate: path,
   };
 }
@@ -195,6 +199,7 @@ async function start(setup: ServerSetup): Promise<Server> {
   for (const part of [consensus, verifier, leaderLoop]) scope.use(part);
   const hasRaft = consensus instanceof RaftConsensus;
   if (hasRaft) await startRaft(setup, consensus, raft.history);
+  await parts.usage.start();
   isOpen = true;
   const bootstrap = hasRaft ? scope.use(await bootstrapCluster(setup, consensus, rpc)) : undefined;
   const established = leaderLoop.start();
@@ -249,6 +254,7 @@ async function start(setup: ServerSetup): Promise<Server> {
     instances,
     memberChanged: (member) => {
       lookup.update(member);
+      parts.usage.memberChanged(member);
       bootstrap?.check();
       routines.memberChanged(member);
     },

@@ -4,8 +4,11 @@ import { checkTopQuery, type Top } from "../model/index.ts";
 import { onThreads, pause, type Clock } from "../platform/index.ts";
 import type { AnsweredCall } from "./answered-call.ts";
 import type { Recording, RecordingOptions } from "./recording.ts";
+import type { UsageSink } from "./using-call.ts";
 
 export class CallRecorder {
+  /** Set on a server that records usage. Each place that calls `count` also reports to it. */
+  usage: UsageSink | undefined;
   readonly #clock: Clock;
   #recordings: readonly Recording[] = [];
   /** Includes those that wait for their code, or for the accessors of their tokens. */

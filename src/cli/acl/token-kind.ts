@@ -58,6 +58,17 @@ export const formatTokenHead = (token: Common, withMetadata: boolean): readonly 
   ...(withMetadata ? formatMetadata(token, LABEL_COLUMNS) : []),
 ];
 
+export const formatListedToken = (
+  token: Static<typeof TokenEntry>,
+  withMetadata: boolean,
+  lastUse?: string,
+): string =>
+  toText([
+    ...formatTokenHead(token, withMetadata),
+    ...(lastUse === undefined ? [] : [field("Last Use", lastUse)]),
+    ...formatLinks(token),
+  ]);
+
 const USE_ACCESSOR_ID = "Use the -accessor-id parameter to specify token by Accessor ID";
 
 export const tokenKind = defineKind({
@@ -87,7 +98,5 @@ export const tokenKind = defineKind({
       ...(token.Rules === "" ? [] : ["Rules:", token.Rules]),
     ]),
   formatList: (tokens, withMetadata) =>
-    tokens
-      .map((token) => toText([...formatTokenHead(token, withMetadata), ...formatLinks(token)]))
-      .join("\n"),
+    tokens.map((token) => formatListedToken(token, withMetadata)).join("\n"),
 });

@@ -3,6 +3,7 @@ import { MILLISECOND } from "../../go/index.ts";
 import { jsonEncoder, struct, text, ZERO_TOKEN } from "../../model/index.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";
+import { fetchLastUses } from "../usage.ts";
 import { expandedTokenToJson, formatExpandedToken, readExpandedToken } from "./expanded-token.ts";
 import {
   addLinks,
@@ -15,10 +16,10 @@ import {
 } from "./permission-flags.ts";
 import type { PermissionLinks } from "./permission-links.ts";
 import { createDeleteCommand, createListCommand, requestFlags } from "./record-commands.ts";
-import { readRecord, requireSelector, selectedId, writeRecord } from "./record-kind.ts";
+import { fetchList, readRecord, requireSelector, selectedId, writeRecord } from "./record-kind.ts";
 import { isJson, openAclApi, outputFlags, printRecord } from "./record-output.ts";
 import { replaceTemplatedPolicyFlags } from "./templated-policy-flags.ts";
-import { tokenKind } from "./token-kind.ts";
+import { formatListedToken, tokenKind } from "./token-kind.ts";
 
 const idFlags: readonly CommandFlag[] = [
   flag(
@@ -267,15 +268,37 @@ Usage: rollcall acl token read [options]
   },
 };
 
-export const aclTokenList = createListCommand(tokenKind, {
+const plainList = createListCommand(tokenKind, {
   name: "acl token list",
   usage: `
 Usage: rollcall acl token list [options]
 
   Lists the tokens. Their secrets are hidden unless the token of the command has
-  the permission acl:write.`,
-  flags: [],
+  the permission acl:write. With -last-use, it also shows when each token was
+  last used, and from which node.`,
+  flags: [flag("bool", "last-use", "Also print the time and the node of the last use.")],
 });
+
+/** The last use needs a flag, because scripts read the lines that Consul prints by their position. */
+export const aclTokenList: Command = {
+  ...plainList,
+  async run(context) {
+    if (!context.flags.bool("last-use")) return plainList.run(context);
+    if (isJson(context.flags))
+      throw new Failure("For JSON, use: rollcall usage unused -kind=token -format=json");
+    using api = await openAclApi(context);
+    const tokens = await prefixErrors(
+      "Failed to retrieve the token list",
+      fetchList(api, tokenKind, []),
+    );
+    const lastUses = await fetchLastUses(api);
+    for (const token of tokens) {
+      const lastUse = lastUses.get(token.AccessorID) ?? "none recorded";
+      context.stdout(`${formatListedToken(token, context.flags.bool("meta"), lastUse)}\n`);
+    }
+    return 0;
+  },
+};
 
 export const aclTokenDelete = createDeleteCommand(tokenKind, {
   name: "acl token delete",

@@ -79,6 +79,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ...below("limits", "rpc_rate rpc_max_burst"),
     ...below("limits.request_limits", "mode read_rate write_rate"),
   ],
+  "src/agent/usage.test.ts": ["usage.enabled"],
   "src/agent/server-settings.test.ts": [
     ...words("raft_snapshot_threshold raft_snapshot_interval raft_trailing_logs replicate"),
     ...below("backup", "interval retain path s3"),

@@ -25,6 +25,7 @@ import {
 import { META_FIELDS, metaFields } from "../read.ts";
 import { configuredBodyLimit, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
+import { noteKeysOfTransaction } from "../count-response.ts";
 import { defineRoute, type Audit } from "../route.ts";
 
 const OPS_MAX = 128;
@@ -45,6 +46,7 @@ async function runTransaction(request: HttpRequest): Promise<HttpResponse> {
   const ops = (await readOps(request))
     .map((op) => toTxnOp(request, op))
     .filter((op) => op !== undefined);
+  noteKeysOfTransaction(request, ops);
   if (ops.some(isTxnWrite)) return write(request, ops);
   const options = queryOptions(request);
   const { value, meta } = await request.context.delegate.call("Txn.Read", { ...options, Ops: ops });

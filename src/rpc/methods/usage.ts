@@ -1,12 +1,20 @@
 /** The methods for `rollcall usage`. Consul does not have them. */
 import { refused } from "../../errors/index.ts";
 import { msgpackCodec, text, UsageExchange, UsageReport, UsageRequest } from "../../model/index.ts";
-import { method, requestArgs, unconvertedReply } from "./method.ts";
+import { method, NO_REPLY, requestArgs, unconvertedReply } from "./method.ts";
 
 const fallback = (): Promise<never> =>
   Promise.reject(
     refused("The server runs Consul or an earlier Rollcall, and records no usage. Upgrade it"),
   );
+
+const BETWEEN_SERVERS = {
+  routing: "any-server",
+  rate: "exempt",
+  replySize: "bulk",
+  isPinned: true,
+  args: requestArgs(UsageExchange),
+} as const;
 
 export const USAGE = {
   /** Asks all servers of the datacenter. It needs no leader. */
@@ -20,11 +28,15 @@ export const USAGE = {
   }),
   /** Servers call it on each other, with their own token. */
   "Internal.ExchangeUsage": method<UsageExchange, string>({
-    routing: "any-server",
-    rate: "exempt",
-    replySize: "bulk",
-    isPinned: true,
-    args: requestArgs(UsageExchange),
+    ...BETWEEN_SERVERS,
     reply: unconvertedReply(msgpackCodec(text())),
+  }),
+  /**
+   * A server that stops hands its rows to another one. It may have missed the latest token of the servers, which each election replaces.
+   * So it proves itself with the ID of its run in `Name`, which only the servers know.
+   */
+  "Internal.HandOverUsage": method<UsageExchange, void>({
+    ...BETWEEN_SERVERS,
+    reply: NO_REPLY,
   }),
 };

@@ -286,6 +286,8 @@ export const internalAccess: AccessRules<"Internal"> = {
   "Internal.PurgeOwnHistory": requireAclWrite,
   "Internal.Usage": requireUsageAccess,
   "Internal.ExchangeUsage": requireAclWrite,
+  /** The handler checks the secret in the request. */
+  "Internal.HandOverUsage": "public",
   "Internal.AssignManualServiceVIPs": (caller) => {
     requireAccess(caller, "mesh", "", "write");
     return undefined;

@@ -147,6 +147,19 @@ export class TokenResolver implements PermissionSource {
     }
   }
 
+  /** As `find`, for the record of usage: the result may have expired, and `rollcall acl record` does not see its checks. */
+  peek(secret: string): ResolvedToken | undefined {
+    const known = this.#resolved().value.bySecret.get(secret || ANONYMOUS_SECRET);
+    // An error for each invented token would be expensive.
+    if (known !== undefined || this.isUnknown(secret)) return known?.resolved;
+    try {
+      return this.#resolveHere(secret);
+    } catch (error) {
+      if (error instanceof RollcallError) return undefined;
+      throw error;
+    }
+  }
+
   #requireState(): void {
     if (this.#options.hasState?.() === false) throw new RollcallError("raft/no-leader");
   }

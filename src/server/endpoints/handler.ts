@@ -113,6 +113,7 @@ export interface EndpointContext {
   readonly usage: {
     report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport>;
     exchange(request: UsageExchange): Promise<string>;
+    takeOver(request: UsageExchange): Promise<void>;
   };
   /** Compares the state of all servers. */
   readonly verifyReplicas: (token: string) => Promise<Verification>;

@@ -121,6 +121,7 @@ export const internalHandlers: Handlers<"Internal"> = {
   "Internal.RecentChanges": listChanges,
   "Internal.Usage": ({ usage }, ...call) => usage.report(...call),
   "Internal.ExchangeUsage": ({ usage }, args) => usage.exchange(args),
+  "Internal.HandOverUsage": ({ usage }, args) => usage.takeOver(args),
   "Internal.PurgeHistory": ({ purgeServers }, { Token }) => purgeServers(Token),
   "Internal.PurgeOwnHistory": async ({ history }, { Index }) => {
     const names = [history.options.server];

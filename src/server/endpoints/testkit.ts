@@ -149,7 +149,11 @@ export function endpointsUnderTest(
     verifyReplicas: async () => ({ Index: 0, Tables: [], Servers: [] }),
     reportServers: async () => [],
     recordServers: async () => zeroValue(Top),
-    usage: { report: async () => zeroValue(UsageReport), exchange: async () => "" },
+    usage: {
+      report: async () => zeroValue(UsageReport),
+      exchange: async () => "",
+      takeOver: async () => {},
+    },
     sessionTimers: { renew: () => {} },
     coordinates: {
       update: (coordinate) => void apply({ type: "CoordinateBatchUpdate", body: [coordinate] }),

@@ -64,10 +64,19 @@ function subscribeRoute(options: GrpcServicesOptions): Route {
   const { requestLimits, recorder } = options;
   return streamRoute(SUBSCRIBE, async (request, call, signal) => {
     const caller = { source: call.from, token: request.Token };
+    const { Key, PeerName } = request.NamedSubject ?? request;
+    const subject = subjectOf("service", Key);
+    const subjects = PeerName ? [] : [subject];
+    const use = {
+      ...caller,
+      datacenter: request.Datacenter,
+      subjects,
+      isDns: false,
+      isWaiting: true,
+    };
     let isBlocking = false;
     const count = (sizeBytes: number, hasFailed: boolean): void => {
       if (!recorder.isRecording) return;
-      const subject = subjectOf("service", (request.NamedSubject ?? request).Key);
       const result = { isBlocking, hasFailed, sizeBytes };
       recorder.count({ ...caller, ...result, via: "agent", method: "Subscribe", subject });
     };
@@ -77,7 +86,11 @@ function subscribeRoute(options: GrpcServicesOptions): Route {
       isBlocking = true;
     };
     const subscribe = () => subscriptions.subscribe(request, { send }, signal);
+    recorder.usage?.start(use);
     const running = requestLimits.run({ name: SUBSCRIBE.path, rate: "read" }, subscribe, caller);
-    await running.finally(() => count(0, !signal.aborted));
+    await running.finally(() => {
+      recorder.usage?.end(use);
+      count(0, !signal.aborted);
+    });
   });
 }

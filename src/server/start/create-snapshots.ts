@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { requireAccess } from "../../acl/index.ts";
 import { LimitLog } from "../../limits/index.ts";
 import { CONNECTION_TYPE, dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
+import { useOfToken } from "../../top/index.ts";
 import { BackupSchedule } from "../backup/index.ts";
 import type { Consensus } from "../consensus.ts";
 import { omitsAuthMethods, runsConsul } from "../feature-gates.ts";
@@ -37,6 +38,7 @@ export function createSnapshots(
     clock,
     scheduler,
     authorize: async (token) => {
+      setup.recorder.usage?.end(useOfToken(token));
       if (tokens) requireAccess(await tokens.resolve(token), "acl", "", "write");
     },
     tokenForOtherDatacenter: wan.tokenForOtherDatacenter,

@@ -1,5 +1,5 @@
 /** Creates what the handlers of RPC methods use. */
-import { NO_BACKUPS, UsageReport, zeroValue, type Verification } from "../../model/index.ts";
+import { NO_BACKUPS, type Verification } from "../../model/index.ts";
 import { onThreads } from "../../platform/index.ts";
 import { outcomeOf, type RpcPool } from "../../rpc/index.ts";
 import type { BackupSchedule } from "../backup/index.ts";
@@ -33,6 +33,7 @@ interface EndpointOptions {
   readonly acl: AclContext | undefined;
   readonly ca: CaContext | undefined;
   readonly peering: EndpointContext["peering"];
+  readonly usage: EndpointContext["usage"];
   readonly verifier: Verifier;
   readonly backups: BackupSchedule | undefined;
 }
@@ -93,7 +94,7 @@ export function createEndpointContext(
       const parts = { store, authorizer: caller?.authorizer, permissions: acl?.tokens };
       return recordServers({ ...setup, ...parts, rpc: options.rpc }, query, signal);
     },
-    usage: { report: async () => zeroValue(UsageReport), exchange: async () => "" },
+    usage: options.usage,
     sessionTimers: { renew: (id) => leader.loop.renewSession(id) },
     coordinates: scope.use(
       new CoordinateBatches(clock, logger, async (body) => {

@@ -1,6 +1,7 @@
 /** Creates the services that a server has on `ports.grpc` and `ports.grpc_tls`, at the first connection to one of them. */
 import type { GrpcService } from "../../grpc/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
+import { useOfToken } from "../../top/index.ts";
 import type { CatalogInstances } from "../catalog-instances.ts";
 import type { AnswerDns } from "../dataplane/index.ts";
 import { usesOwnState } from "../routing/condition-guard.ts";
@@ -22,12 +23,18 @@ interface GrpcServicesOptions {
 }
 
 export async function loadGrpcServices(
-  { platform: { clock, scheduler }, logger, meter, memory, config, lookup }: ServerSetup,
-  { raft, instances, ...parts }: GrpcServicesOptions,
+  { platform: { clock, scheduler }, logger, meter, memory, config, lookup, recorder }: ServerSetup,
+  { raft, instances, tokens, ...parts }: GrpcServicesOptions,
 ): Promise<readonly GrpcService[]> {
   const { dataplaneServices } = await import("../dataplane/index.ts");
   return dataplaneServices({
     ...parts,
+    tokens: tokens && {
+      resolve: (secret) => {
+        recorder.usage?.end(useOfToken(secret));
+        return tokens.resolve(secret);
+      },
+    },
     clock,
     scheduler,
     meter,

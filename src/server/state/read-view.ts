@@ -238,6 +238,16 @@ export class ReadView extends IndexView {
     this.#dependencies.add(dependency.row(indexRow.service(service)));
     return this.#tables.services.index("byName").values(joinKey(foldCase(service), ""));
   }
+  /** Returns the name of a service as its first instance spells it; undefined if it has none. */
+  serviceName(service: string): string | undefined {
+    this.#dependencies.add(dependency.row(indexRow.service(service)));
+    let name: string | undefined;
+    this.#tables.services.index("byName").forPrefix(joinKey(foldCase(service), ""), (instance) => {
+      name = instance.Service.Service;
+      return false;
+    });
+    return name;
+  }
   /** Returns the instances that serve a service in the mesh: its sidecar proxies and its Connect-native instances. */
   meshInstances(service: string): ServiceRecord[] {
     // The proxies are services of any name, so the result depends on all services, nodes and checks.

@@ -1,0 +1,32 @@
+import { expect, test, vi } from "vitest";
+import { ServerRuns } from "../../src/server/usage/server-runs.ts";
+import { ServerUsage } from "../../src/server/usage/server-usage.ts";
+import { testSeeds } from "../harness/seed-tests.ts";
+import { runUsage, type UsageCounts } from "./usage-run.ts";
+
+async function runSeeds({ from = 1, count = 100 }): Promise<UsageCounts> {
+  const counts: UsageCounts = {};
+  for (let seed = from; seed < from + count; seed += 1) await runUsage(seed, counts);
+  return counts;
+}
+
+testSeeds(
+  "nothing that was used is reported as unused",
+  { fixed: 4, random: 200 },
+  async (range) => {
+    const counts = await runSeeds(range);
+    if (range.count > 8) process.stdout.write(`${JSON.stringify(counts)}\n`);
+    // Servers that always answer "unknown" would pass the check.
+    if (range.count >= 4) expect(counts["unused"]).toBeGreaterThan(range.count);
+  },
+);
+
+test("finds servers that hide their gaps", { tags: "long" }, async () => {
+  using _mutant = vi.spyOn(ServerRuns.prototype, "gaps").mockReturnValue([]);
+  await expect(runSeeds({})).rejects.toThrow("was used, but is reported as unused");
+});
+
+test("finds servers that lose the rows of a replaced one", { tags: "long" }, async () => {
+  using _mutant = vi.spyOn(ServerUsage.prototype, "takeOver").mockResolvedValue();
+  await expect(runSeeds({})).rejects.toThrow("is unknown without a fault");
+});

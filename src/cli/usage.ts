@@ -1,0 +1,230 @@
+/** `rollcall usage`: prints who uses a service, a key or a token, and what nobody uses. */
+import { wallMsOf } from "../go/index.ts";
+import { jsonDecoder, UsageReport, type Use, type UsageVerdict } from "../model/index.ts";
+import { createApiClient, type ApiClient } from "./api-client.ts";
+import { clientFlags, serverFlags } from "./client-flags.ts";
+import { checkArgumentCount, Failure, prefixErrors, type Command } from "./command.ts";
+import { flag, type CommandFlag } from "./flags.ts";
+import { printable } from "./history/difference.ts";
+import { formatTable } from "./table.ts";
+
+type Time = UsageReport["Now"];
+
+const decodeReport = jsonDecoder(UsageReport, { unknown: "ignore" });
+const UNITS = [
+  ["day", 1440],
+  ["hour", 60],
+  ["minute", 1],
+] as const;
+
+const dateOf = (time: Time): string =>
+  `${new Date(wallMsOf(time)).toISOString().slice(0, 16).replace("T", " ")} UTC`;
+
+function ago(time: Time, { Now }: UsageReport): string {
+  const minutes = (wallMsOf(Now) - wallMsOf(time)) / 60_000;
+  const [unit, size] = UNITS.find(([, length]) => minutes >= 2 * length) ?? [];
+  return size === undefined ? "just now" : `${Math.floor(minutes / size)} ${unit}s ago`;
+}
+
+function lastUseOf({ LastUse, LastNode }: UsageVerdict, report: UsageReport): string {
+  return LastUse === null ? "none recorded" : `${ago(LastUse, report)} from ${LastNode}`;
+}
+
+/** Returns the last use of each token, by its accessor ID. */
+export async function fetchLastUses(api: ApiClient): Promise<ReadonlyMap<string, string>> {
+  const request = api.fetch("GET", "/v1/usage/list", { query: [["kind", "token"]] });
+  const report = await prefixErrors("Error reading the usage", request.then(decodeReport));
+  const describe = (one: UsageVerdict): string =>
+    printable(
+      lastUseOf(one, report) + (one.Reason ? ` (a later use is possible: ${one.Reason})` : ""),
+    );
+  return new Map(report.Verdicts?.map((one) => [one.Name, describe(one)]));
+}
+
+const tableOf = (titles: readonly string[], rows: readonly (readonly string[])[]): string[] =>
+  rows.length === 0
+    ? []
+    : [formatTable([titles, ...rows.map((row) => row.map(printable))]).replaceAll(/ +$/gm, ""), ""];
+
+function footerOf({ RecordedSince, Servers, ServerCount, Gaps }: UsageReport): string[] {
+  const servers = `${Servers?.length ?? 0} of ${ServerCount} servers`;
+  const gaps = (Gaps ?? []).map((gap) => `Gap: ${printable(gap)}`);
+  return [`Recorded since ${dateOf(RecordedSince)} by ${servers}.`, ...gaps];
+}
+
+const timesOf = (use: Pick<Use, "IsWatching" | "LastUse" | "DaysUsed">, report: UsageReport) => [
+  use.IsWatching ? "now (watch)" : ago(use.LastUse, report),
+  `${use.DaysUsed} of ${report.PeriodDays}`,
+];
+
+function formatUses(report: UsageReport, since: string): string[] {
+  const [verdict] = report.Verdicts ?? [];
+  if (verdict === undefined) return footerOf(report);
+  const { Kind, Name, Description, Verdict, Reason } = verdict;
+  const subject = (use: Use): string =>
+    `${use.Kind} ${use.Name}${use.IsPrefix ? "*" : ""}`.trim() || "(other calls)";
+  const token = ({ AccessorID, TokenDescription }: Use): string =>
+    TokenDescription ? `${TokenDescription} (${AccessorID.slice(0, 8)})` : AccessorID || "-";
+  const columns: readonly (readonly [string, (use: Use) => string])[] = [
+    ["Node", ({ Node }) => Node],
+    ...(Kind === "token" ? [] : [["Token", token] as const]),
+    ...(Kind === "service" ? [] : [["Subject", subject] as const]),
+    ["Via", ({ Via }) => Via],
+  ];
+  const rows = (report.Uses ?? []).map((use) => [
+    ...columns.map(([, cell]) => cell(use)),
+    ...timesOf(use, report),
+  ]);
+  const name = `${Kind === "key" ? "key prefix" : Kind} ${JSON.stringify(Description || Name)}`;
+  const sentence = {
+    used: `Used: the ${name} was used in the last ${since}.`,
+    unused: `Unused: no call has used the ${name} in the last ${since}. Last use: ${lastUseOf(verdict, report)}.`,
+    unknown: `Unknown: the ${name} has no recorded use in the last ${since}, but one may be missing. ${Reason}`,
+  }[Verdict];
+  return [
+    ...tableOf([...columns.map(([title]) => title), "Last use", "Days used"], rows),
+    printable(sentence),
+    ...footerOf(report),
+  ];
+}
+
+function formatUnused(report: UsageReport, since: string): string[] {
+  const all = report.Verdicts ?? [];
+  const having = (verdict: string) => all.filter(({ Verdict }) => Verdict === verdict);
+  const [unused, unknown] = [having("unused"), having("unknown")];
+  const rows = [...unused, ...unknown].map((one) => [
+    one.Verdict,
+    one.Kind,
+    one.Name,
+    lastUseOf(one, report),
+    one.Description,
+  ]);
+  const reasons = new Set(
+    unknown.map(({ Reason }) => Reason).filter((reason) => !report.Gaps?.includes(reason)),
+  );
+  return [
+    ...tableOf(["Verdict", "Kind", "Name", "Last use", "Description"], rows),
+    `In the last ${since}: ${unused.length} unused, ${unknown.length} unknown, ${having("used").length} used.`,
+    ...[...reasons].map((reason) => `Unknown: ${printable(reason)}`),
+    ...footerOf(report),
+  ];
+}
+
+function formatGraph(report: UsageReport): string[] {
+  const rows = (report.Edges ?? []).map((edge) => [
+    `${edge.FromKind} ${edge.From}`,
+    edge.To,
+    ...timesOf(edge, report),
+  ]);
+  return [...tableOf(["From", "Looks up", "Last use", "Days used"], rows), ...footerOf(report)];
+}
+
+/** The language of Graphviz. Services are ellipses, and nodes are boxes. */
+function formatDot(report: UsageReport): string[] {
+  const quote = (text: string): string => JSON.stringify(printable(text));
+  const lines = (report.Edges ?? []).flatMap(({ FromKind, From, To }) => {
+    const from = quote(FromKind === "node" ? `node ${From}` : From);
+    return [
+      ...(FromKind === "node" ? [`  ${from} [shape=box];`] : []),
+      `  ${from} -> ${quote(To)};`,
+    ];
+  });
+  return [
+    ...footerOf(report).map((line) => `// ${line}`),
+    "digraph usage {",
+    ...[...new Set(lines)].toSorted(),
+    "}",
+  ];
+}
+
+interface UsageCommand {
+  /** The words after `rollcall usage`. A second word stands for the argument. */
+  readonly call: string;
+  readonly help: string;
+  /** Default: the first word of the call. */
+  readonly path?: string;
+  /** The flags with these names become parameters of the request. */
+  readonly filters?: readonly CommandFlag[];
+  readonly formats: Readonly<Record<string, (report: UsageReport, since: string) => string[]>>;
+}
+
+function usageCommand({ call, help, path, filters = [], formats }: UsageCommand): Command {
+  const [word = "", argument] = call.split(" ");
+  const names = [...Object.keys(formats), "json"];
+  return {
+    name: `usage ${word}`,
+    usage: `\nUsage: rollcall usage ${word} [options]${argument ? ` ${argument}` : ""}\n${help}`,
+    flags: [
+      ...clientFlags,
+      ...serverFlags.filter(({ name }) => name !== "stale"),
+      flag("text", "since", "Length of the period, such as 12h or 7d, at most 90d. Default: 30d."),
+      flag("text", "format", `Format of the output: ${names.join(", ")}. Default: pretty.`),
+      ...filters,
+    ],
+    async run(context) {
+      const { flags, args, stdout } = context;
+      checkArgumentCount(args, argument === undefined ? 0 : 1);
+      const [format, since] = [flags.text("format") || "pretty", flags.text("since") || "30d"];
+      if (!names.includes(format))
+        throw new Failure(`Unknown format: ${format}. Use ${names.join(", ")}`);
+      const given = filters.filter(({ name }) => flags.has(name));
+      const query = [
+        ["since", since] as const,
+        ...given.map(({ name }) => [name, flags.text(name)] as const),
+      ];
+      using api = await createApiClient(context);
+      const request = api.fetch("GET", ["/v1/usage", path ?? word, ...args].join("/"), { query });
+      const json = await prefixErrors("Error reading the usage", request);
+      stdout(`${formats[format]?.(decodeReport(json), since).join("\n") ?? json.trim()}\n`);
+      return 0;
+    },
+  };
+}
+
+export const usageService = usageCommand({
+  call: "service NAME",
+  help: `
+  Lists the nodes and tokens that have looked up a service, and says whether the
+  service is used, unused, or whether that is unknown. Needs service:read.`,
+  formats: { pretty: formatUses },
+});
+
+export const usageKey = usageCommand({
+  call: "key PREFIX",
+  help: `
+  Lists the nodes and tokens that have read or written the keys with a prefix.
+  Servers record only the first two segments of a key, such as app/config/.
+  Needs key:read for all keys with these segments.`,
+  formats: { pretty: formatUses },
+});
+
+export const usageToken = usageCommand({
+  call: "token ACCESSOR",
+  help: `
+  Lists from which nodes a token was used, and for which services and keys. It
+  also works after the token was deleted. Needs acl:read.`,
+  formats: { pretty: formatUses },
+});
+
+export const usageUnused = usageCommand({
+  call: "unused",
+  path: "list",
+  help: `
+  Lists the tokens, services and keys that no call has used in the period, and
+  those for which that is unknown. It shows only what your token may read. The
+  JSON also has the records that are used.`,
+  filters: [
+    flag("text", "kind", "List only these kinds: token, service, key. Separate them by commas."),
+    flag("text", "prefix", "List only the keys with this prefix."),
+  ],
+  formats: { pretty: formatUnused },
+});
+
+export const usageGraph = usageCommand({
+  call: "graph",
+  help: `
+  Lists which services and nodes look up which services. Graphviz can draw it:
+
+      $ rollcall usage graph -format=dot | dot -Tsvg > graph.svg`,
+  formats: { pretty: formatGraph, dot: formatDot },
+});

@@ -1,0 +1,39 @@
+/** Connects the record of usage to the calls that a server receives, and to the other servers. */
+import { SYSTEM_METADATA } from "../../model/index.ts";
+import type { RpcPool } from "../../rpc/index.ts";
+import type { AclContext } from "../endpoints/index.ts";
+import type { Store } from "../state/index.ts";
+import { ServerUsage } from "../usage/index.ts";
+import type { Wan } from "./connect-servers.ts";
+import type { RaftParts } from "./create-raft.ts";
+import type { ServerSetup } from "./server-setup.ts";
+
+interface UsageOptions {
+  readonly store: Store;
+  readonly raft: RaftParts;
+  readonly rpc: RpcPool;
+  readonly wan: Wan;
+  readonly acl: AclContext | undefined;
+}
+
+/** Call it after the RPC pool and before the port enter the scope: at a stop, the record hands over its rows after the last call. */
+export function recordUsage(setup: ServerSetup, options: UsageOptions): ServerUsage {
+  const { config, logger, lookup, pool, recorder, scope } = setup;
+  const { store, raft, rpc, wan, acl } = options;
+  const usage = new ServerUsage({
+    ...setup,
+    logger: logger.named("usage"),
+    store,
+    rpc,
+    tokens: acl?.tokens,
+    serverToken: () => store.view().systemMetadata(SYSTEM_METADATA.managementToken) ?? "",
+    servers: () => lookup.all,
+    raftIds: () => raft.consensus.members.map(({ id }) => id),
+    hasState: () => raft.consensus.condition.hasState,
+    hasOtherDatacenters: () =>
+      wan.datacenters.names.length > 1 || config.datacenter !== config.primaryDatacenter,
+  });
+  for (const member of pool.members()) usage.memberChanged(member);
+  if (config.usage.isEnabled) recorder.usage = usage.recorder;
+  return scope.use(usage);
+}

@@ -1,0 +1,323 @@
+/** Answers a question from the merged rows of all servers. A record is "unused" only if no use of it can be missing. */
+import type { Authorizer } from "../../acl/index.ts";
+import { refused } from "../../errors/index.ts";
+import { timeAt } from "../../go/index.ts";
+import { CONSUL_SERVICE, DAY_MS, foldCase, keyGroupOf } from "../../model/index.ts";
+import type {
+  AclToken,
+  Use,
+  UsageEdge,
+  UsageKind,
+  UsageReport,
+  UsageRequest,
+  UsageVerdict,
+} from "../../model/index.ts";
+import type { ReadView } from "../state/index.ts";
+import { HIDDEN, RowViewer } from "./row-viewer.ts";
+import type { Run } from "./server-runs.ts";
+import { dayOf, daysBefore, kindAndName, mergeUses, RESOLUTION_MS } from "./usage-table.ts";
+import type { LastUse, Row, UsageTable } from "./usage-table.ts";
+
+const LISTED_KEYS_MAX = 100_000;
+
+const NOT_FOUND = "It does not exist, and the servers record no calls for such names.";
+const MERGED = "A server has merged rows to save memory, and they may include it.";
+const OTHER_DATACENTERS = "Other datacenters accept the same token. Ask each of them too.";
+const NO_LOOKUPS =
+  "Proxies, gateways and the services for other clusters are reached without a lookup here.";
+
+interface ReportSources {
+  readonly table: UsageTable;
+  /** All servers of the datacenter. The problem is "" if the server has sent its rows. */
+  readonly servers: readonly Readonly<{ name: string; problem: string }>[];
+  readonly gaps: readonly (Run & { readonly endMs: number })[];
+  readonly recordedSinceMs: number;
+  readonly nowMs: number;
+  /** A view is valid only until the next step. */
+  readonly view: () => ReadView;
+  readonly hasOtherDatacenters: boolean;
+  readonly requiresKeyList: boolean;
+}
+
+/** Returns whether a row matters for a question. A merged row matters for each name of its kind. */
+export function concerns(
+  { Question, Name }: Readonly<{ Question: string; Name: string }>,
+  row: Row,
+): boolean {
+  if (Question === "token") return foldCase(row.accessor) === foldCase(Name);
+  if (Question !== "service" && Question !== "key" && Question !== "graph") return true;
+  const [kind, name] = kindAndName(row.subject);
+  if (kind === "other") return name === (Question === "key" ? "key" : "service");
+  if (Question !== "key")
+    return kind === "service" && (Question === "graph" || foldCase(name) === foldCase(Name));
+  const group = keyGroupOf(Name);
+  if (kind === "prefix" && group.startsWith(name)) return true;
+  return (kind === "key" || kind === "prefix") && name.startsWith(group);
+}
+
+/** The caller may wait at each step. @param authorizer undefined if access control is disabled */
+export const buildReport = (
+  query: UsageRequest,
+  sources: ReportSources,
+  authorizer: Authorizer | undefined,
+): Generator<void, UsageReport> => new ReportBuilder(query, sources, authorizer).build();
+
+const minuteOf = (wallMs: number): string =>
+  `${new Date(wallMs).toISOString().slice(0, 16).replace("T", " ")} UTC`;
+
+const later = (a: Row | undefined, b: Row | undefined): Row | undefined =>
+  a === undefined || (b !== undefined && b.lastMs > a.lastMs) ? b : a;
+
+/** The leader also records the calls that other servers forward, but without their agent. Drops these rows if that server has recorded them too. */
+function withoutRepeats(rows: readonly Row[]): readonly Row[] {
+  const namedMs = new Map<string, number>();
+  for (const { agent, subject, lastMs } of rows)
+    if (agent !== "") namedMs.set(subject, Math.max(lastMs, namedMs.get(subject) ?? 0));
+  return rows.filter(
+    ({ agent, subject, lastMs }) =>
+      agent !== "" || lastMs > (namedMs.get(subject) ?? 0) + RESOLUTION_MS,
+  );
+}
+
+class ReportBuilder {
+  readonly #query: UsageRequest;
+  readonly #sources: ReportSources;
+  readonly #viewer: RowViewer;
+  readonly #gaps: string[];
+  /** The latest rows, by their subject and by `token ACCESSOR`. Services and accessors are in lowercase. */
+  readonly #latest = new Map<string, Row>();
+  /** The lengths of the names of the subjects `prefix …`. */
+  readonly #prefixLengths = new Set<number>();
+  /** The uses or the edges, by their JSON. Rows that differ only in what the caller may not see become one. */
+  readonly #shown = new Map<string, LastUse>();
+
+  constructor(query: UsageRequest, sources: ReportSources, authorizer: Authorizer | undefined) {
+    this.#query = query;
+    this.#sources = sources;
+    this.#viewer = new RowViewer(sources, authorizer);
+    const { servers, gaps, recordedSinceMs, nowMs } = sources;
+    const server = (name: string): string => `The server ${this.#viewer.node(name)}`;
+    const startMs = nowMs - query.PeriodMs;
+    this.#gaps = [
+      ...servers.flatMap(({ name, problem }) => (problem ? `${server(name)} ${problem}.` : [])),
+      ...gaps
+        .filter(({ endMs }) => endMs >= startMs)
+        .toSorted((a, b) => b.endMs - a.endMs)
+        .map(({ name, state, endMs }) => {
+          const what = state === "silent" ? "has recorded nothing" : "has lost records";
+          return `${server(name)} ${what} up to ${minuteOf(Math.min(nowMs, endMs))}.`;
+        }),
+      ...(recordedSinceMs > startMs
+        ? [`The record begins only at ${minuteOf(recordedSinceMs)}.`]
+        : []),
+    ];
+  }
+
+  *build(): Generator<void, UsageReport> {
+    const { table, servers, nowMs, recordedSinceMs } = this.#sources;
+    const { Question } = this.#query;
+    const tokens = Question === "policy" ? this.#tokensOfPolicy() : undefined;
+    let last: Row | undefined;
+    for (const accessor of tokens?.map(({ AccessorID }) => AccessorID) ?? table.accessors()) {
+      for (const row of withoutRepeats(table.rowsOf(accessor))) {
+        this.#index(row);
+        const isCertain =
+          !row.subject.startsWith("other ") || Question === "token" || Question === "policy";
+        if (isCertain) last = later(last, row);
+        if (isCertain && Question !== "list" && this.#isInPeriod(row)) this.#show(row);
+        yield;
+      }
+    }
+    if (Question === "graph" && this.#isInPeriod(this.#latest.get("other service")))
+      this.#gaps.push("A server has merged rows to save memory, so edges may be missing.");
+    const shown = [...this.#shown].toSorted(([, a], [, b]) => b.lastMs - a.lastMs);
+    return {
+      Verdicts:
+        Question === "list"
+          ? yield* this.#list()
+          : Question === "graph"
+            ? []
+            : [this.#verdictOfOne(Question, last, tokens)],
+      Uses:
+        Question === "graph"
+          ? []
+          : shown.map(([key, use]) => ({
+              ...(JSON.parse(key) as Use),
+              Via: use.isDns ? "DNS" : "API",
+              ...this.#timesOf(use),
+            })),
+      Edges:
+        Question === "graph"
+          ? shown.map(([key, use]) => ({
+              ...(JSON.parse(key) as UsageEdge),
+              ...this.#timesOf(use),
+            }))
+          : [],
+      Now: timeAt(nowMs),
+      PeriodDays: this.#periodDays,
+      RecordedSince: timeAt(recordedSinceMs),
+      Servers: servers
+        .flatMap(({ name, problem }) => (problem ? [] : this.#viewer.node(name)))
+        .toSorted(),
+      ServerCount: servers.length,
+      Gaps: [...new Set(this.#gaps)],
+    };
+  }
+
+  get #periodDays(): number {
+    return Math.ceil(this.#query.PeriodMs / DAY_MS);
+  }
+
+  /** A row can be one step of `RESOLUTION_MS` older than its last call, and another for each of a wrong clock and `withoutRepeats`. */
+  #isInPeriod(use: LastUse | undefined): boolean {
+    const startMs = this.#sources.nowMs - this.#query.PeriodMs;
+    return use !== undefined && use.lastMs + 3 * RESOLUTION_MS >= startMs;
+  }
+
+  #timesOf(use: LastUse): Pick<Use, "LastUse" | "IsWatching" | "DaysUsed"> {
+    const days = BigInt.asUintN(this.#periodDays, daysBefore(dayOf(this.#sources.nowMs), use));
+    const DaysUsed = Math.max(1, days.toString(2).replaceAll("0", "").length);
+    return { LastUse: timeAt(use.lastMs), IsWatching: use.watchRound > 0, DaysUsed };
+  }
+
+  #index(row: Row): void {
+    const [kind, name] = kindAndName(row.subject);
+    if (kind === "prefix") this.#prefixLengths.add(name.length);
+    const subject = kind === "service" ? foldCase(row.subject) : row.subject;
+    for (const key of [subject, `token ${foldCase(row.accessor)}`])
+      this.#latest.set(key, later(this.#latest.get(key), row) ?? row);
+  }
+
+  #show(row: Row): void {
+    const shown = this.#query.Question === "graph" ? this.#viewer.edge(row) : this.#viewer.use(row);
+    if (shown === undefined) return;
+    const key = JSON.stringify(shown);
+    this.#shown.set(key, mergeUses(this.#shown.get(key) ?? row, row));
+  }
+
+  /** @param doubt why a use of this record may be missing; "" if there is no such reason */
+  #verdict(
+    Kind: UsageKind,
+    Name: string,
+    Description: string,
+    last: Row | undefined,
+    doubt: string,
+  ): UsageVerdict {
+    const isUsed = this.#isInPeriod(last);
+    const isMerged = this.#isInPeriod(this.#latest.get(`other ${Kind}`));
+    const Reason = isUsed ? "" : doubt || (this.#gaps[0] ?? (isMerged ? MERGED : ""));
+    const Verdict = isUsed ? "used" : Reason === "" ? "unused" : "unknown";
+    const LastNode = last === undefined ? "" : this.#viewer.agent(last.agent);
+    return {
+      Kind,
+      Name,
+      Description,
+      Verdict,
+      Reason,
+      LastUse: last ? timeAt(last.lastMs) : null,
+      LastNode,
+    };
+  }
+
+  #verdictOfOne(
+    kind: UsageKind,
+    last: Row | undefined,
+    tokens: readonly AclToken[] = [],
+  ): UsageVerdict {
+    const { Name } = this.#query;
+    const view = this.#sources.view();
+    if (kind === "service") return this.#verdict(kind, Name, "", last, this.#doubtOfService(Name));
+    if (kind === "key") {
+      const exists = view.keysAfter(Name, "").next().done === false;
+      return this.#verdict(kind, keyGroupOf(Name), "", last, exists ? "" : NOT_FOUND);
+    }
+    if (kind === "policy") {
+      const policy = view.acl.policy(Name);
+      const doubt = policy === undefined ? NOT_FOUND : this.#doubtOfTokens(tokens);
+      return this.#verdict(kind, Name, policy?.Name ?? "", last, doubt);
+    }
+    const token = view.acl.token(Name);
+    const doubt = token === undefined ? NOT_FOUND : this.#doubtOfTokens([token]);
+    return this.#verdict(kind, Name, token?.Description ?? "", last, doubt);
+  }
+
+  #doubtOfTokens(tokens: readonly AclToken[]): string {
+    return this.#sources.hasOtherDatacenters && tokens.some(({ Local }) => !Local)
+      ? OTHER_DATACENTERS
+      : "";
+  }
+
+  #doubtOfService(name: string): string {
+    const view = this.#sources.view();
+    const instances = view
+      .instances(name)
+      .filter(({ Service }) => this.#viewer.mayRead("service", Service.Service));
+    if (instances.length === 0) return NOT_FOUND;
+    const exported = view.configEntries.find("exported-services", "default")?.Services ?? [];
+    const isExported = exported.some(
+      ({ Name }) => Name === "*" || foldCase(Name) === foldCase(name),
+    );
+    return isExported || instances.some(({ Service }) => Service.Kind !== "") ? NO_LOOKUPS : "";
+  }
+
+  #tokensOfPolicy(): readonly AclToken[] {
+    const { acl } = this.#sources.view();
+    const id = foldCase(this.#query.Name);
+    return acl.tokens().filter(({ SecretID }) => acl.linksOfToken(SecretID).includes(id));
+  }
+
+  *#list(): Generator<void, UsageVerdict[]> {
+    const { view } = this.#sources;
+    const has = (kind: UsageKind): boolean => this.#query.Kinds?.includes(kind) ?? true;
+    const verdicts: UsageVerdict[] = [];
+    const tokens = has("token") && this.#viewer.mayRead("acl", "") ? view().acl.tokens() : [];
+    // The store sorts tokens by their secrets, which the order must not reveal.
+    for (const token of tokens.toSorted(
+      (a, b) => a.CreateIndex - b.CreateIndex || a.AccessorID.localeCompare(b.AccessorID),
+    )) {
+      const last = this.#latest.get(`token ${foldCase(token.AccessorID)}`);
+      yield void verdicts.push(
+        this.#verdict(
+          "token",
+          token.AccessorID,
+          token.Description,
+          last,
+          this.#doubtOfTokens([token]),
+        ),
+      );
+    }
+    // The list omits proxies, gateways and the servers, because no lookup names them.
+    for (const name of has("service") ? view().serviceNames("") : []) {
+      if (name === CONSUL_SERVICE || !this.#viewer.mayRead("service", name)) continue;
+      const last = this.#latest.get(`service ${foldCase(name)}`);
+      yield void verdicts.push(
+        this.#verdict("service", name, "", last, this.#doubtOfService(name)),
+      );
+    }
+    if (has("key")) yield* this.#listKeys(verdicts);
+    return verdicts;
+  }
+
+  *#listKeys(verdicts: UsageVerdict[]): Generator<void, void> {
+    const prefix = keyGroupOf(this.#query.Name);
+    const readable = this.#viewer.readableKeysUnder(prefix);
+    const countMax = verdicts.length + LISTED_KEYS_MAX;
+    for (let after = "", previous = ""; ; yield) {
+      const key = this.#sources.view().keysAfter(prefix, after, readable).next().value?.Key as
+        | string
+        | undefined;
+      if (key === undefined) return;
+      const group = keyGroupOf(key);
+      // Continues at the end of a folder. Only keys with the greatest character follow there, and they are visited one by one.
+      const isFolder = key !== group && group !== previous;
+      after = isFolder && !key.startsWith(`${group}\u{10FFFF}`) ? `${group}\u{10FFFF}` : key;
+      if (group === previous || this.#viewer.subject(`key ${group}`) === HIDDEN) continue;
+      previous = group;
+      let last = this.#latest.get(`key ${group}`);
+      for (const length of this.#prefixLengths)
+        last = later(last, this.#latest.get(`prefix ${group.slice(0, length)}`));
+      if (verdicts.push(this.#verdict("key", group, "", last, "")) > countMax)
+        throw refused(`The list has more than ${LISTED_KEYS_MAX} groups of keys. Select a prefix`);
+    }
+  }
+}

@@ -1,0 +1,2 @@
+/** Records who uses services, keys and tokens (`rollcall usage`). */
+export { ServerUsage } from "./server-usage.ts";

@@ -1,0 +1,94 @@
+/**
+ * Decides whether a table is complete. A run is the time from the start of a server to its stop. Each server tells the others of its run
+ * when it starts, and passes on the runs that it knows. So the cluster notices a run whose rows were lost, even if that server is gone.
+ *
+ * The rows of a run are complete if the run still answers, or if it has stopped in order and its rows are in the table. Any other run is
+ * a gap. Each period ends now, so only the end of a gap matters.
+ */
+
+/** Servers save their tables, and note which servers still exist, this often. */
+export const SAVE_INTERVAL_MS = 600_000;
+/** Beyond this number, the oldest runs are dropped, and the record begins after them. */
+const RUNS_MAX = 2000;
+
+export interface Run {
+  /** A secret of the servers: it permits the hand-over of rows. */
+  readonly id: string;
+  readonly serverId: string;
+  readonly name: string;
+  readonly startMs: number;
+  /** The last time at which this run may have received calls, as far as it was noted. */
+  readonly seenMs: number;
+  /** `saved`: it has stopped, and the table has all its rows. `silent`: it stands for a server that announces no runs, such as Consul. */
+  readonly state: "open" | "saved" | "silent";
+}
+
+export interface KnownRuns {
+  readonly runs: readonly Run[];
+  /** Runs before this time were dropped. */
+  readonly floorMs: number;
+}
+
+export class ServerRuns implements KnownRuns {
+  readonly #runs = new Map<string, Run>();
+  floorMs = 0;
+
+  /** Sorted by their start. */
+  get runs(): readonly Run[] {
+    return [...this.#runs.values()].toSorted((a, b) => a.startMs - b.startMs);
+  }
+
+  /** The time at which the first server has begun to record. */
+  get sinceMs(): number {
+    return Math.max(this.floorMs, this.runs.find(({ state }) => state !== "silent")?.startMs ?? 0);
+  }
+
+  add(run: Run): void {
+    const known = this.#runs.get(run.id) ?? run;
+    const startMs = Math.max(run.startMs, known.startMs);
+    const state = known.state === "saved" ? "saved" : run.state;
+    this.#runs.set(run.id, { ...run, startMs, seenMs: Math.max(run.seenMs, known.seenMs), state });
+  }
+
+  /** @param rows whether the table has also received the rows of the sender. Without them, its saved runs are not complete here. */
+  merge({ runs, floorMs }: KnownRuns, rows: "with rows" | "without rows"): void {
+    this.floorMs = Math.max(this.floorMs, floorMs);
+    for (const run of runs)
+      this.add(run.state === "saved" && rows === "without rows" ? { ...run, state: "open" } : run);
+    for (const { id, startMs } of this.runs.slice(0, -RUNS_MAX)) {
+      const run = this.#runs.get(id) as Run;
+      this.floorMs = Math.max(this.floorMs, startMs, this.#endOf(run));
+      this.#runs.delete(id);
+    }
+  }
+
+  isOpen(id: string): boolean {
+    return this.#runs.get(id)?.state === "open";
+  }
+
+  latestOf(serverId: string): Run | undefined {
+    return this.runs.findLast((run) => run.serverId === serverId && run.state !== "silent");
+  }
+
+  /** Notes that a server may still receive calls. Returns false if it has never announced a run. */
+  markSeen(serverId: string, nowMs: number): boolean {
+    const run = this.latestOf(serverId);
+    if (run !== undefined) this.add({ ...run, seenMs: nowMs });
+    return run !== undefined;
+  }
+
+  /** Returns the runs that may lack rows, each with the latest time of such a row. @param answering the IDs of the runs that have sent their rows */
+  gaps(answering: ReadonlySet<string>): readonly (Run & { readonly endMs: number })[] {
+    const lost = this.runs.filter(({ id, state }) => state !== "saved" && !answering.has(id));
+    return lost.map((run) => ({ ...run, endMs: this.#endOf(run) }));
+  }
+
+  #endOf({ serverId, startMs, seenMs }: Run): number {
+    let nextMs = Infinity;
+    for (const other of this.#runs.values()) {
+      if (other.serverId === serverId && other.startMs > startMs)
+        nextMs = Math.min(nextMs, other.startMs);
+    }
+    return nextMs === Infinity ? seenMs + SAVE_INTERVAL_MS : nextMs;
+  }
+}

@@ -1,0 +1,385 @@
+/**
+ * The record of usage on one server: its table, its file, and its exchange with the other servers.
+ *
+ * A server tells the others of its run when it starts, and copies their rows if it has no file. When it stops, it saves its rows, and also
+ * hands them to another server, because it may never return. A report merges the rows of all servers.
+ */
+import { join } from "node:path";
+import type { ResolvedToken } from "../../acl/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
+import type { UsageExchange, UsageReport, UsageRequest } from "../../model/index.ts";
+import { backoffMs, every, verifiedText, waitAtMost, withChecksum } from "../../platform/index.ts";
+import type { Logger, Platform } from "../../platform/index.ts";
+import { isConsul, isUnknownMethod, knownServer } from "../../rpc/index.ts";
+import type { KnownServer, PoolMember, RpcPool } from "../../rpc/index.ts";
+import type { TokenResolver } from "../access/index.ts";
+import type { Store } from "../state/index.ts";
+import { buildReport, concerns } from "./build-report.ts";
+import { SAVE_INTERVAL_MS, ServerRuns, type Run } from "./server-runs.ts";
+import { decodeTable, encodeRows, encodeSummary, type Summary } from "./table-text.ts";
+import { UsageRecorder } from "./usage-recorder.ts";
+import { RESOLUTION_MS, UsageTable, type Row } from "./usage-table.ts";
+
+const FILE_NAME = "usage.jsonl";
+const CALL_LIMITS = { timeoutMs: 5000 };
+const SHUTDOWN_MAX_MS = 3000;
+
+type Question = Pick<UsageExchange, "Question" | "Name">;
+const NO_ROWS: Question = { Question: "", Name: "" };
+const ALL_ROWS: Question = { Question: "copy", Name: "" };
+
+interface ServerUsageOptions {
+  readonly platform: Platform;
+  readonly logger: Logger;
+  readonly memory: MemoryBudget;
+  readonly config: RuntimeConfig;
+  readonly nodeId: string;
+  readonly store: Store;
+  readonly rpc: RpcPool;
+  /** Undefined if access control is disabled. */
+  readonly tokens: TokenResolver | undefined;
+  /** Returns the token of the servers; "" until the first leader has created it. */
+  readonly serverToken: () => string;
+  /** Returns the servers of the LAN pool that have not left. */
+  readonly servers: () => readonly KnownServer[];
+  readonly raftIds: () => readonly string[];
+  readonly hasState: () => boolean;
+  readonly hasOtherDatacenters: () => boolean;
+}
+
+/** Returns a function that runs jobs one after another. */
+function sequence(): <T>(job: () => Promise<T>) => Promise<T> {
+  let last: Promise<unknown> = Promise.resolve();
+  return (job) => {
+    const result = last.then(job);
+    last = result.catch(() => {});
+    return result;
+  };
+}
+
+export class ServerUsage implements AsyncDisposable {
+  readonly recorder: UsageRecorder;
+  readonly #options: ServerUsageOptions;
+  readonly #table: UsageTable;
+  readonly #runs = new ServerRuns();
+  /** Undefined on a development agent. */
+  readonly #path: string | undefined;
+  /** For the long loops over the table: one must not move the rows that another reads. */
+  readonly #withTable = sequence();
+  /** Each report has a copy of the rows of all servers, so only one is built at a time. */
+  readonly #withReport = sequence();
+  readonly #withDisk = sequence();
+  /** The IDs of the servers that know of this run. */
+  readonly #informed = new Set<string>();
+  /** The IDs of the servers whose rows were copied. Undefined if this server has started with its own rows. */
+  #copied: Set<string> | undefined = new Set();
+  /** The IDs of the servers that had announced no run at the last save. */
+  #unheard: readonly string[] = [];
+  #run: Run;
+  #saveTimer: Disposable | undefined;
+  #retryTimer: Disposable | undefined;
+
+  constructor(options: ServerUsageOptions) {
+    const { platform, memory, config, nodeId: serverId } = options;
+    const { clock } = platform;
+    this.#options = options;
+    this.#table = new UsageTable(memory.cache("usage"));
+    const { datacenter, nodeName } = config;
+    this.recorder = new UsageRecorder({
+      ...options,
+      clock,
+      datacenter,
+      nodeName,
+      table: this.#table,
+    });
+    this.#path = config.devMode ? undefined : join(config.dataDir, FILE_NAME);
+    const id = Buffer.from(platform.random.fork("usage").bytes(16)).toString("hex");
+    this.#run = { id, serverId, name: nodeName, startMs: 0, seenMs: 0, state: "open" };
+  }
+
+  /** Call it before the server receives calls. It only warns of a file that cannot be used. */
+  async start(): Promise<void> {
+    const { platform, nodeId } = this.#options;
+    if (this.#isEnabled) await this.#load();
+    // A clock that was set back must not change the order of the runs.
+    const startMs = Math.max(this.#nowMs, (this.#runs.latestOf(nodeId)?.startMs ?? 0) + 1);
+    this.#run = { ...this.#run, id: `${startMs}-${this.#run.id}`, startMs, seenMs: startMs };
+    this.#runs.add(this.#run);
+    // A file without this run would look complete after a crash.
+    if (this.#path !== undefined && !(await this.#save()))
+      await platform.disk.remove(this.#path).catch((error) => this.#warn("delete", error));
+    this.#saveTimer = every(platform.clock, SAVE_INTERVAL_MS, () => {
+      this.#informed.clear();
+      this.#noteServers();
+      this.#informSoon();
+      void this.#expire().then(() => this.#save());
+    });
+    this.#informSoon();
+  }
+
+  memberChanged(member: PoolMember): void {
+    this.recorder.memberChanged(member);
+    const server = knownServer(member);
+    if (server === undefined) return;
+    this.#runs.markSeen(server.id, this.#nowMs);
+    this.#informed.delete(server.id);
+    this.#informSoon();
+  }
+
+  /** Handles `Internal.ExchangeUsage`. */
+  async exchange(request: UsageExchange): Promise<string> {
+    this.#runs.merge(decodeTable(request.Table).summary, "without rows");
+    return (await this.#encode(request)).join("\n");
+  }
+
+  /** Handles `Internal.HandOverUsage`. */
+  async takeOver({ Name, Table }: UsageExchange): Promise<void> {
+    if (!this.#runs.isOpen(Name)) throw refused("Only a server can hand over its record of usage");
+    if (!this.#isEnabled) throw refused("This server has usage.enabled = false");
+    await this.#withTable(() => this.#read(Table, this.#table, this.#runs));
+  }
+
+  report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport> {
+    return this.#withReport(async () => {
+      signal?.throwIfAborted();
+      const { config, nodeId, raftIds, store, hasState, hasOtherDatacenters } = this.#options;
+      const [table, runs, answering] = [new UsageTable(), new ServerRuns(), new Set<string>()];
+      /** By the ID of each server. The problem is "" if the server has sent its rows. */
+      const servers = new Map<string, Readonly<{ name: string; problem: string }>>();
+      for (const id of raftIds())
+        servers.set(id, { name: id, problem: "is not in the gossip pool" });
+      const ask = async (id: string, name: string, fetch: () => Promise<string>): Promise<void> => {
+        const askedMs = this.#nowMs;
+        let problem = "";
+        try {
+          const text = await fetch();
+          const answeredMs = this.#nowMs;
+          const { runId, nowMs } = await this.#read(text, table, runs);
+          answering.add(runId);
+          if (nowMs < askedMs - RESOLUTION_MS || nowMs > answeredMs + RESOLUTION_MS)
+            problem = "has a clock that differs by more than a minute";
+          if (runId === "") problem = "has usage.enabled = false";
+        } catch (error) {
+          problem = isUnknownMethod(error)
+            ? "runs Consul or an earlier Rollcall"
+            : "does not answer";
+        }
+        servers.set(id, { name, problem });
+      };
+      await Promise.all([
+        ask(nodeId, config.nodeName, async () => (await this.#encode(query)).join("\n")),
+        ...this.#others.map((one) => ask(one.id, one.name, () => this.#call(one, query))),
+      ]);
+      if (!hasState()) servers.set(nodeId, { name: config.nodeName, problem: "has no state yet" });
+      const sources = {
+        table,
+        servers: [...servers.values()],
+        // A server with a problem is reported for that problem.
+        gaps: runs.gaps(answering).filter(({ serverId }) => !servers.get(serverId)?.problem),
+        recordedSinceMs: runs.sinceMs,
+        nowMs: this.#nowMs,
+        view: () => store.view(),
+        hasOtherDatacenters: hasOtherDatacenters(),
+        requiresKeyList: config.acl.enableKeyListPolicy,
+      };
+      return this.#pace(buildReport(query, sources, caller?.authorizer));
+    });
+  }
+
+  /** Call it after the last call has ended. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    const wasRunning = this.#saveTimer !== undefined;
+    this.#saveTimer?.[Symbol.dispose]();
+    this.#retryTimer?.[Symbol.dispose]();
+    this.#saveTimer = undefined;
+    if (!wasRunning || !this.#isEnabled || this.#path === undefined) return;
+    const stop = async (): Promise<void> => {
+      this.#runs.add({ ...this.#run, seenMs: this.#nowMs, state: "saved" });
+      const lines = await this.#encode(ALL_ROWS);
+      await Promise.all([this.#write(lines), this.#handOver(lines)]);
+    };
+    await waitAtMost(this.#options.platform.clock, SHUTDOWN_MAX_MS, stop());
+  }
+
+  get #isEnabled(): boolean {
+    return this.#options.config.usage.isEnabled;
+  }
+  get #nowMs(): number {
+    return Math.floor(this.#options.platform.clock.wallMs());
+  }
+  get #others(): readonly KnownServer[] {
+    return this.#options.servers().filter(({ id }) => id !== this.#options.nodeId);
+  }
+
+  /** Runs a long loop, and lets other work go first between its steps. */
+  async #pace<T>(steps: Generator<void, T>): Promise<T> {
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return step.value;
+      const waiting = this.#options.platform.scheduler.yield("bulk", "usage");
+      if (waiting !== undefined) await waiting;
+    }
+  }
+
+  #summary(): string {
+    const { runs, floorMs } = this.#runs;
+    const runId = this.#isEnabled ? this.#run.id : "";
+    return encodeSummary({ runs, floorMs, runId, nowMs: this.#nowMs });
+  }
+
+  /** Returns the lines of the rows that a question needs, and the summary. */
+  async #encode(question: Question): Promise<string[]> {
+    if (question.Question === "") return [this.#summary()];
+    return this.#withTable(() => this.#pace(this.#linesOf(question)));
+  }
+
+  *#linesOf(question: Question): Generator<void, string[]> {
+    yield* this.recorder.recordWaiting();
+    const [rows, lines]: [Row[], string[]] = [[], []];
+    for (const accessor of this.#table.accessors()) {
+      for (const row of this.#table.rowsOf(accessor)) {
+        const watchRound = row.watchRound === this.recorder.round ? 1 : 0;
+        if (concerns(question, row)) rows.push({ ...row, watchRound });
+      }
+      yield;
+    }
+    for (const line of encodeRows(rows)) yield void lines.push(line);
+    return [...lines, this.#summary()];
+  }
+
+  /** Adds the rows of a text, and then its runs. @throws {Error} if the text is invalid */
+  async #read(text: string, table: UsageTable, runs: ServerRuns): Promise<Summary> {
+    const { summary, lines } = decodeTable(text);
+    for (const rows of lines) {
+      for (const row of rows) table.add(row);
+      await this.#options.platform.scheduler.yield("bulk", "usage");
+    }
+    runs.merge(summary, "with rows");
+    return summary;
+  }
+
+  #call(server: KnownServer, { Question, Name }: Question): Promise<string> {
+    const { rpc, serverToken } = this.#options;
+    const args = { Datacenter: "", Token: serverToken(), Question, Name, Table: this.#summary() };
+    // Consul logs each call of an unknown method as an error.
+    if (isConsul(server)) return Promise.reject(refused("rpc: can't find method of usage"));
+    return rpc.call(server, "Internal.ExchangeUsage", args, CALL_LIMITS);
+  }
+
+  #noteSilent({ id, name }: Pick<KnownServer, "id" | "name">): void {
+    const times = { startMs: this.#nowMs, seenMs: this.#nowMs };
+    this.#runs.add({ id: `silent ${id}`, serverId: id, name, ...times, state: "silent" });
+  }
+
+  /** Notes that the servers of the cluster may still receive calls, also those that this one cannot reach. */
+  #noteServers(): void {
+    const { servers, raftIds } = this.#options;
+    const ids = new Set([...raftIds(), ...servers().map(({ id }) => id)]);
+    const unheard = [...ids].filter((id) => !this.#runs.markSeen(id, this.#nowMs));
+    // A server that is just starting has no run yet either, so only the second time counts.
+    for (const id of unheard.filter((one) => this.#unheard.includes(one)))
+      this.#noteSilent({ id, name: servers().find((server) => server.id === id)?.name ?? id });
+    this.#unheard = unheard;
+  }
+
+  /** Tells the other servers of this run, and repeats that until each has answered. */
+  #informSoon(failureCount = 0): void {
+    if (this.#saveTimer === undefined) return;
+    this.#retryTimer?.[Symbol.dispose]();
+    const delayMs = failureCount === 0 ? 0 : backoffMs(failureCount, { firstMs: 250 });
+    this.#retryTimer = this.#options.platform.clock.after(delayMs, () => {
+      const pending = this.#others.filter(({ id }) => !this.#informed.has(id));
+      void Promise.all(pending.map((server) => this.#inform(server))).then((results) => {
+        if (results.includes(false)) this.#informSoon(failureCount + 1);
+      });
+    });
+  }
+
+  /** Returns false if it must be repeated. */
+  async #inform(server: KnownServer): Promise<boolean> {
+    const { tokens, serverToken } = this.#options;
+    if (!isConsul(server)) {
+      if (server.status !== "alive") return true;
+      if (tokens !== undefined && serverToken() === "") return false;
+    }
+    const copies = this.#isEnabled && this.#copied?.has(server.id) === false;
+    this.#informed.add(server.id);
+    try {
+      const text = await this.#call(server, copies ? ALL_ROWS : NO_ROWS);
+      if (copies) await this.#withTable(() => this.#read(text, this.#table, this.#runs));
+      else this.#runs.merge(decodeTable(text).summary, "without rows");
+      this.#copied?.add(server.id);
+    } catch (error) {
+      // The server may be starting or stopping. A report says so if it stays unreachable.
+      if (!isUnknownMethod(error)) return !this.#informed.delete(server.id);
+      this.#noteSilent(server);
+    }
+    return true;
+  }
+
+  /** Sends the rows to the first server that takes them. The runs go last, because they say that the rows are complete. */
+  async #handOver(lines: readonly string[]): Promise<void> {
+    const withoutRuns = encodeSummary({ runs: [], floorMs: 0, runId: "", nowMs: 0 });
+    const texts = lines.map((line, at) =>
+      at < lines.length - 1 ? `${line}\n${withoutRuns}` : line,
+    );
+    for (const server of this.#others.filter((one) => one.status === "alive" && !isConsul(one))) {
+      try {
+        for (const Table of texts) {
+          const args = { Datacenter: "", Question: "", Name: this.#run.id, Table };
+          await this.#options.rpc.call(server, "Internal.HandOverUsage", args, CALL_LIMITS);
+        }
+        return;
+      } catch (error) {
+        const fields = { server: server.name, error: messageOf(error) };
+        this.#options.logger.debug("A server has not taken the record of usage", fields);
+      }
+    }
+  }
+
+  #expire(): Promise<void> {
+    const { store, hasState } = this.#options;
+    const isDeleted = (accessor: string): boolean =>
+      hasState() && store.view().acl.token(accessor) === undefined;
+    return this.#withTable(() => this.#pace(this.#table.expire(this.#nowMs, isDeleted)));
+  }
+
+  async #load(): Promise<void> {
+    if (this.#path === undefined) return;
+    try {
+      const bytes = await this.#options.platform.disk.read(this.#path);
+      if (bytes === undefined) return;
+      await this.#read(verifiedText(bytes), this.#table, this.#runs);
+      this.#copied = undefined;
+    } catch (error) {
+      this.#warn("read", error);
+    }
+  }
+
+  async #save(): Promise<boolean> {
+    if (!this.#isEnabled) return false;
+    if (this.#path !== undefined) return this.#write(await this.#encode(ALL_ROWS));
+    // A waiting call needs a bit for each of its days.
+    await this.#withTable(() => this.#pace(this.recorder.recordWaiting()));
+    return true;
+  }
+
+  #write(lines: readonly string[]): Promise<boolean> {
+    return this.#withDisk(async () => {
+      try {
+        const bytes = withChecksum(lines.join("\n"));
+        await this.#options.platform.disk.replace(this.#path ?? "", bytes, { mode: 0o600 });
+        return true;
+      } catch (error) {
+        this.#warn("write", error);
+        return false;
+      }
+    });
+  }
+
+  #warn(verb: string, error: unknown): void {
+    const text = `Failed to ${verb} the record of usage; rollcall usage may report a gap`;
+    this.#options.logger.warn(text, { path: this.#path ?? "", error: messageOf(error) });
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * A table as text, in its file and between servers. Each line is JSON, so that a server can do other work between two lines. All lines
+ * but the last have rows. The last line has the `Summary`, so a text that was cut off is invalid.
+ */
+import type { KnownRuns, Run } from "./server-runs.ts";
+import type { Row } from "./usage-table.ts";
+
+const FORMAT = 1;
+const ROWS_PER_LINE = 250;
+
+export interface Summary extends KnownRuns {
+  /** The run that has written the text; "" if it records nothing. */
+  readonly runId: string;
+  readonly nowMs: number;
+}
+
+type Tuple = readonly [string, string, string, number, string, boolean, number];
+const TUPLE_TYPES = "string,string,string,number,string,boolean,number";
+const RUN_TYPES = "string,string,string,number,number,string";
+
+const typesOf = (values: readonly unknown[]): string => values.map((value) => typeof value).join();
+
+export function* encodeRows(rows: readonly Row[]): Generator<string, void> {
+  for (let at = 0; at < rows.length; at += ROWS_PER_LINE) {
+    const tuples = rows.slice(at, at + ROWS_PER_LINE).map((row): Tuple => {
+      const { accessor, agent, subject, lastMs, days, isDns, watchRound } = row;
+      return [accessor, agent, subject, lastMs, days.toString(16), isDns, watchRound];
+    });
+    yield JSON.stringify(tuples);
+  }
+}
+
+export const encodeSummary = ({ runs, floorMs, runId, nowMs }: Summary): string =>
+  JSON.stringify({ format: FORMAT, runs, floorMs, runId, nowMs });
+
+/** @throws {Error} if the text is invalid; `lines` throws too */
+export function decodeTable(text: string): { summary: Summary; lines: Iterable<readonly Row[]> } {
+  const lines = text.trimEnd().split("\n");
+  const summary = JSON.parse(lines.pop() ?? "") as Summary & { readonly format?: number };
+  const isRun = ({ id, serverId, name, startMs, seenMs, state }: Run): boolean =>
+    typesOf([id, serverId, name, startMs, seenMs, state]) === RUN_TYPES;
+  if (
+    summary.format !== FORMAT ||
+    typeof summary.floorMs !== "number" ||
+    !summary.runs.every(isRun)
+  )
+    throw new Error("the table of usage is incomplete, or has another format");
+  return { summary, lines: decodeRows(lines) };
+}
+
+function* decodeRows(lines: readonly string[]): Generator<readonly Row[], void> {
+  for (const line of lines) {
+    yield (JSON.parse(line) as readonly Tuple[]).map((tuple) => {
+      if (typesOf(tuple) !== TUPLE_TYPES) throw new Error("the table of usage has an invalid row");
+      const [accessor, agent, subject, lastMs, days, isDns, watchRound] = tuple;
+      return { accessor, agent, subject, lastMs, days: BigInt(`0x${days}`), isDns, watchRound };
+    });
+  }
+}

@@ -1,0 +1,171 @@
+/** Turns the calls that a server receives into rows. Unknown tokens, denied calls and names that do not exist create none. */
+import type { Authorizer, ResolvedToken } from "../../acl/index.ts";
+import { RollcallError } from "../../errors/index.ts";
+import type { PreparedQuery } from "../../model/index.ts";
+import type { Clock } from "../../platform/index.ts";
+import type { PoolMember } from "../../rpc/index.ts";
+import type { UsageSink, UsingCall } from "../../top/index.ts";
+import type { TokenResolver } from "../access/index.ts";
+import type { Store } from "../state/index.ts";
+import { dayOf, kindAndName, MANY, RESOLUTION_MS, type UsageTable } from "./usage-table.ts";
+
+const LOCAL_SOURCES: ReadonlySet<string> = new Set(["", "127.0.0.1", "::1"]);
+
+/** Without an authorizer, each call that has not failed is allowed. */
+type Caller = Pick<ResolvedToken, "accessor"> & { readonly authorizer?: Authorizer };
+const WITHOUT_ACLS: Caller = { accessor: "" };
+/** A secondary datacenter without token replication would have to ask the primary one for each accessor. */
+const UNRESOLVED: Caller = { accessor: MANY };
+
+interface UsageRecorderOptions {
+  readonly clock: Clock;
+  readonly store: Store;
+  readonly table: UsageTable;
+  readonly datacenter: string;
+  readonly nodeName: string;
+  /** Undefined if access control is disabled. */
+  readonly tokens: TokenResolver | undefined;
+}
+
+export class UsageRecorder implements UsageSink {
+  /** The rows of the calls that wait now have this `watchRound`. Rows from other servers have 0 or 1. */
+  round = 2;
+  readonly #options: UsageRecorderOptions;
+  readonly #waiting = new Set<UsingCall>();
+  /** The members that are alive, as the agents of rows, by their IP address. */
+  readonly #agents = new Map<string, readonly string[]>();
+  readonly #ownAgent: string;
+
+  constructor(options: UsageRecorderOptions) {
+    this.#options = options;
+    this.#ownAgent = `node ${options.nodeName}`;
+  }
+
+  start(call: UsingCall): void {
+    if (!call.isWaiting) return;
+    this.#waiting.add(call);
+    this.#record(call, false);
+  }
+
+  end(call: UsingCall, isDenied = false): void {
+    if (call.isWaiting) this.#waiting.delete(call);
+    this.#record(call, isDenied);
+  }
+
+  /** Starts a round, and records each waiting call again. The caller may wait at each step. */
+  *recordWaiting(): Generator<void, void> {
+    this.round += 1;
+    // A copy, because the calls that start meanwhile could keep the loop from ending.
+    for (const call of Array.from(this.#waiting)) yield this.#record(call, false);
+  }
+
+  memberChanged({ name, address, status }: PoolMember): void {
+    const agent = `node ${name}`;
+    const others = this.#agents.get(address)?.filter((one) => one !== agent) ?? [];
+    const all = status === "alive" ? [...others, agent] : others;
+    if (all.length === 0) this.#agents.delete(address);
+    else this.#agents.set(address, all);
+  }
+
+  #agentOf(source: string | undefined): string {
+    if (source === undefined) return "";
+    const agents = this.#agents.get(source);
+    if (agents === undefined && LOCAL_SOURCES.has(source)) return this.#ownAgent;
+    return (agents?.length === 1 ? agents[0] : undefined) ?? `address ${source}`;
+  }
+
+  #callerOf(secret: string): Caller | undefined {
+    const { tokens } = this.#options;
+    if (tokens === undefined) return WITHOUT_ACLS;
+    return tokens.hasTokens ? tokens.peek(secret) : UNRESOLVED;
+  }
+
+  #record(call: UsingCall, isDenied: boolean): void {
+    const caller = this.#callerOf(call.token);
+    if (caller === undefined) return;
+    const { accessor } = caller;
+    const agent = this.#agentOf(call.source);
+    const isLocal = call.datacenter === "" || call.datacenter === this.#options.datacenter;
+    let hasRow = false;
+    if (isLocal && !isDenied) {
+      for (const subject of call.subjects) {
+        if (subject === "") continue;
+        // A prepared query can lead to another service each time.
+        const isKnown =
+          !subject.startsWith("query ") && this.#isRecent(call, accessor, agent, subject);
+        if (isKnown || this.#addSubject(call, caller, agent, subject)) hasRow = true;
+      }
+    }
+    if (!hasRow) this.#addToken(call, caller, agent);
+  }
+
+  /** Returns whether the row exists, and needs no new time. */
+  #isRecent(call: UsingCall, accessor: string, agent: string, subject: string): boolean {
+    const use = this.#options.table.find(accessor, agent, subject);
+    if (use === undefined) return false;
+    const nowMs = this.#options.clock.wallMs();
+    if (Math.abs(nowMs - use.lastMs) >= RESOLUTION_MS || dayOf(nowMs) !== dayOf(use.lastMs))
+      return false;
+    if (call.isWaiting && this.#waiting.has(call)) use.watchRound = this.round;
+    return true;
+  }
+
+  #add(call: UsingCall, accessor: string, agent: string, subject: string): void {
+    if (this.#isRecent(call, accessor, agent, subject)) return;
+    const lastMs = Math.floor(this.#options.clock.wallMs());
+    const watchRound = this.#waiting.has(call) ? this.round : 0;
+    const use = { lastMs, days: 1n, isDns: call.isDns, watchRound };
+    this.#options.table.add({ accessor, agent, subject, ...use });
+  }
+
+  #addToken(call: UsingCall, caller: Caller | undefined, agent: string): void {
+    if (caller?.authorizer !== undefined) this.#add(call, caller.accessor, agent, "");
+  }
+
+  /** Returns false if the subject does not exist, or the caller may not read it. */
+  #addSubject(call: UsingCall, caller: Caller, agent: string, subject: string): boolean {
+    const [kind, name] = kindAndName(subject);
+    if (kind === "query") return this.#addQuery(call, caller, agent, name);
+    const found =
+      kind === "service" ? this.#findService(caller, name) : this.#findKeys(caller, kind, name);
+    if (found !== undefined) this.#add(call, caller.accessor, agent, `${kind} ${found}`);
+    return found !== undefined;
+  }
+
+  /** Returns the name as the catalog spells it, because lookups ignore case, and the rules of policies do not. */
+  #findService({ authorizer }: Caller, asked: string): string | undefined {
+    const name = this.#options.store.view().serviceName(asked);
+    if (name === undefined || authorizer === undefined) return name;
+    return [name, asked].find((one) => authorizer.allows("service", one, "read"));
+  }
+
+  #findKeys({ authorizer }: Caller, kind: string, name: string): string | undefined {
+    const view = this.#options.store.view();
+    const isFound =
+      kind === "key" && !name.endsWith("/")
+        ? view.key(name) !== undefined && authorizer?.allows("key", name, "read") !== false
+        : view.keysAfter(name, "", authorizer?.readableKeysUnder(name)).next().done === false;
+    return isFound ? name : undefined;
+  }
+
+  /** A prepared query also uses its service, and the token that is stored in it. */
+  #addQuery(call: UsingCall, caller: Caller, agent: string, name: string): boolean {
+    let query: PreparedQuery | undefined;
+    try {
+      query = this.#options.store.view().resolveQuery(name);
+    } catch (error) {
+      // The caller gets this error from the handler.
+      if (!(error instanceof RollcallError)) throw error;
+    }
+    if (query === undefined) return false;
+    const reader = query.Token === "" ? caller : this.#callerOf(query.Token);
+    if (query.Token !== "") this.#addToken(call, reader, agent);
+    if (reader !== undefined && query.Service.Peer === "") {
+      const onBehalf = { ...reader, accessor: caller.accessor };
+      this.#addSubject(call, onBehalf, agent, `service ${query.Service.Service}`);
+    }
+    // The ID of a query without a name is a secret.
+    if (query.Name !== "") this.#add(call, caller.accessor, agent, `query ${query.Name}`);
+    return query.Name !== "";
+  }
+}

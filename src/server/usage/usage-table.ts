@@ -1,0 +1,169 @@
+/**
+ * The last uses, in bounded memory: one row for each token, agent and subject.
+ *
+ * The table never deletes a use. It merges rows into ones that say less: the agents of a token into `MANY`, and its subjects into
+ * "other service", "other key" and "other query". So each token keeps its last use, and a report can tell which subjects may be missing.
+ */
+import { DAY_MS, USAGE_DAYS } from "../../model/index.ts";
+
+/** A call within this time after the last use of its row changes nothing. */
+export const RESOLUTION_MS = 60_000;
+/** The agent or the accessor of merged rows. */
+export const MANY = "*";
+
+/** Measured on Node 24, without the characters of the names. */
+const ROW_BYTES = 224;
+const AGENT_BYTES = 288;
+/** A token with only merged rows. The share does not include these, because their number is that of the tokens in the state. */
+const TOKEN_BYTES = 1024;
+/** A full table is merged down to this part of its share, so that not each new row causes a merge. */
+const MERGED_RATIO = 0.95;
+/** The part of the share in which deleted tokens keep their own rows. Logins create and delete tokens all the time. */
+const DELETED_RATIO = 0.25;
+
+export interface LastUse {
+  lastMs: number;
+  /** Bit N is set if there was a use N days before the day of `lastMs`. Days begin at midnight UTC. */
+  days: bigint;
+  isDns: boolean;
+  /** The last round of `UsageRecorder` in which a call was waiting; 0 for none. */
+  watchRound: number;
+}
+export interface Row extends Readonly<LastUse> {
+  /** "" if ACLs are disabled. */
+  readonly accessor: string;
+  /** `node NAME`, `address IP`, `MANY`, or "" if the server does not know the caller. */
+  readonly agent: string;
+  /** That of a `UsingCall`, an "other …", or "" for the calls without a subject. */
+  readonly subject: string;
+}
+
+interface TokenRows {
+  readonly byAgent: Map<string, Map<string, LastUse>>;
+  sizeBytes: number;
+}
+
+export const dayOf = (wallMs: number): number => Math.floor(wallMs / DAY_MS);
+
+/** Returns the bits of `days`, counted from another day. */
+export const daysBefore = (day: number, { lastMs, days }: LastUse): bigint =>
+  BigInt.asUintN(USAGE_DAYS, days << BigInt(Math.min(USAGE_DAYS, day - dayOf(lastMs))));
+
+export function mergeUses(a: LastUse, b: LastUse): LastUse {
+  const { lastMs, isDns } = a.lastMs > b.lastMs ? a : b;
+  const days = daysBefore(dayOf(lastMs), a) | daysBefore(dayOf(lastMs), b);
+  return { lastMs, days, isDns, watchRound: Math.max(a.watchRound, b.watchRound) };
+}
+
+/** Splits `service web` or `node n1` at its first space. */
+export function kindAndName(text: string): readonly [kind: string, name: string] {
+  const space = text.indexOf(" ");
+  return space === -1 ? [text, ""] : [text.slice(0, space), text.slice(space + 1)];
+}
+
+function otherSubjectOf(subject: string): string {
+  const [kind] = kindAndName(subject);
+  return kind === "" || kind === "other" ? subject : `other ${kind === "prefix" ? "key" : kind}`;
+}
+
+const withoutAgent = (row: Row): Row => ({ ...row, agent: MANY });
+const withoutDetails = (row: Row): Row => ({
+  ...withoutAgent(row),
+  subject: otherSubjectOf(row.subject),
+});
+
+/** A part of a text would keep the whole request in memory. */
+const copyOf = (text: string): string => ` ${text}`.slice(1);
+
+export class UsageTable {
+  readonly #tokens = new Map<string, TokenRows>();
+  readonly #maxBytes: number;
+  sizeBytes = 0;
+
+  constructor(maxBytes = Infinity) {
+    this.#maxBytes = maxBytes;
+  }
+
+  find(accessor: string, agent: string, subject: string): LastUse | undefined {
+    return this.#tokens.get(accessor)?.byAgent.get(agent)?.get(subject);
+  }
+
+  add(row: Row): void {
+    this.#put(row);
+    while (this.sizeBytes > this.#maxBytes) this.#mergeLargest();
+  }
+
+  accessors(): string[] {
+    return [...this.#tokens.keys()];
+  }
+
+  rowsOf(accessor: string): Row[] {
+    return [...(this.#tokens.get(accessor)?.byAgent ?? [])].flatMap(([agent, uses]) =>
+      [...uses].map(([subject, use]) => ({ accessor, agent, subject, ...use })),
+    );
+  }
+
+  /** Merges the rows that no period can include, and those of the deleted tokens that do not fit. The caller may wait at each step. */
+  *expire(nowMs: number, isDeleted: (accessor: string) => boolean): Generator<void, void> {
+    const isExpired = ({ lastMs }: LastUse): boolean => lastMs < nowMs - (USAGE_DAYS + 1) * DAY_MS;
+    const deleted: { readonly accessor: string; readonly lastMs: number }[] = [];
+    for (const accessor of this.accessors()) {
+      const rows = this.rowsOf(accessor);
+      if (rows.some(isExpired))
+        this.#rewrite(accessor, (row) => (isExpired(row) ? withoutDetails(row) : row));
+      if (accessor !== "" && accessor !== MANY && isDeleted(accessor))
+        deleted.push({ accessor, lastMs: rows.reduce((ms, row) => Math.max(ms, row.lastMs), 0) });
+      yield;
+    }
+    let deletedBytes = 0;
+    for (const { accessor, lastMs } of deleted.toSorted((a, b) => b.lastMs - a.lastMs)) {
+      deletedBytes += TOKEN_BYTES + (this.#tokens.get(accessor)?.sizeBytes ?? 0);
+      const isOld = lastMs < nowMs - USAGE_DAYS * DAY_MS;
+      if (isOld || deletedBytes > DELETED_RATIO * this.#maxBytes)
+        this.#rewrite(accessor, (row) => ({ ...row, accessor: MANY }));
+      yield;
+    }
+  }
+
+  #put({ accessor, agent, subject, lastMs, days, isDns, watchRound }: Row): void {
+    let token = this.#tokens.get(accessor);
+    if (token === undefined)
+      this.#tokens.set(accessor, (token = { byAgent: new Map(), sizeBytes: 0 }));
+    let addedBytes = 0;
+    let uses = token.byAgent.get(agent);
+    if (uses === undefined) {
+      token.byAgent.set(copyOf(agent), (uses = new Map()));
+      if (agent !== MANY) addedBytes += AGENT_BYTES + 2 * agent.length;
+    }
+    const [known, use] = [uses.get(subject), { lastMs, days, isDns, watchRound }];
+    if (known !== undefined) uses.set(subject, mergeUses(known, use));
+    else {
+      uses.set(copyOf(subject), use);
+      const isFullyMerged = agent === MANY && subject === otherSubjectOf(subject);
+      if (!isFullyMerged) addedBytes += ROW_BYTES + 2 * subject.length;
+    }
+    token.sizeBytes += addedBytes;
+    this.sizeBytes += addedBytes;
+  }
+
+  #rewrite(accessor: string, change: (row: Row) => Row): void {
+    const rows = this.rowsOf(accessor);
+    this.sizeBytes -= this.#tokens.get(accessor)?.sizeBytes ?? 0;
+    this.#tokens.delete(accessor);
+    for (const row of rows) this.#put(change(row));
+  }
+
+  /** Starts with the token that has the most rows, so that one caller cannot displace the rows of another. */
+  #mergeLargest(): void {
+    const sizeOf = (accessor = ""): number => this.#tokens.get(accessor)?.sizeBytes ?? 0;
+    const largestFirst = this.accessors().toSorted((a, b) => sizeOf(b) - sizeOf(a));
+    const hasRoom = (): boolean => this.sizeBytes <= MERGED_RATIO * this.#maxBytes;
+    for (const [at, accessor] of largestFirst.entries()) {
+      this.#rewrite(accessor, withoutAgent);
+      const next = largestFirst[at + 1];
+      const isStillLargest = next === undefined || sizeOf(accessor) >= sizeOf(next);
+      if (isStillLargest && !hasRoom()) this.#rewrite(accessor, withoutDetails);
+      if (hasRoom()) return;
+    }
+  }
+}

@@ -62,7 +62,7 @@ export const SERVER_KEYS: readonly KeyRow[] = [
   copied("history.exclude_prefixes", "texts", ["vault/"], "history.excludePrefixes",
     "Prefixes of keys whose changes a server neither records nor shows."),
   copied("usage.enabled", "flag", true, "usage.isEnabled",
-    "Whether a server records who uses services, keys and tokens, for `rollcall usage`. `false` also deletes its record."),
+    "Whether a server records [who uses services, keys and tokens](../operate/usage.md). `false` also deletes its record."),
   copied("backup.interval", "duration", "1h", "backup.intervalMs",
     "Time between two backups by the leader ([Backups](../operate/backups.md))."),
   copied("backup.retain", "int", 24, "backup.retain",

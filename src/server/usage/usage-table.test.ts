@@ -1,0 +1,96 @@
+import { expect, test } from "vitest";
+import { testMemory } from "../../limits/testkit.ts";
+import { DAY_MS } from "../../model/index.ts";
+import { decodeTable, encodeRows, encodeSummary } from "./table-text.ts";
+import { UsageTable, type Row } from "./usage-table.ts";
+
+const NOW_MS = 1_700_000_000_000;
+const MIB = 1024 * 1024;
+
+const row = (accessor: string, agent: string, subject: string, daysAgo = 0): Row => {
+  return {
+    accessor,
+    agent,
+    subject,
+    lastMs: NOW_MS - daysAgo * DAY_MS,
+    days: 1n,
+    isDns: false,
+    watchRound: 0,
+  };
+};
+const namesOf = (table: UsageTable, accessor: string): string[] =>
+  table.rowsOf(accessor).map(({ agent, subject }) => `${agent}: ${subject}`);
+
+test("keeps one bit for each of the last 90 days, in any order of the uses", () => {
+  const table = new UsageTable();
+  for (const daysAgo of [3, 200, 0, 90, 89, 3])
+    table.add(row("t", "node a", "service web", daysAgo));
+  expect(table.rowsOf("t")).toMatchObject([{ lastMs: NOW_MS, days: (1n << 89n) | 0b1001n }]);
+});
+
+test.each([
+  ["agents", (at: number) => row("flood", `address ${at}`, "service web"), "*: service web"],
+  ["subjects", (at: number) => row("flood", "node b", `key k/${at}`), "*: other key"],
+])("a flood of %s merges only the rows of its own token", (_, rowAt, merged) => {
+  const table = new UsageTable(20_000);
+  for (const name of ["web", "db"]) table.add(row("quiet", "node a", `service ${name}`));
+  for (let at = 0; at < 1000; at += 1) {
+    table.add(rowAt(at));
+    expect(table.sizeBytes).toBeLessThanOrEqual(20_000);
+  }
+  expect(namesOf(table, "quiet")).toEqual(["node a: service web", "node a: service db"]);
+  expect(namesOf(table, "flood").filter((name) => name.startsWith("*"))).toEqual([merged]);
+});
+
+test("a token keeps its last use without any memory, and after 90 days", () => {
+  const [full, old] = [new UsageTable(0), new UsageTable()];
+  for (const table of [full, old]) table.add(row("t", "node a", "service web", 400));
+  Array.from(old.expire(NOW_MS, () => false));
+  for (const table of [full, old])
+    expect(table.rowsOf("t")).toEqual([row("t", "*", "other service", 400)]);
+});
+
+test("the deleted tokens that were used last keep their rows, and the others become one", () => {
+  const table = new UsageTable(20_000);
+  for (let at = 0; at < 10; at += 1) table.add(row(`t${at}`, "node a", "service web", at));
+  Array.from(table.expire(NOW_MS, (accessor) => accessor !== "t9"));
+  expect(table.accessors()).toEqual(["t0", "t1", "t2", "t9", "*"]);
+  expect(namesOf(table, "*")).toEqual(["node a: service web"]);
+});
+
+test("the fleet of R14 with 2,000 agents fits the share of a server with 1 GiB", () => {
+  const shareBytes = testMemory(256 * MIB).cache("usage");
+  const table = new UsageTable(shareBytes);
+  // Each agent has its own token, calls without a subject, and watches one popular service and three others.
+  for (let at = 0; at < 2000; at += 1) {
+    const subjects = [
+      "",
+      `service popular-${at % 5}`,
+      ...[0, 1, 2].map((one) => `service service-${3 * at + one}`),
+    ];
+    for (const subject of subjects) table.add(row(`token ${at}`, `node agent-${at}`, subject));
+  }
+  expect(
+    table
+      .accessors()
+      .flatMap((accessor) => table.rowsOf(accessor))
+      .filter(({ agent }) => agent !== "*"),
+  ).toHaveLength(10_000);
+  expect([table.sizeBytes, shareBytes].map((bytes) => (bytes / MIB).toFixed(1))).toEqual([
+    "3.0",
+    "10.2",
+  ]);
+});
+
+test("decodes what it has encoded, and refuses a text that lacks its end", () => {
+  const rows = Array.from({ length: 600 }, (_, at) => ({
+    ...row("t", "node a", `key "\n${at}`),
+    days: 1n << 89n,
+  }));
+  const lines = [
+    ...encodeRows(rows),
+    encodeSummary({ runs: [], floorMs: 0, runId: "r", nowMs: 1 }),
+  ];
+  expect([...decodeTable(lines.join("\n")).lines].flat()).toEqual(rows);
+  expect(() => decodeTable(lines.slice(0, -1).join("\n"))).toThrow("incomplete");
+});

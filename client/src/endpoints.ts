@@ -6662,7 +6662,7 @@ export interface Use {
   readonly Name: string;
   /** Whether the call has read all keys that start with `Name` */
   readonly IsPrefix: boolean;
-  /** The node that has made the call, or its IP address if no single agent has that address. `(many)` if rows were merged, `(hidden)` without `node:read` */
+  /** The node that has made the call, or its IP address if no single agent has that address. `(many)` if rows were merged, `(unknown)` if no server has noted it, `(hidden)` without `node:read` */
   readonly Node: string;
   /** The token of the call. Empty if ACLs are disabled, `(many)` if deleted tokens were merged, `(hidden)` without `acl:read` */
   readonly AccessorID: string;

@@ -2074,6 +2074,10 @@ export interface Settings {
     /** Name or ID of the user who owns the Unix sockets that the agent listens on. Default: the user of the agent. */
     readonly user?: string;
   };
+  readonly usage?: {
+    /** Whether a server records who uses services, keys and tokens. `false` also deletes its record. Default: true. */
+    readonly enabled?: boolean;
+  };
   /** Accepts connections to port 8300 and to the HTTPS port only with TLS and a client certificate from a trusted authority. For the gRPC port, use the `tls` block. Default: false. */
   readonly verify_incoming?: boolean;
   /** Accepts connections to the HTTPS port only with a client certificate from a trusted authority. Default: false. */

@@ -76,7 +76,7 @@ function reportsOf(
       ServiceIdentities: hidesTokens ? null : ServiceIdentities,
     };
   });
-  apply(aclCommand.setTokens(tokens));
+  for (const token of tokens) apply(aclCommand.setToken(token));
   for (let count = 0; count < 5; count += 1) {
     const [Node, Service, group] = [pick(random, NAMES), draw("service"), draw("key")];
     register(Node, Service);

@@ -7,10 +7,17 @@
 import { join } from "node:path";
 import type { ResolvedToken } from "../../acl/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import { messageOf, refused } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import type { UsageExchange, UsageReport, UsageRequest } from "../../model/index.ts";
-import { backoffMs, every, verifiedText, waitAtMost, withChecksum } from "../../platform/index.ts";
+import {
+  backoffMs,
+  every,
+  pause,
+  verifiedText,
+  waitAtMost,
+  withChecksum,
+} from "../../platform/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
 import { isConsul, isUnknownMethod, knownServer } from "../../rpc/index.ts";
 import type { KnownServer, PoolMember, RpcPool } from "../../rpc/index.ts";
@@ -24,6 +31,7 @@ import { RESOLUTION_MS, UsageTable, type Row } from "./usage-table.ts";
 
 const FILE_NAME = "usage.jsonl";
 const CALL_LIMITS = { timeoutMs: 5000 };
+const TOKEN_DELAY_MS = 500;
 const SHUTDOWN_MAX_MS = 3000;
 
 type Question = Pick<UsageExchange, "Question" | "Name">;
@@ -77,6 +85,7 @@ export class ServerUsage implements AsyncDisposable {
   #copied: Set<string> | undefined = new Set();
   /** The IDs of the servers that had announced no run at the last save. */
   #unheard: readonly string[] = [];
+  readonly #stopped = new AbortController();
   #run: Run;
   #saveTimer: Disposable | undefined;
   #retryTimer: Disposable | undefined;
@@ -162,6 +171,8 @@ export class ServerUsage implements AsyncDisposable {
             problem = "has a clock that differs by more than a minute";
           if (runId === "") problem = "has usage.enabled = false";
         } catch (error) {
+          const fields = { server: name, error: messageOf(error) };
+          this.#options.logger.debug("A server has not sent its record of usage", fields);
           problem = isUnknownMethod(error)
             ? "runs Consul or an earlier Rollcall"
             : "does not answer";
@@ -194,6 +205,7 @@ export class ServerUsage implements AsyncDisposable {
     this.#saveTimer?.[Symbol.dispose]();
     this.#retryTimer?.[Symbol.dispose]();
     this.#saveTimer = undefined;
+    this.#stopped.abort();
     if (!wasRunning || !this.#isEnabled || this.#path === undefined) return;
     const stop = async (): Promise<void> => {
       this.#runs.add({ ...this.#run, seenMs: this.#nowMs, state: "saved" });
@@ -259,12 +271,21 @@ export class ServerUsage implements AsyncDisposable {
     return summary;
   }
 
-  #call(server: KnownServer, { Question, Name }: Question): Promise<string> {
-    const { rpc, serverToken } = this.#options;
-    const args = { Datacenter: "", Token: serverToken(), Question, Name, Table: this.#summary() };
+  async #call(server: KnownServer, { Question, Name }: Question): Promise<string> {
+    const { platform, rpc, serverToken } = this.#options;
     // Consul logs each call of an unknown method as an error.
-    if (isConsul(server)) return Promise.reject(refused("rpc: can't find method of usage"));
-    return rpc.call(server, "Internal.ExchangeUsage", args, CALL_LIMITS);
+    if (isConsul(server)) throw refused("rpc: can't find method of usage");
+    const args = { Datacenter: "", Question, Name, Table: this.#summary() };
+    const call = (): Promise<string> =>
+      rpc.call(server, "Internal.ExchangeUsage", { ...args, Token: serverToken() }, CALL_LIMITS);
+    try {
+      return await call();
+    } catch (error) {
+      if (!(error instanceof RollcallError && error.code === "request/forbidden")) throw error;
+      // Each election replaces the token of the servers, and the other server may have applied that first.
+      await pause(platform.clock, TOKEN_DELAY_MS, this.#stopped.signal);
+      return call();
+    }
   }
 
   #noteSilent({ id, name }: Pick<KnownServer, "id" | "name">): void {

@@ -28,10 +28,13 @@ export function elementOf(schema: FieldSchema): FieldSchema {
 }
 
 const schemasOf = ({ requestBody, responses }: Operation): readonly FieldSchema[] =>
-  [requestBody, ...Object.values(responses)].flatMap((body) => [
-    ...(body?.schema === undefined ? [] : [body.schema]),
-    ...(body !== undefined && "alternatives" in body ? (body.alternatives ?? []) : []),
-  ]);
+  [
+    requestBody?.schema,
+    ...Object.values(responses).flatMap(({ schema, alternatives = [] }) => [
+      schema,
+      ...alternatives,
+    ]),
+  ].filter((schema) => schema !== undefined);
 
 /** Structs with equal keys read the same in the reference, so they are one record. */
 const keyOf = (struct: FieldSchema): string =>

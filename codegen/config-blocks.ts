@@ -62,8 +62,8 @@ function pair(shape: StructShape | undefined, { properties = {} }: FieldSchema):
     pair(structIn(inner), elementOf(field));
   }
 }
-pair(serviceShape, ServiceDefinition);
-pair(checkShape, CheckDefinition);
+pair(serviceShape, ServiceDefinition as FieldSchema);
+pair(checkShape, CheckDefinition as FieldSchema);
 
 /** Returns the meaning of a field of a block with a fixed shape; "" if it has none. */
 export function meaningInBlock(shape: StructShape, key: string): string {

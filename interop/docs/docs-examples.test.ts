@@ -24,6 +24,7 @@ const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
   "examples/README.md": ["haproxy", "prometheus"],
   "docs/mesh/envoy.md": ["envoy"],
   "docs/mesh/api-gateway.md": ["envoy"],
+  "docs/mesh/routing.md": ["envoy"],
   [MOVING]: ["consul-1_8"],
 };
 const tagsOfPage = (page: string): string[] => [...SHELL_TAGS, ...(PROGRAMS_OF[page] ?? [])];
@@ -31,11 +32,17 @@ const tagsOfPage = (page: string): string[] => [...SHELL_TAGS, ...(PROGRAMS_OF[p
 /** Guides that also run in the secure configuration. */
 const GUIDES = [
   "get-started/getting-started",
+  "services/register",
+  "services/health-checks",
+  "services/dns",
+  "services/http",
   "services/watching",
+  "kv/sessions",
   "kv/locks",
   "operate/backups",
   "mesh/service-mesh",
   "mesh/envoy",
+  "mesh/routing",
   "mesh/api-gateway",
 ].map((name) => `docs/${name}.md`);
 

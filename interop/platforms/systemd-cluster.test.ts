@@ -1,6 +1,6 @@
 /**
  * The life of a cluster from the Debian package on a real systemd, with the default timings. The commands are those of
- * docs/deploy/installing.md, docs/deploy/upgrading.md and docs/runbooks.
+ * docs/deploy/installing.md, docs/deploy/upgrading.md, docs/services/forward-dns.md and docs/runbooks.
  *
  * @module-tag long
  * @module-tag root-namespaces
@@ -162,9 +162,7 @@ test("a cluster is installed, upgraded, maintained, restored elsewhere and unins
   const [previous, packages] = await Promise.all([buildPreviousPackages(), buildPackages()]);
   await using machines = await SystemdMachines.start(ALL);
   using operator = new Operator(machines);
-  const forwardDns = commandsOf("deploy/installing", "Let programs find services by name").join(
-    "\n",
-  );
+  const forwardDns = commandsOf("services/forward-dns", "systemd-resolved").join("\n");
 
   for (const address of [...SERVERS, CLIENT]) await machines.install(address, previous);
   await operator.useProgram((await buildPreviousFiles()).executable);

@@ -1,5 +1,5 @@
 /**
- * dnsmasq as a forwarder of `.consul` names and reverse lookups to the agent, and as the agent's recursor.
+ * The resolvers of docs/services/forward-dns.md, with the files of that page, and dnsmasq as the agent's recursor.
  * @module-tag dnsmasq
  */
 import { createSocket } from "node:dgram";
@@ -7,11 +7,25 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { decode, encode, type DecodedMessage } from "dns-packet";
 import { expect, test } from "vitest";
+import { blocksOf, type Block } from "../docs/page-blocks.ts";
+import { PageShell, SHELL_TAGS } from "../docs/page-shell.ts";
+import { readGuide } from "../docs/read-guide.ts";
+import { prepare } from "../docs/secure-guide.ts";
 import { DEADLINE_MS, eventually, nextAddress, Program, startDevAgent } from "../harness/index.ts";
 
 const FORWARDER = nextAddress();
 const UPSTREAM = nextAddress();
 const PORT = 18_125;
+
+const blocksOfSection = (heading: string): readonly Block[] =>
+  blocksOf(readGuide("services/forward-dns", heading));
+
+/** Returns the content of the first file that a section of the page shows. */
+function fileOfSection(heading: string): string {
+  const file = blocksOfSection(heading).find((block) => block.kind === "file");
+  if (file === undefined) throw new Error(`the section "${heading}" shows no file`);
+  return file.text;
+}
 
 async function startDnsmasq(host: string, options: readonly string[]): Promise<Program> {
   const quiet = ["--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts"];
@@ -81,10 +95,11 @@ test(
   { tags: "gate" },
   async () => {
     await using agent = await startDevAgent();
-    await using _forwarder = await startDnsmasq(FORWARDER, [
-      `--server=/consul/${agent.address}#8600`,
-      `--rev-server=10.7.0.0/16,${agent.address}#8600`,
-    ]);
+    const forwardings = fileOfSection("dnsmasq")
+      .split("\n")
+      .filter((line) => line.endsWith("#8600"))
+      .map((line) => `--${line.replace("127.0.0.1", agent.address)}`);
+    await using _forwarder = await startDnsmasq(FORWARDER, forwardings);
     for (let i = 1; i <= 40; i++) {
       const Service = { Service: "web", Port: 8000 + i };
       const body = JSON.stringify({ Node: `n${i}`, Address: `10.7.0.${i}`, Service });
@@ -121,3 +136,50 @@ test("the agent forwards other names to dnsmasq, including those that are addres
   const own = await lookUpOverUdp(agent.address, 8600, "n1.node.consul");
   expect([own.flag_aa, own.flag_ra]).toEqual([true, true]);
 });
+
+/** The name server that the page shows for all other names, and the one that stands for it in the test. */
+const USUAL_SERVER = { shown: "192.0.2.53", actual: "127.0.0.53" };
+/** In this mode, dnsmasq keeps its user, which a user namespace could not change. */
+const DNSMASQ = "dnsmasq --no-daemon --no-hosts";
+/** By default, Unbound changes to a user and a directory that only its package creates. */
+const UNBOUND_AS_USER = String.raw`server:\n username: ""\n chroot: ""\n directory: ""\n pidfile: ""\n`;
+
+/** Each command starts a resolver with the file `resolver.conf`. */
+const RESOLVERS = [
+  { heading: "dnsmasq", tags: [], start: `${DNSMASQ} --conf-file=resolver.conf` },
+  {
+    heading: "Unbound",
+    tags: ["unbound"],
+    start: `printf '${UNBOUND_AS_USER}' >>resolver.conf; unbound -d -c resolver.conf`,
+  },
+  { heading: "CoreDNS", tags: ["coredns"], start: "coredns -conf resolver.conf" },
+  {
+    heading: "The agent as the only name server",
+    tags: [],
+    start: `kill %1; wait %1; echo 'service { name = "web" }' >web.hcl
+      rollcall agent -dev -config-format=hcl -config-file=resolver.conf -config-file=web.hcl`,
+  },
+];
+
+for (const { heading, tags, start } of RESOLVERS) {
+  test(
+    `ordinary programs resolve services and other names after the section "${heading}"`,
+    { tags: [...SHELL_TAGS, ...tags] },
+    async () => {
+      using shell = new PageShell();
+      const { shown, actual } = USUAL_SERVER;
+      shell.write("resolver.conf", fileOfSection(heading).replaceAll(shown, actual));
+      shell.write("resolv.conf", fileOfSection("Point the machine at the resolver"));
+      await shell.runBlocks([
+        ...blocksOfSection("Before you begin"),
+        prepare(`${DNSMASQ} --conf-file=/dev/null --no-resolv --bind-interfaces \\
+          --listen-address=${actual} --address=/www.example.com/198.51.100.7 >usual.log 2>&1 &`),
+        prepare(`${start} >resolver.log 2>&1 &`),
+        // The shell has a mount namespace of its own, so the machine keeps its file.
+        prepare("mount --bind resolv.conf /etc/resolv.conf; unset http_proxy"),
+        ...blocksOfSection("Test with an ordinary program"),
+        prepare("getent hosts www.example.com | grep 198.51.100.7"),
+      ]);
+    },
+  );
+}

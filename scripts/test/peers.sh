@@ -159,6 +159,23 @@ WRAPPER
 }
 provide dnsmasq get_dnsmasq
 
+get_unbound() {
+  # Includes the libraries that minimal systems lack.
+  unpack bookworm unbound libevent-2.1-7 libnghttp2-14 libprotobuf-c1 libpython3.11 libssl3 libsystemd0 libexpat1
+  rm -rf "$cache/unbound"
+  mkdir -p "$cache/unbound"
+  find "$home/root" -path '*-linux-*' -name 'lib*.so*' -exec cp -a {} "$cache/unbound/" \;
+  cp "$home/root/usr/sbin/unbound" "$cache/unbound/"
+  cat >"$home/root/unbound" <<'WRAPPER'
+#!/bin/sh
+files=$(dirname "$0")/../unbound
+exec env LD_LIBRARY_PATH="$files" "$files/unbound" "$@"
+WRAPPER
+  chmod +x "$home/root/unbound"
+  save unbound
+}
+provide unbound get_unbound
+
 get_node_consul() {
   # Runs Node programs that require the npm package `consul`.
   npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$cache/node-consul" consul@2.0.1 >&2
@@ -260,7 +277,7 @@ get_from_conda() {
 }
 # Each row is PROGRAM:PACKAGE. Later versions of Nomad and Vault are not under an open license.
 for row in nomad:nomad==1.6.3 vault:vault==v1.1.3 traefik:traefik==3.7.1 tofu:opentofu==1.11.5 \
-  helm:kubernetes-helm==4.2.0 etcd:etcd==3.4.16 \
+  helm:kubernetes-helm==4.2.0 etcd:etcd==3.4.16 coredns:coredns==1.8.4 \
   docker-compose:docker-compose==5.5.1; do
   provide "${row%%:*}" get_from_conda "${row%%:*}" "${row#*:}"
 done

@@ -51,7 +51,11 @@ function connect(agent: Pick<ClusterAgent, "send" | "host" | "platform">) {
     return JSON.parse(response.body) as T;
   };
   /** @param confirm runs while the command waits for its confirmation */
-  const run = async (line: string, token = ROOT, confirm = (): unknown => undefined): Promise<string> => {
+  const run = async (
+    line: string,
+    token = ROOT,
+    confirm = (): unknown => undefined,
+  ): Promise<string> => {
     const readLine = async (): Promise<string> => (await confirm(), "yes");
     const { host: cli, output } = createTestHost(platform, { readLine });
     const words = line.split(" ");

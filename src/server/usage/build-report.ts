@@ -309,7 +309,7 @@ class ReportBuilder {
       if (key === undefined) return;
       const group = keyGroupOf(key);
       // Continues at the end of a folder. Only keys with the greatest character follow there, and they are visited one by one.
-      const isFolder = key !== group && group !== previous;
+      const isFolder = key !== group;
       after = isFolder && !key.startsWith(`${group}\u{10FFFF}`) ? `${group}\u{10FFFF}` : key;
       if (group === previous || this.#viewer.subject(`key ${group}`) === HIDDEN) continue;
       previous = group;

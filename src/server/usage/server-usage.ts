@@ -208,7 +208,10 @@ export class ServerUsage implements AsyncDisposable {
     this.#stopped.abort();
     if (!wasRunning || !this.#isEnabled || this.#path === undefined) return;
     const stop = async (): Promise<void> => {
-      this.#runs.add({ ...this.#run, seenMs: this.#nowMs, state: "saved" });
+      // A save that is in progress lacks the last rows, so it must not see this state.
+      await this.#withTable(async () =>
+        this.#runs.add({ ...this.#run, seenMs: this.#nowMs, state: "saved" }),
+      );
       const lines = await this.#encode(ALL_ROWS);
       await Promise.all([this.#write(lines), this.#handOver(lines)]);
     };

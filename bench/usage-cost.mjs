@@ -21,7 +21,6 @@ const USAGE_FUNCTIONS = new Set(["useOf"]);
 const inCheckout = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const [seconds = 70, size = DEFAULT_SETTINGS.size] = process.argv.slice(2).map(Number);
 const directory = mkdtempSync(join(tmpdir(), "rollcall-usage-"));
-process.env.PROFILES = directory;
 
 /** By chunk of the bundle: the source file of each line. The bundler marks where each file begins. */
 const sources = new Map();
@@ -38,14 +37,14 @@ function sourceOf({ url, lineNumber }) {
   return sources.get(url)[lineNumber] ?? "";
 }
 
-/** Counts the samples in which the process was not idle, and those with a function of usage anywhere on the stack. */
+/** Counts the samples in JavaScript or its garbage collector, and those with a function of usage anywhere on the stack. */
 function countSamples({ nodes }) {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const counts = { busy: 0, usage: 0 };
   const visit = ({ callFrame, hitCount = 0, children = [] }, isInside) => {
     isInside ||=
       USAGE_FILES.test(sourceOf(callFrame)) || USAGE_FUNCTIONS.has(callFrame.functionName);
-    if (callFrame.functionName !== "(idle)") counts.busy += hitCount;
+    if (!["(idle)", "(program)"].includes(callFrame.functionName)) counts.busy += hitCount;
     if (isInside) counts.usage += hitCount;
     for (const id of children) visit(byId.get(id), isInside);
   };
@@ -54,6 +53,8 @@ function countSamples({ nodes }) {
 }
 
 const command = [
+  "env",
+  `PROFILES=${directory}`,
   inCheckout(".cache/node/node"),
   "--max-semi-space-size=8",
   "--require",

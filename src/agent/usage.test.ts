@@ -245,6 +245,18 @@ test("says unknown for a period before the record, for a missing name, and for a
     expect((await send(server, `GET /v1/usage/${path}`)).status, path).toBe(400);
 });
 
+test("lists native services of the mesh, and no proxies", async () => {
+  await using server = await startTestAgent("");
+  const proxy = { Kind: "connect-proxy", Proxy: { DestinationServiceName: "web" } };
+  for (const more of [
+    { Name: "native", Connect: { Native: true } },
+    { Name: "proxy", ...proxy },
+  ])
+    await send(server, "PUT /v1/agent/service/register", "", { Port: 1, ...more });
+  await fill(server, ["web"]);
+  expect(verdictsOf(await ask(server, "list"))).toEqual({ native: "unused", web: "unused" });
+});
+
 test("needs the permission for the record, and hides tokens and nodes", async () => {
   await using server = await startTestAgent(ACL);
   const weak = await createToken(

@@ -34,6 +34,7 @@ export function recordUsage(setup: ServerSetup, options: UsageOptions): ServerUs
       wan.datacenters.names.length > 1 || config.datacenter !== config.primaryDatacenter,
   });
   for (const member of pool.members()) usage.memberChanged(member);
+  scope.use(raft.consensus.subscribe(() => usage.leaderChanged()));
   if (config.usage.isEnabled) recorder.usage = usage.recorder;
   return scope.use(usage);
 }

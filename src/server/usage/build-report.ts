@@ -2,7 +2,7 @@
 import type { Authorizer } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import { timeAt } from "../../go/index.ts";
-import { CONSUL_SERVICE, DAY_MS, foldCase, keyGroupOf } from "../../model/index.ts";
+import { CONNECT_NATIVE, CONSUL_SERVICE, DAY_MS, foldCase, keyGroupOf } from "../../model/index.ts";
 import type {
   AclToken,
   Use,
@@ -287,7 +287,8 @@ class ReportBuilder {
       );
     }
     // The list omits proxies, gateways and the servers, because no lookup names them.
-    for (const name of has("service") ? view().serviceNames("") : []) {
+    const services = new Set([...view().serviceNames(""), ...view().serviceNames(CONNECT_NATIVE)]);
+    for (const name of has("service") ? [...services].toSorted() : []) {
       if (name === CONSUL_SERVICE || !this.#viewer.mayRead("service", name)) continue;
       const last = this.#latest.get(`service ${foldCase(name)}`);
       yield void verdicts.push(

@@ -19,8 +19,13 @@ export interface Run {
   readonly startMs: number;
   /** The last time at which this run may have received calls, as far as it was noted. */
   readonly seenMs: number;
-  /** `saved`: it has stopped, and the table has all its rows. `silent`: it stands for a server that announces no runs, such as Consul. */
-  readonly state: "open" | "saved" | "silent";
+  /**
+   * - `open`: it has been announced, and may not have stopped.
+   * - `saved`: it has stopped, and the table has all its rows.
+   * - `silent`: it stands for a server that cannot record, such as Consul.
+   * - `unannounced`: it stands for a server that was seen before any of its runs. It is no gap if such a run becomes known.
+   */
+  readonly state: "open" | "saved" | "silent" | "unannounced";
 }
 
 export interface KnownRuns {
@@ -28,6 +33,8 @@ export interface KnownRuns {
   /** Runs before this time were dropped. */
   readonly floorMs: number;
 }
+
+const isReal = ({ state }: Run): boolean => state === "open" || state === "saved";
 
 export class ServerRuns implements KnownRuns {
   readonly #runs = new Map<string, Run>();
@@ -40,7 +47,7 @@ export class ServerRuns implements KnownRuns {
 
   /** The time at which the first server has begun to record. */
   get sinceMs(): number {
-    return Math.max(this.floorMs, this.runs.find(({ state }) => state !== "silent")?.startMs ?? 0);
+    return Math.max(this.floorMs, this.runs.find(isReal)?.startMs ?? 0);
   }
 
   add(run: Run): void {
@@ -67,26 +74,36 @@ export class ServerRuns implements KnownRuns {
   }
 
   latestOf(serverId: string): Run | undefined {
-    return this.runs.findLast((run) => run.serverId === serverId && run.state !== "silent");
+    return this.runs.findLast((run) => run.serverId === serverId && isReal(run));
   }
 
-  /** Notes that a server may still receive calls. Returns false if it has never announced a run. */
-  markSeen(serverId: string, nowMs: number): boolean {
-    const run = this.latestOf(serverId);
-    if (run !== undefined) this.add({ ...run, seenMs: nowMs });
-    return run !== undefined;
+  /** Notes that a server may still receive calls. */
+  markSeen({ id: serverId, name }: Readonly<{ id: string; name: string }>, nowMs: number): void {
+    const id = `unannounced ${serverId}`;
+    const first = { id, serverId, name, startMs: nowMs, state: "unannounced" } as const;
+    this.add({ ...(this.latestOf(serverId) ?? this.#runs.get(id) ?? first), seenMs: nowMs });
   }
 
   /** Returns the runs that may lack rows, each with the latest time of such a row. @param answering the IDs of the runs that have sent their rows */
   gaps(answering: ReadonlySet<string>): readonly (Run & { readonly endMs: number })[] {
-    const lost = this.runs.filter(({ id, state }) => state !== "saved" && !answering.has(id));
+    const { runs } = this;
+    const isAnnounced = ({ serverId, startMs }: Run): boolean =>
+      runs.some(
+        (run) =>
+          isReal(run) && run.serverId === serverId && run.startMs < startMs + SAVE_INTERVAL_MS,
+      );
+    const lost = runs.filter((run) =>
+      run.state === "unannounced"
+        ? !isAnnounced(run)
+        : run.state !== "saved" && !answering.has(run.id),
+    );
     return lost.map((run) => ({ ...run, endMs: this.#endOf(run) }));
   }
 
   #endOf({ serverId, startMs, seenMs }: Run): number {
     let nextMs = Infinity;
     for (const other of this.#runs.values()) {
-      if (other.serverId === serverId && other.startMs > startMs)
+      if (isReal(other) && other.serverId === serverId && other.startMs > startMs)
         nextMs = Math.min(nextMs, other.startMs);
     }
     return nextMs === Infinity ? seenMs + SAVE_INTERVAL_MS : nextMs;

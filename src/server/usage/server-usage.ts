@@ -79,12 +79,12 @@ export class ServerUsage implements AsyncDisposable {
   /** Each report has a copy of the rows of all servers, so only one is built at a time. */
   readonly #withReport = sequence();
   readonly #withDisk = sequence();
+  /** The IDs of the other servers that have not left the pool. */
+  readonly #present = new Set<string>();
   /** The IDs of the servers that know of this run. */
   readonly #informed = new Set<string>();
   /** The IDs of the servers whose rows were copied. Undefined if this server has started with its own rows. */
   #copied: Set<string> | undefined = new Set();
-  /** The IDs of the servers that had announced no run at the last save. */
-  #unheard: readonly string[] = [];
   readonly #stopped = new AbortController();
   #run: Run;
   #saveTimer: Disposable | undefined;
@@ -131,9 +131,17 @@ export class ServerUsage implements AsyncDisposable {
   memberChanged(member: PoolMember): void {
     this.recorder.memberChanged(member);
     const server = knownServer(member);
-    if (server === undefined) return;
-    this.#runs.markSeen(server.id, this.#nowMs);
+    if (server === undefined || server.id === this.#options.nodeId) return;
+    // The pool also reports servers that have left long ago. These receive no calls.
+    const isPresent = server.status !== "left" && server.status !== "reaped";
+    if (this.#present.delete(server.id) || isPresent) this.#runs.markSeen(server, this.#nowMs);
+    if (isPresent) this.#present.add(server.id);
     this.#informed.delete(server.id);
+    this.#informSoon();
+  }
+
+  /** The first leader creates the token of the servers, without which this run cannot be announced. */
+  leaderChanged(): void {
     this.#informSoon();
   }
 
@@ -299,12 +307,8 @@ export class ServerUsage implements AsyncDisposable {
   /** Notes that the servers of the cluster may still receive calls, also those that this one cannot reach. */
   #noteServers(): void {
     const { servers, raftIds } = this.#options;
-    const ids = new Set([...raftIds(), ...servers().map(({ id }) => id)]);
-    const unheard = [...ids].filter((id) => !this.#runs.markSeen(id, this.#nowMs));
-    // A server that is just starting has no run yet either, so only the second time counts.
-    for (const id of unheard.filter((one) => this.#unheard.includes(one)))
-      this.#noteSilent({ id, name: servers().find((server) => server.id === id)?.name ?? id });
-    this.#unheard = unheard;
+    for (const server of [...servers(), ...raftIds().map((id) => ({ id, name: id }))])
+      this.#runs.markSeen(server, this.#nowMs);
   }
 
   /** Tells the other servers of this run, and repeats that until each has answered. */

@@ -34,7 +34,8 @@ export function recordUsage(setup: ServerSetup, options: UsageOptions): ServerUs
       wan.datacenters.names.length > 1 || config.datacenter !== config.primaryDatacenter,
   });
   for (const member of pool.members()) usage.memberChanged(member);
-  scope.use(raft.consensus.subscribe(() => usage.leaderChanged()));
+  scope.use(raft.consensus.subscribe(() => usage.announce()));
+  scope.use(raft.consensus.onCondition(() => usage.announce()));
   if (config.usage.isEnabled) recorder.usage = usage.recorder;
   return scope.use(usage);
 }

@@ -140,8 +140,8 @@ export class ServerUsage implements AsyncDisposable {
     this.#informSoon();
   }
 
-  /** The first leader creates the token of the servers, without which this run cannot be announced. */
-  leaderChanged(): void {
+  /** Announces this run, if that is still due. It needs the token of the servers, so call it when the leader or the condition changes. */
+  announce(): void {
     this.#informSoon();
   }
 
@@ -354,6 +354,8 @@ export class ServerUsage implements AsyncDisposable {
     );
     for (const server of this.#others.filter((one) => one.status === "alive" && !isConsul(one))) {
       try {
+        // A server takes rows only from a run that it knows.
+        await this.#call(server, NO_ROWS).catch(() => {});
         for (const Table of texts) {
           const args = { Datacenter: "", Question: "", Name: this.#run.id, Table };
           await this.#options.rpc.call(server, "Internal.HandOverUsage", args, CALL_LIMITS);

@@ -64,11 +64,14 @@ export async function readFacts(context: CommandContext, timeoutMs: number): Pro
   const health = readFromLeader<OperatorHealthReply>("operator/autopilot/health");
   const backup = readFromLeader<BackupStatus>("operator/backup");
   const storage = readFromLeader<StorageUsage>("operator/storage");
-  // An agent does not mark a filtered list for an anonymous caller, so the report of the servers decides too. If that
-  // report is denied, we assume a filter. A list without any node also shows a filter, because the servers are nodes.
+  // An agent does not mark a filtered list for an anonymous caller, so the report of the servers decides too. We assume
+  // a filter if that report is denied, or if a working cluster that may have ACLs gives none, as with Consul servers.
+  // A list without any node also shows a filter, because the servers are nodes.
   const report = await reports;
   const isAnonymous = config.headers["X-Consul-Token"] === undefined;
-  const seesAll = !(isAnonymous && report.error !== undefined && report.httpStatus === 403);
+  const isDenied = report.error !== undefined && report.httpStatus === 403;
+  const mayHaveAcls = !(await members).value?.some(isServerWithoutAcls);
+  const seesAll = !(isAnonymous && (isDenied || (mayHaveAcls && Boolean((await leader).value))));
   const { MayReadAllNodes = seesAll, MayReadAllServices = seesAll } = report.value ?? {};
   return {
     leader: await leader,
@@ -83,6 +86,9 @@ export async function readFacts(context: CommandContext, timeoutMs: number): Pro
     storage: await storage,
   };
 }
+
+const isServerWithoutAcls = ({ Tags }: Member): boolean =>
+  Tags?.["role"] === "consul" && Tags["acls"] === "0";
 
 const partialIf = <T>(fact: Fact<T>, isPartial: (value: T) => boolean): Fact<T> =>
   fact.error === undefined && isPartial(fact.value) ? { ...fact, isPartial: true } : fact;

@@ -161,11 +161,24 @@ test.for([
   ["no agent listens", ["-http-addr=127.0.0.1:1"]],
   ["the agent returns only errors", []],
   ["the format does not exist", ["-format=xml"]],
+  ["an ignored topic does not exist", ["-ignore=backup"]],
+  [
+    "all topics are ignored",
+    ["-ignore=servers,members,services,backups", "-ignore=certificates,quota,disks"],
+  ],
   ["a file of the connection is missing", ["-token-file=missing"]],
 ] as const)("is not green if %s", async ([, flags]) => {
   const responses = Array.from({ length: 7 }, () => ({ status: 200, body: "<html>" }));
   const { exitCode, stdout } = await runScripted({ args: ["status", ...flags], responses });
   expect([exitCode, /\bok\b/.test(stdout)]).toEqual([3, false]);
+});
+
+test("ignored topics are printed, but do not decide the exit code", async () => {
+  await using agent = await startTestAgent("");
+  expect((await runStatus(agent, "-ignore=backups")).exitCode).toBe(1);
+  const { text, exitCode } = await runStatus(agent, "-ignore=backups,Servers");
+  expect(text).toMatch(/^Status: ok \(ignoring Servers, Backups\)\n.*no scheduled backups/s);
+  expect(exitCode).toBe(0);
 });
 
 async function startWithAcls() {
@@ -202,6 +215,24 @@ test("does not call the services healthy if an anonymous caller sees only a part
   const { unknown } = await runWith(`${LEAST_RULES} service "secret" { policy = "deny" }`, "");
   expect(unknown).toEqual(["Services"]);
 });
+
+test.for([
+  ["1", 3],
+  ["0", 0],
+] as const)(
+  "without the report of a server, an anonymous caller with the tag acls=%s gets the exit code %i",
+  async ([acls, expected]) => {
+    const json = (value: unknown) => ({ status: 200, body: JSON.stringify(value) });
+    const responses = [
+      json("10.0.0.1:8300"),
+      json([{ Name: "a", Status: 1, Tags: { role: "consul", acls } }]),
+      { status: 500, body: "The server runs Consul" },
+      ...Array.from({ length: 4 }, () => ({ status: 500, body: "not needed" })),
+    ];
+    const args = ["status", "-ignore=servers,services,backups,certificates,quota,disks"];
+    expect((await runScripted({ args, responses })).exitCode).toBe(expected);
+  },
+);
 
 async function checkRandomPolicies(count: number): Promise<void> {
   const { agent, runWith } = await startWithAcls();

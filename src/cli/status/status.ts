@@ -25,11 +25,20 @@ Usage: rollcall status [options]
   The exit code is 0 for ok, 1 for a warning, 2 for a critical problem, and 3 if
   a topic is unknown and none is critical.
 
-      $ rollcall status`,
+      $ rollcall status
+
+  If another program makes your backups, leave that topic out of the verdict:
+
+      $ rollcall status -ignore=backups`,
   flags: [
     ...clientFlags,
     flag("bool", "all", "Print all problems. Default: the worst 5 of each topic."),
     flag("text", "format", "Output format: pretty (default) or json, which has all problems."),
+    flag(
+      "list",
+      "ignore",
+      "Topics that are printed, but do not count for the verdict and the exit code, such as backups,disks. May be repeated.",
+    ),
     flag("duration", "timeout", "Time after which a missing response is unknown. Default: 5s."),
   ],
   async run(context) {
@@ -44,17 +53,30 @@ Usage: rollcall status [options]
       throw new Failure(`Error connecting to the agent: ${messageOf(error)}`, EXIT_CODES.unknown);
     });
     const [Topics, Servers] = [topicsOf(facts), serversOf(facts)];
-    const Status = worstLevel(Topics);
-    if (format === "json") stdout(`${JSON.stringify({ Status, Topics, Servers }, null, 2)}\n`);
+    const Ignored = ignoredNames(Topics, flags.list("ignore"));
+    const Status = worstLevel(Topics.filter(({ Name }) => !Ignored.includes(Name)));
+    if (format === "json")
+      stdout(`${JSON.stringify({ Status, Ignored, Topics, Servers }, null, 2)}\n`);
     else {
       const max = flags.bool("all") ? Infinity : SHOWN_PROBLEMS_MAX;
       const topics = Topics.flatMap((topic) => formatTopic(topic, max));
-      const lines = [`Status: ${Status}`, "", ...topics, ...formatServers(Servers)];
+      const note = Ignored.length === 0 ? "" : ` (ignoring ${Ignored.join(", ")})`;
+      const lines = [`Status: ${Status}${note}`, "", ...topics, ...formatServers(Servers)];
       stdout(lines.map((line) => `${printable(line).trimEnd()}\n`).join(""));
     }
     return EXIT_CODES[Status];
   },
 };
+
+/** Returns the names of the topics that the values of `-ignore` select. @throws {Failure} for an unknown name, or if no topic remains */
+function ignoredNames(topics: readonly Topic[], values: readonly string[]): string[] {
+  const given = new Set(values.flatMap((value) => value.toLowerCase().split(",")));
+  const names = topics.map(({ Name }) => Name);
+  const ignored = names.filter((name) => given.has(name.toLowerCase()));
+  if (ignored.length === given.size && ignored.length < names.length) return ignored;
+  const choices = names.join(", ").toLowerCase();
+  throw new Failure(`-ignore takes some, but not all, of: ${choices}`, EXIT_CODES.unknown);
+}
 
 /** Problems that follow each other and have the same runbook name it once. */
 function formatTopic({ Name, Status, Summary, Problems }: Topic, max: number): string[] {

@@ -24,6 +24,10 @@ const member = (Status: number, Tags: object) => ({
   members: fact([{ Name: "a", Addr: "10.0.0.9", Status, Tags }]),
 });
 const quota = (SizeBytes: number) => ({ storage: fact({ SizeBytes, QuotaBytes: 100 }) });
+const service = (counts: object) => ({
+  leader: fact("10.0.0.1:8300"),
+  catalog: fact({ Services: [{ Name: "shop", ...counts }] }),
+});
 const backup = (fields: object) => ({
   backup: fact({
     Location: "/b",
@@ -55,6 +59,12 @@ test.for<[topic: string, expected: string, facts: Partial<Facts>]>([
     "Disks",
     "critical s1 has 700 MB free in /d, and should have 3 GB",
     report({ DataDir: "/d", DiskFreeBytes: 7e8, StateSizeBytes: 1e9 }),
+  ],
+  ["Services", "ok", service({ Maintenance: 1, Passing: 1 })],
+  [
+    "Services",
+    "warning shop: all instances are in maintenance mode, so clients get none",
+    service({ Maintenance: 2 }),
   ],
   ["Quota", "ok", quota(79)],
   ["Quota", "warning The servers refuse new keys from 90% on", quota(80)],

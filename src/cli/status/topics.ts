@@ -167,6 +167,15 @@ function judgeServices({ catalog, leader, members }: Facts): Findings {
         runbook,
       ),
     );
+  const withdrawn = overview.maintenance
+    .filter(({ passing }) => passing === 0)
+    .map(({ name }) =>
+      problem(
+        "warning",
+        `${name}: all instances are in maintenance mode, so clients get none`,
+        "docs/operate/troubleshooting.md#a-service-is-missing",
+      ),
+    );
   const faults = faultsOf(members);
   const doubts = [
     ...hidden(catalog, "services", "service:read and node:read for all names"),
@@ -175,9 +184,10 @@ function judgeServices({ catalog, leader, members }: Facts): Findings {
       .unsyncedTexts(faults, [...faults.unsynced.keys()])
       .map((text) => problem("warning", text, FAULT_RUNBOOKS.unsynced)),
   ];
-  // A title such as "All 3 services are healthy" would contradict the doubts.
-  const Summary = doubts.length > 0 && failing.length === 0 ? "" : rules.overviewTitle(overview);
-  return { Summary, Problems: [...doubts, ...failing] };
+  // A title such as "All 3 services are healthy" would contradict the other problems.
+  const isMisleading = doubts.length + withdrawn.length > 0 && failing.length === 0;
+  const Summary = isMisleading ? "" : rules.overviewTitle(overview);
+  return { Summary, Problems: [...doubts, ...failing, ...withdrawn] };
 }
 
 function judgeBackups({ backup }: Facts): Findings {

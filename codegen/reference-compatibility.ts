@@ -50,16 +50,16 @@ export async function compatibilityReference(): Promise<string> {
 
 function differences(): string {
   const intro =
-    "Tests compare both programs: each endpoint with each parameter, and each field of the newest Go client. Only these results differ:";
+    "Tests send the same requests to both programs, for each endpoint with each of its parameters, and for each field of Consul's newest Go client. The results differ only in the ways that this table lists. Its last column has the ID of the [finding](differences.md#findings) under which `rollcall migrate check` reports the difference.";
   return `## Differences from Consul 1.16.4\n\n${intro}\n\n${apiDifferences()}`;
 }
 
 const KEYS_NOTE =
-  "All keys that this table does not contain are in Consul 1.8 and in Rollcall. [Configuration keys](../reference/configuration.md) describes them.";
+  "This table lists the keys that Consul added after 1.8, and the older keys that Rollcall does not support. Rollcall supports all other keys of Consul 1.8. [Configuration keys](../reference/configuration.md) describes them.";
 
 const ENTRIES_NOTE =
-  "Writes of an unsupported kind or field are refused. Servers keep and serve such entries if Consul has written them; " +
-  "[Envoy](../reference/envoy-settings.md#not-supported) says what proxies do then.";
+  "The servers refuse a write with an unsupported kind or field. If Consul has written such an entry, the servers keep it and return it to readers. " +
+  "[The reference for Envoy](../reference/envoy-settings.md#not-supported) says what proxies do with it.";
 
 /** Returns why Rollcall does not have a feature, or undefined if it does. */
 type FaultOf = (name: string) => string | undefined;
@@ -79,7 +79,8 @@ function section(
     }),
   );
   const supported = rows.filter(([, , state]) => state === "yes").length;
-  const summary = note ?? `Rollcall has ${supported} of ${rows.length}.`;
+  const summary =
+    note ?? `Rollcall supports ${supported} of the ${rows.length} items in this table.`;
   const table = markdownTable([noun, "In Consul since", "In Rollcall", "Reason"], rows);
   return `## ${title}\n\n${summary}\n\n${table}`;
 }
@@ -121,13 +122,13 @@ function configEntryFault(path: string): string | undefined {
   const [kind = "", ...names] = path.split(".");
   const parts = [kind, ...names];
   if (parts.some((name, at) => unsupportedFeatureOf(name, parts[at - 1]) !== undefined))
-    return "refused; kept if Consul wrote it";
+    return "the servers refuse a write with it, but keep an entry that Consul has written";
   let schema = isConfigEntryKind(kind) ? (OWN_ENTRIES[kind] as FieldSchema) : undefined;
   for (const name of names) {
     const items = schema?.items ?? (schema && valuesOf(schema));
     schema = (schema?.properties ?? items?.properties)?.[name];
   }
-  return schema === undefined ? "refused" : undefined;
+  return schema === undefined ? "the servers refuse a write with it" : undefined;
 }
 
 function commandFault(name: string): string | undefined {
@@ -160,7 +161,7 @@ function keyVersions(): Versions {
 function keyFault(name: string): string | undefined {
   const rows = OWN_KEYS.filter(({ key }) => key === name || key.startsWith(`${name}.`));
   const [first] = rows;
-  if (first === undefined) return "unknown: the agent does not start with it";
+  if (first === undefined) return "the agent does not know this key, and does not start with it";
   return faultOfRow(rows.find((row) => faultOfRow(row) === undefined) ?? first);
 }
 

@@ -10,13 +10,14 @@ import { markdownTable } from "./markdown-table.ts";
 const CHECK = "`migrate check`";
 
 function detectionOf(id: string, row: Detection): string {
-  if ("noDetector" in row) return `no: ${row.noDetector.replace(/^\w/, (c) => c.toLowerCase())}`;
+  if ("noDetector" in row)
+    return `Not detected: ${row.noDetector.replace(/^\w/, (c) => c.toLowerCase())}`;
   return `\`${"detectedBy" in row ? row.detectedBy : id}\``;
 }
 
 const comparison = (rows: Rows): string =>
   markdownTable(
-    ["", "Consul", "Rollcall", "Reason", CHECK],
+    ["Situation", "Consul", "Rollcall", "Reason", CHECK],
     Object.entries(rows).map(([id, row]) => {
       return [row.subject, row.consul, row.rollcall, row.reason, detectionOf(id, row)];
     }),

@@ -48,8 +48,8 @@ test("prints the steps for a cluster that can move, and sends only reads", async
       * The configuration of agents. Pass the files of each kind of agent.
       * The memory of the servers, whose storage quota must exceed 1 MB. Run the
         check on the smallest server, with its configuration.
-      * Differences that depend on clients, load or outages. docs/migrate/differences.md
-        lists them.
+      * Differences that depend on clients, load or outages.
+        docs/migrate/differences.md lists them.
 
     Nothing blocks the move. The next server is s2.
     "

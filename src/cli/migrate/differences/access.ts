@@ -30,9 +30,10 @@ const isPlainName = (node: string): boolean => /^[\w.-]+$/.test(node);
 export const ACCESS_CONTROL: Rows = {
   "acl-case": {
     subject: "Names of nodes, services, sessions and queries in ACL rules",
-    consul: "are case-sensitive, although the catalog ignores case",
-    rollcall: "ignore case",
-    reason: "Otherwise `WEB` avoids a rule that denies `web`, and reaches the same records",
+    consul: "The rules distinguish upper and lower case, although the catalog does not",
+    rollcall: "The rules ignore case",
+    reason:
+      "Otherwise, a client could ask for `WEB` to bypass a rule that denies `web`, and would reach the same records",
     allows: [
       "ACL rules ignore the case of names, so tokens get these permissions. Correct the rule or the name.",
       ({ snapshot }) => aclChanges(snapshot.state).gained,
@@ -43,10 +44,11 @@ export const ACCESS_CONTROL: Rows = {
     ],
   },
   "key-versions": {
-    subject: "Earlier values of a key, also of a deleted one",
-    consul: "cannot be read",
-    rollcall: "are kept for 7 days from the move on, and can be read with `key:write`",
-    reason: "[The history](../operate/history.md) restores them",
+    subject: "Earlier values of a key, and the values of deleted keys",
+    consul: "Nobody can read them",
+    rollcall:
+      "The servers keep each value for 7 days after it was replaced or deleted, starting with the move to Rollcall. A token with `key:write` can read these values",
+    reason: "[The history](../operate/history.md) needs them to undo a change",
     difference: [
       "After the move, servers keep replaced and deleted values on disk for 7 days, and a token that may write a key can read them. For secrets, set history.exclude_prefixes or limits.kv_versions = 0. rollcall history purge deletes them.",
       ofConfig(({ server, limits }, { snapshot }) =>
@@ -56,13 +58,14 @@ export const ACCESS_CONTROL: Rows = {
   },
   "external-nodes": {
     subject: "Nodes with the metadata `external-node`",
-    consul: "servers do not run their checks, and `node:write` creates them",
+    consul:
+      "The servers do not run the checks of such nodes. A token needs only `node:write` to create one",
     rollcall:
-      "servers run their checks, at the addresses of `external_check_targets`. Creating one also needs `service:write` on any service",
+      "The servers run the checks, if the setting `external_check_targets` permits their addresses. To create such a node, a token also needs `service:write` on at least one service",
     reason:
-      "[External services](../services/external-nodes.md) need no other program, and the token of a machine must not send requests from a server",
+      "[External services](../services/external-nodes.md) then need no separate program for their checks. The added permission keeps the token of a machine from making a server send requests",
     difference: [
-      "Servers run the checks of these nodes unless consul-esm runs. A check fails if external_check_targets does not permit its address; by default, that concerns loopback and link-local addresses. A token that creates such a node needs service:write on any service.",
+      "Servers run the checks of these nodes unless consul-esm runs. A check fails if external_check_targets does not permit its address; by default, loopback and link-local addresses are not permitted. A token that creates such a node needs service:write on any service.",
       ({ snapshot }) =>
         snapshot.state
           .nodes()
@@ -70,33 +73,36 @@ export const ACCESS_CONTROL: Rows = {
     ],
   },
   "initial-token": {
-    subject: "The token of `acl.tokens.initial_management`, after it was deleted",
-    consul: "is created again by the next leader",
+    subject: "You delete the token whose secret is in `acl.tokens.initial_management`",
+    consul: "The next leader creates the token again",
     rollcall:
-      "stays deleted, unless a server runs Consul 1.8. A new secret in the setting gets a token",
-    reason: "A leaked secret must not return",
+      "The token stays deleted, unless a server runs Consul 1.8. If you put a new secret into the setting, the leader creates a token for that secret",
+    reason: "You must be able to revoke a leaked secret for good",
     noDetector: BY_LATER_WRITES,
   },
   "reloaded-keys": {
-    subject: "`acl.default_policy`, `encrypt_verify_incoming` and `encrypt_verify_outgoing`",
-    consul: "change with a restart",
-    rollcall: "change with a reload",
-    reason: "A cluster can be secured without restarts",
+    subject:
+      "A change of `acl.default_policy`, `encrypt_verify_incoming` or `encrypt_verify_outgoing`",
+    consul: "The change needs a restart of the agent",
+    rollcall: "A reload applies the change",
+    reason: "You can then secure a running cluster without restarts",
     noDetector: "It concerns only later changes of the configuration",
   },
   "unknown-token": {
-    subject: "A token that an agent does not know, while no server or primary datacenter responds",
-    consul: "has all permissions for one request",
+    subject:
+      "A request with a token that the agent has not cached, while no server responds, or the primary datacenter does not",
+    consul: "The token has all permissions for that one request",
     rollcall:
-      "has none. The error says so, also for the agent's lists of members, services, checks and events",
+      "The token has no permissions, and the request fails with an error that gives the cause. That includes the agent's own lists of members, services, checks and events",
     reason: "An outage must not grant access",
     noDetector: BY_OUTAGES,
   },
   "local-tokens": {
-    subject: "Local tokens of the primary datacenter, in a secondary one without token replication",
-    consul: "work",
-    rollcall: "are refused",
-    reason: "A local token is valid in one datacenter",
+    subject:
+      "A local token of the primary datacenter, used in a secondary datacenter that does not replicate tokens",
+    consul: "The token works",
+    rollcall: "The token is refused",
+    reason: "A local token is meant to be valid only in its own datacenter",
     difference: [
       "These local tokens stop working in other datacenters. Give global tokens to clients that use them there.",
       ofCluster(({ otherDatacenters }, facts) =>
@@ -113,86 +119,97 @@ export const ACCESS_CONTROL: Rows = {
     ],
   },
   "node-services": {
-    subject: "Services in `/v1/catalog/node/<node>`",
-    consul: "filtered by access to a service with the name of their ID",
-    rollcall: "filtered by access to their name, like everywhere else",
-    reason: "Rules are about names",
-    noDetector: "A token gets only instances that other endpoints give it in Consul too",
+    subject: "The services that `/v1/catalog/node/<node>` returns to a token",
+    consul: "Consul compares the ID of each instance with the ACL rules for services",
+    rollcall:
+      "Rollcall compares the name of the service with the rules, as for all other endpoints",
+    reason: "The rules contain names of services, and not IDs",
+    noDetector:
+      "A token gains nothing, because other endpoints of Consul already return these instances to it",
   },
   "event-status": {
     subject: "`PUT /v1/event/fire` with an unknown token",
-    consul: "status 500",
-    rollcall: "status 403, like all other requests",
-    reason: "It is no fault of the server",
+    consul: "The response has status 500",
+    rollcall: "The response has status 403, as for all other requests with an unknown token",
+    reason: "Status 500 would suggest a fault of the server",
     noDetector: BY_REQUESTS,
   },
   "replacing-writes": {
     subject:
-      "Writes that replace a service, check or node, for example by its ID in capitals or by its node ID",
-    consul: "need permission only for the new one in some cases",
-    rollcall: "always need permission for both",
-    reason: "A write must not remove the records of others",
+      "A write that replaces an existing service, check or node, for example because it uses the same ID in upper case, or the same node ID",
+    consul: "In some cases, the token needs permission only for the new record",
+    rollcall: "The token always needs permission for both the new record and the replaced one",
+    reason: "A token must not remove a record that it may not write",
     noDetector: BY_REQUESTS,
   },
   "hidden-records": {
     subject: "Services, checks and nodes that a token may not read",
-    consul: "transactions and `/v1/agent` tell that they exist, and alias checks show their output",
+    consul:
+      "Transactions and the endpoints below `/v1/agent` reveal that such a record exists. An alias check shows the output of the checks that it follows",
     rollcall:
-      "transactions and `/v1/agent` respond as if they did not exist, and alias checks show only their status",
+      "Transactions and `/v1/agent` respond as if the record did not exist. An alias check shows only the status of the checks that it follows",
     reason: "A token must not learn about records that it may not read",
     noDetector: BY_REQUESTS,
   },
   "txn-get": {
     subject: "`get` of a service or check in a transaction",
-    consul: "needs `service:read`",
-    rollcall: "also needs `node:read`, as in the catalog",
-    reason: "The result names the node",
+    consul: "The token needs `service:read`",
+    rollcall: "The token needs `service:read` and `node:read`, as for other reads of the catalog",
+    reason: "The result contains the name of the node",
     noDetector: BY_REQUESTS,
   },
   "unchanged-node": {
-    subject: "A catalog registration that repeats an unchanged node without an ID",
-    consul: "needs no permission for the node",
-    rollcall: "needs `node:read`, or `SkipNodeUpdate` with a service or check",
-    reason: "A token must not learn about records that it may not read",
+    subject:
+      "A registration in the catalog that repeats an existing node without a change, and without the node's ID",
+    consul: "The token needs no permission for the node",
+    rollcall:
+      "The token needs `node:read`. A registration of a service or check can set `SkipNodeUpdate` instead",
+    reason:
+      "Otherwise, the success of the request would confirm the address of a node that the token may not read",
     noDetector: BY_REQUESTS,
   },
   "merged-config": {
-    subject: "`?merge-central-config` for a proxy",
-    consul: "needs `service:read` for the proxy",
-    rollcall: "also for its destination; otherwise the proxy is returned as registered",
-    reason: "The result has the settings of the destination",
+    subject: "Reading a proxy with `?merge-central-config`",
+    consul: "The token needs `service:read` for the proxy",
+    rollcall:
+      "The token also needs `service:read` for the service behind the proxy. Without that permission, it gets the proxy as it was registered, without the central settings",
+    reason: "The merged result contains the settings of the service behind the proxy",
     noDetector: BY_REQUESTS,
   },
   "node-id-prefixes": {
-    subject: "Prefixes of node IDs in `/v1/catalog/node`",
-    consul: "match all nodes",
-    rollcall: "match only nodes that the token may read",
+    subject: "Looking up a node in `/v1/catalog/node` by the first characters of its ID",
+    consul: "The lookup searches all nodes",
+    rollcall: "The lookup searches only the nodes that the token may read",
     reason: "A token must not learn about records that it may not read",
     noDetector: BY_REQUESTS,
   },
   filters: {
-    subject: "`?filter=`, `?node-meta=` and lists of keys",
-    consul: "their result and index tell what records that the token may not read contain",
+    subject:
+      "`?filter=`, `?node-meta=` and lists of keys, with a token that may read only some records",
+    consul:
+      "The result and its index can reveal the contents of records that the token may not read",
     rollcall:
-      "apply only to records that the token may read; `X-Consul-Results-Filtered-By-Acls` is then `true` for every token that may not read all",
+      "These requests consider only the records that the token may read. The header `X-Consul-Results-Filtered-By-Acls` is `true` whenever the token may not read all records, even if no hidden record matches",
     reason: "A token must not learn about records that it may not read",
     noDetector: BY_REQUESTS,
   },
   "jwt-algorithms": {
-    subject: "`JWTSupportedAlgs` of an auth method with fixed keys or a key set",
-    consul: "has no effect",
-    rollcall: "other algorithms are refused",
-    reason: "The setting is a restriction",
+    subject: "`JWTSupportedAlgs` of an auth method that has fixed public keys or a key set (JWKS)",
+    consul: "The setting has no effect",
+    rollcall: "A login fails if its JWT is signed with an algorithm that the setting does not list",
+    reason: "An operator who sets the list expects it to be enforced",
     difference: [
-      "These auth methods refuse tokens whose algorithm is not in JWTSupportedAlgs. Check that it has those of the issuer.",
+      "These auth methods refuse tokens whose algorithm is not in JWTSupportedAlgs. Check that the list has the algorithms that the issuer uses.",
       authMethods((has) => has("JWTSupportedAlgs") && !has("OIDCDiscoveryURL")),
     ],
   },
   "auth-method-urls": {
-    subject: "URLs of auth methods",
-    consul: "redirects are followed, and errors contain the response",
-    rollcall: "redirects are not followed, and errors do not contain the response",
-    reason: "A provider must not lead the servers to other addresses",
+    subject: "The requests that servers send to the URLs in an auth method",
+    consul: "The servers follow redirects, and an error message contains the body of the response",
+    rollcall:
+      "The servers do not follow redirects, and an error message does not contain the response",
+    reason:
+      "An identity provider must not be able to make the servers send requests to other addresses",
     difference: [
       "Logins with these auth methods fail if their URL redirects. Configure the final URL.",
       authMethods((has) => has("JWKSURL") || has("OIDCDiscoveryURL")),
@@ -200,18 +217,18 @@ export const ACCESS_CONTROL: Rows = {
   },
   "kubernetes-node": {
     subject: "`${node.name}` in a binding rule of a `kubernetes` auth method",
-    consul: "is unknown",
-    rollcall: "is the node of the pod, with hyphens in place of dots",
+    consul: "The variable does not exist",
+    rollcall:
+      "The variable is the name of the Kubernetes node on which the pod runs, with hyphens in place of dots",
     reason:
-      "The client agents of the [Helm chart](../deploy/kubernetes.md) get a token for their own node",
+      "The client agents of the [Helm chart](../deploy/kubernetes.md) use it to get a token for only their own node",
     noDetector: BY_LATER_WRITES,
   },
   "token-locality": {
-    subject:
-      "Tokens from logins, after `TokenLocality` of their auth method was changed and it was deleted",
-    consul: "remain valid",
-    rollcall: "deleted",
-    reason: "The deletion must revoke them",
+    subject: "You change `TokenLocality` of an auth method, and later delete the auth method",
+    consul: "Tokens from earlier logins remain valid",
+    rollcall: "The tokens from all logins are deleted",
+    reason: "Deleting an auth method must revoke all of its tokens",
     noDetector: BY_LATER_WRITES,
   },
 };
@@ -219,36 +236,39 @@ export const ACCESS_CONTROL: Rows = {
 export const TLS: Rows = {
   "weak-certificates": {
     subject:
-      "A server, for example that of a check, with an RSA key below 2,048 bits, a `keyUsage` without signatures and key exchange, only `anyExtendedKeyUsage`, or handshakes signed with SHA-1",
-    consul: "is accepted",
-    rollcall: "is refused; SHA-1 also with `TLSSkipVerify`",
-    reason: "OpenSSL refuses them",
+      "A TLS server that the agent connects to, for example for a health check, has one of these: an RSA key below 2,048 bits; a `keyUsage` that permits neither signatures nor key exchange; `anyExtendedKeyUsage` as its only extended key usage; or a handshake that is signed with SHA-1",
+    consul: "The agent accepts the server",
+    rollcall:
+      "The agent refuses the server. It refuses SHA-1 even if the check has `TLSSkipVerify`",
+    reason: "OpenSSL, which Rollcall uses for TLS, refuses such servers",
     difference: [
-      "These HTTPS checks fail if their server has a weak key or an unusual key usage, or signs with SHA-1. Move one of their agents first.",
+      "These HTTPS checks fail if their server has a weak key or an unusual key usage, or signs with SHA-1. To find out, move one of the agents that run them first.",
       httpsChecks,
     ],
   },
   "certificate-files": {
-    subject: "Changed certificate files",
-    consul: "used after a reload",
-    rollcall: "used within 10 seconds, also without one",
-    reason: "A renewal must not depend on a reload",
+    subject: "You replace the certificate files of an agent",
+    consul: "The agent uses the new files after a reload",
+    rollcall: "The agent uses the new files within 10 seconds, even without a reload",
+    reason: "A forgotten reload must not let a certificate expire",
     noDetector: "It concerns only later changes of the files",
   },
   "plain-connections": {
     subject:
       "Connections without TLS that were open before `verify_outgoing` or `verify_incoming` was set",
-    consul: "stay open",
-    rollcall: "are replaced",
-    reason: "The setting is a restriction",
+    consul: "The connections stay open, without encryption",
+    rollcall: "The agent replaces them by connections with TLS",
+    reason: "An operator who requires TLS expects all traffic to use it",
     noDetector: "It concerns only later changes of the configuration",
   },
   "server-certificates": {
     subject:
-      "Servers' certificates that a client agent with `auto_encrypt.tls` or `auto_config` accepts",
-    consul: "those of `ca_file`, and those of the service mesh",
-    rollcall: "only those of its own `ca_file` and that of the servers",
-    reason: "A certificate of the mesh must not pass as that of a server",
+      "The certificates that a client agent with `auto_encrypt.tls` or `auto_config` accepts from a server",
+    consul:
+      "The agent accepts certificates from the authority in its `ca_file`, and from the CA of the service mesh",
+    rollcall:
+      "The agent accepts only certificates from the authorities in its own `ca_file` and in the `ca_file` of the servers",
+    reason: "A program with a certificate of the service mesh must not be able to pose as a server",
     difference: [
       "With this setting, the agent trusts only ca_file and the authority of the servers. It refuses a server with a certificate of the mesh.",
       ofConfig(({ tls, autoConfig }) =>
@@ -260,10 +280,11 @@ export const TLS: Rows = {
   },
   "agent-certificates": {
     subject:
-      "Requests for the certificate of an agent, to servers without `auto_encrypt.allow_tls` and `auto_config.authorization`",
-    consul: "are signed",
-    rollcall: "are refused, also renewals",
-    reason: "Such a certificate can have any host name",
+      "An agent requests its certificate from servers that have neither `auto_encrypt.allow_tls` nor `auto_config.authorization`",
+    consul: "The servers sign the certificate",
+    rollcall: "The servers refuse the request, even if it renews an existing certificate",
+    reason:
+      "Such a certificate can contain any host name, so the operator must have allowed the requests",
     difference: [
       "This agent gets and renews its certificate only while the leader has auto_encrypt.allow_tls or auto_config.authorization. Keep that setting on all servers.",
       ofConfig(({ tls }) =>
@@ -272,10 +293,11 @@ export const TLS: Rows = {
     ],
   },
   "auto-config-names": {
-    subject: "Node names in a request for `auto_config`",
-    consul: "can contain any character",
-    rollcall: "can contain letters, digits, `.`, `-` and `_`",
-    reason: "The name becomes part of a filter, and could change it",
+    subject: "The node name in a request for `auto_config`",
+    consul: "The name can contain any character",
+    rollcall: "The name can contain only letters, digits, `.`, `-` and `_`",
+    reason:
+      "The servers insert the name into the expression that authorizes the request, and other characters could change the meaning of that expression",
     blocker: [
       "Servers refuse these names in requests for auto_config. Use only letters, digits, dots, dashes and underscores.",
       ofConfig(({ autoConfig, nodeName }, facts) =>
@@ -289,10 +311,10 @@ export const TLS: Rows = {
     ],
   },
   "key-files": {
-    subject: "Private keys that `tls` creates",
-    consul: "readable by all users of the machine",
-    rollcall: "readable by their owner",
-    reason: "They are secrets",
+    subject: "The files with private keys that the `tls` commands create",
+    consul: "All users of the machine can read the files",
+    rollcall: "Only the owner can read the files",
+    reason: "A private key is a secret",
     noDetector: "It concerns only files that are created later",
   },
 };

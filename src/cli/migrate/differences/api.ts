@@ -3,89 +3,91 @@ import { BY_REQUESTS, EVERYWHERE, type Detection, type Rows } from "./row.ts";
 
 export const API = {
   "later-fields": {
-    text: "Rollcall accepts the fields of later versions, such as `Ports` and `TemplatedPolicies`, and the agent token `dns`",
-    reason: "The newest Go client sends them",
+    text: "Rollcall accepts fields that Consul added after 1.16, such as `Ports` and `TemplatedPolicies`, and the agent token `dns`",
+    reason: "The newest version of Consul's Go client sends them",
     detectedBy: "later-records",
   },
   "own-features": {
-    text: "Rollcall has more endpoints and parameters, the header `X-Rollcall-Fence`, and more gossip tags. [HTTP API](../reference/http-api.md) describes them",
-    reason: "Its own features",
+    text: "Rollcall has additional endpoints, parameters and gossip tags, and the header `X-Rollcall-Fence`. The page [HTTP API](../reference/http-api.md) describes them",
+    reason: "They belong to features that Consul does not have",
     noDetector: BY_REQUESTS,
   },
   "legacy-api": {
-    text: "Rollcall has the endpoints of legacy tokens. It accepts native services without a port, `CheckID` in a check, and empty or default namespaces and partitions in more places",
-    reason: "Agents and clients of Consul 1.8 keep working",
+    text: "Rollcall still has the endpoints for legacy tokens, which Consul has removed. It accepts a native service of the mesh without a port, and the field `CheckID` in the registration of a check. It also accepts an empty or default namespace or partition in more places than Consul",
+    reason: "Agents and clients that were written for Consul 1.8 must keep working",
     noDetector: BY_REQUESTS,
   },
   "refused-fields": {
-    text: "Rollcall refuses the [fields of config entries](#config-entries) that its proxies do not apply",
-    reason: "Not implemented",
+    text: "Rollcall refuses the [fields of config entries](#config-entries) that it does not pass to proxies",
+    reason:
+      "These fields are not implemented, and you should not rely on a setting that has no effect",
     detectedBy: "mesh-settings",
   },
   "federation-states": {
-    text: "Leaders report federation states only if servers federate through mesh gateways",
-    reason: "Nothing else uses them",
+    text: "A leader publishes the federation state of its datacenter only if the servers federate through mesh gateways",
+    reason: "Nothing else uses federation states",
     noDetector: BY_REQUESTS,
   },
   "internal-endpoints": {
-    text: "The internal endpoints for topologies and gateways are refused",
+    text: "Rollcall refuses requests to the endpoints below `/v1/internal/ui` for the topology of services and for gateways",
     reason: "Only Consul's own web UI uses them",
     noDetector: BY_REQUESTS,
   },
   "ignored-parameters": {
-    text: "Rollcall honors or refuses what Consul ignores: fields of services and checks in transactions, namespaces, and `dc`, `tag` and `peer` for some endpoints. [One page](../migrate/refusals.md) has all refusals",
-    reason: "A request never has another effect than it names",
+    text: "Consul ignores some input that Rollcall either applies or refuses: several fields of services and checks in transactions, namespaces, and the parameters `dc`, `tag` and `peer` of some endpoints. [What Rollcall refuses](../migrate/refusals.md) lists each refusal",
+    reason: "A request must not do something other than what it says",
     noDetector: BY_REQUESTS,
   },
   "hidden-names": {
-    text: "Responses do not tell a token whether a record exists that it may not read. Names in ACL rules ignore case",
+    text: "A response does not reveal whether a record exists that the token may not read. Names in ACL rules match regardless of upper and lower case",
     reason: "See the [security model](../../SECURITY.md)",
     detectedBy: "acl-case",
   },
   "foreign-identities": {
-    text: "`/v1/agent/connect/authorize` denies identities of other trust domains",
-    reason: "Consul compares only the name of the service",
+    text: "`/v1/agent/connect/authorize` denies a client whose certificate belongs to another trust domain",
+    reason:
+      "Consul compares only the name of the service, so a service of another cluster can pass as a local one",
     noDetector: BY_REQUESTS,
   },
   undocumented: {
-    text: "Virtual IPs are only in the catalog, and not in `/v1/agent/service`. Services of an ingress gateway have no `ServiceKind`. Empty `Failover.Targets` are `null`, and a zero `ExpirationTime` is omitted",
-    reason: "Consul does not document these",
+    text: "The virtual IP of a service appears only in the catalog, and not in `/v1/agent/service`. The services of an ingress gateway have no field `ServiceKind`. An empty `Failover.Targets` is `null` instead of `[]`. A token that does not expire has no field `ExpirationTime`",
+    reason: "Consul does not document these details",
     noDetector: BY_REQUESTS,
   },
   "query-headers": {
-    text: "`X-Consul-Query-Backend` is always `blocking-query`. More responses have the headers of blocking queries",
+    text: "The header `X-Consul-Query-Backend` is always `blocking-query`. Some responses have the headers of blocking queries, such as `X-Consul-Index`, although they lack them in Consul",
     reason:
-      "Rollcall's agents have feeds in place of Consul's streaming, and use blocking queries beside Consul servers",
+      "Rollcall's client agents do not use Consul's streaming. They get changes through Rollcall's own feeds, or through blocking queries if the servers run Consul",
     noDetector: BY_REQUESTS,
   },
   "agent-self": {
-    text: "`/v1/agent/self` has other `DebugConfig`, `Stats` and `xDS`",
-    reason: "They describe the program",
+    text: "The parts `DebugConfig`, `Stats` and `xDS` of `/v1/agent/self` have other contents",
+    reason: "These parts describe the internals of the program",
     noDetector: BY_REQUESTS,
   },
   "error-texts": {
-    text: "An invalid request can get another error text or error status",
+    text: "An invalid request can fail with another error text, or with another error status",
     reason: "Clients do not depend on these texts",
     noDetector: BY_REQUESTS,
   },
   faults: {
-    text: "Rollcall does not repeat faults of Consul 1.16.4, such as certificates for callers without `service:write`, the secret of the default token for callers without a token, identities that `acl token update -append-…` removes, and nodes without addresses after `merge-central-config`",
-    reason: "They are not intended",
+    text: "Rollcall does not reproduce the bugs of Consul 1.16.4. For example, Consul can give a certificate to a caller without `service:write`, and shows the secret of the default token to a caller without a token. Its `acl token update -append-…` removes identities from the token, and its `merge-central-config` can return nodes without addresses",
+    reason: "Consul does not intend this behavior",
     noDetector: BY_REQUESTS,
   },
   "refused-flags": {
-    text: "The flags `-aws-*` of `login` are refused, and `-pprof-addr` of `connect proxy` has no effect",
+    text: "`login` refuses the flags that start with `-aws-`. The flag `-pprof-addr` of `connect proxy` has no effect",
     reason: "AWS logins and Go's profiler are not implemented",
     noDetector: "The check does not know your scripts",
   },
   "command-output": {
-    text: "Commands have their own help, advice and debug output. `config read` and Envoy's configuration have another order, and other empty or deprecated fields. `debug` writes private files, and starts no `hcdiag`",
-    reason: "Programs that read the output get the same values",
+    text: "The help, the advice and the debug output of commands have other wording. The output of `config read`, and the configuration that `connect envoy` prints, have their fields in another order, and differ in empty or deprecated fields. `debug` writes files that only their owner can read, and does not start `hcdiag`",
+    reason: "A program that parses the output still gets the same values",
     noDetector: "The check does not know your scripts",
   },
   "snapshot-sizes": {
-    text: "Snapshots have other sizes, and fewer records while no service uses the mesh",
-    reason: "They describe the program",
+    text: "`snapshot inspect` shows other sizes. While no service uses the mesh, it also shows fewer records",
+    reason: "The sizes depend on how each program writes a snapshot",
     noDetector: EVERYWHERE,
   },
 } satisfies Rows<Detection & Readonly<Record<"text" | "reason", string>>>;

@@ -43,188 +43,200 @@ const crowdedAddresses = ofConfig(({ server, limits }, { snapshot }) => {
 export const HTTP_API: Rows = {
   "names-in-paths": {
     subject:
-      "A path that ends with a service, check, node or config entry whose name has `//`, `/./` or `/../`, such as a URL",
-    consul: "is redirected to another name",
-    rollcall: "addresses that record. Write a slash at the start of the name as `%2F`",
-    reason: "Each record that can be registered must be removable",
+      "The name of a service, check, node or config entry contains `//`, `/./` or `/../`, as a URL does, and a request has that name at the end of its path",
+    consul: "The agent shortens the path, and redirects the request to another name",
+    rollcall:
+      "The request applies to the record with exactly that name. If the name starts with a slash, write that slash as `%2F`",
+    reason: "You must be able to remove each record that you can register",
     noDetector: BY_REQUESTS,
   },
   "service-list-wakes": {
-    subject: "Blocking queries of `/v1/catalog/services`",
-    consul: "return at every change of a service",
-    rollcall: "return when a name, kind or tag changes",
-    reason: "The result has not changed otherwise",
+    subject: "A blocking query of `/v1/catalog/services`",
+    consul: "The query returns at every change of any service",
+    rollcall: "The query returns only when the name, the kind or a tag of a service changes",
+    reason: "Other changes do not affect the result",
     noDetector: BY_REQUESTS,
   },
   "removed-node": {
-    subject: "A blocking query on a node that is removed",
-    consul: "returns after its wait time",
-    rollcall: "returns immediately",
-    reason: "The result has changed",
+    subject: "A node is removed while a blocking query waits for it",
+    consul: "The query returns only at the end of its wait time",
+    rollcall: "The query returns immediately",
+    reason: "The result of the query has changed",
     noDetector: BY_REQUESTS,
   },
   "catalog-index": {
-    subject: "`X-Consul-Index` of the catalog, also between the servers of a mixed cluster",
-    consul: "rises for lists of nodes when a service changes",
+    subject:
+      "The header `X-Consul-Index` of reads of the catalog. In a mixed cluster, its value can depend on the server that answers",
+    consul: "The index of a list of nodes also rises when a service changes",
     rollcall:
-      "rises for the old name of a renamed instance, and for lists of checks when an unchanged check is written",
-    reason: "An index must rise when its result changes",
+      "When an instance gets another service name, the index of the old name rises too. The index of a list of checks also rises when a check is written without a change",
+    reason:
+      "An index must rise whenever its result changes, or blocking queries would miss the change",
     noDetector: BY_REQUESTS,
   },
   "connect-tag": {
     subject: "`?tag` for `/v1/health/connect`",
-    consul: "applies only to blocking and cached queries",
-    rollcall: "applies to all queries",
-    reason: "A parameter that selects records must apply",
+    consul: "The parameter applies only to blocking and cached queries",
+    rollcall: "The parameter applies to all queries",
+    reason: "A client that asks for a tag must not get instances without it",
     noDetector: BY_REQUESTS,
   },
   "acquire-text": {
     subject: "`?acquire=` with a session ID that is not a UUID",
-    consul: "1.8 has an error text of its own",
-    rollcall: "has the text of Consul 1.16 in all modes",
+    consul: "Consul 1.8 has another error text than Consul 1.16",
+    rollcall: 'The error always has the text of Consul 1.16, even with `api_compatibility = "1.8"`',
     reason: "Clients do not depend on this text",
     noDetector: BY_REQUESTS,
   },
   "follower-reads": {
-    subject: "Default and consistent reads",
-    consul: "are answered by the leader",
+    subject: "Reads without `?stale`, including those with `?consistent`",
+    consul: "The leader answers all of them",
     rollcall:
-      "are answered by [each server](../internals/servers.md#consistency-of-reads), with the same guarantees",
-    reason: "Reads scale with the servers",
+      "[Each server](../internals/servers.md#consistency-of-reads) answers them, with the same guarantees",
+    reason: "More servers can then answer more reads",
     noDetector: "Clients get the same results",
   },
   "stale-reads": {
-    subject: "`?stale` reads from a server that restarted without a quorum",
-    consul: "fail after 7 s",
-    rollcall: "return the state from before the leader was lost",
-    reason: "Discovery continues in an outage",
+    subject:
+      "A read with `?stale` from a server that has restarted while the cluster has no quorum",
+    consul: "The read fails after 7 seconds",
+    rollcall: "The read returns the data from before the cluster lost its leader",
+    reason: "Service discovery must continue during an outage",
     noDetector: BY_OUTAGES,
   },
   "first-join": {
-    subject: "Requests to a client agent during its first join",
-    consul: "fail with `No known Consul servers`",
-    rollcall: "wait for the join, at most for `rpc_hold_timeout`",
-    reason: "Programs start together with their agent",
+    subject: "A request to a client agent that is still joining the cluster for the first time",
+    consul: "The request fails with `No known Consul servers`",
+    rollcall: "The request waits until the agent has joined, at most for `rpc_hold_timeout`",
+    reason: "Programs often start at the same time as their agent",
     noDetector: BY_REQUESTS,
   },
   "ports-and-port": {
-    subject: "Registration of a service with `Ports` and `Port`",
-    consul: "refused",
-    rollcall: "accepted if `Port` is the default port, as in responses",
-    reason: "A response can be written back",
+    subject: "The registration of a service has both `Ports` and `Port`",
+    consul: "The agent refuses the registration",
+    rollcall: "The agent accepts it if `Port` equals the default port in `Ports`",
+    reason:
+      "Responses contain both fields, and a client should be able to register a service as it has read it",
     noDetector: BY_REQUESTS,
   },
   "lock-delay": {
-    subject: "A transaction that ends a session and then acquires its lock",
-    consul: "acquires the lock at once",
-    rollcall: "refused, because of the lock delay",
-    reason: "The old holder may still run",
+    subject: "A transaction ends a session, and then acquires a lock that this session held",
+    consul: "The transaction acquires the lock at once",
+    rollcall: "The transaction is refused, because the lock delay of the ended session applies",
+    reason: "The program that held the lock may still be running",
     noDetector: BY_REQUESTS,
   },
   "blocked-keys": {
     subject: "`http_config.block_endpoints` with a key, such as `/v1/kv/secret`",
-    consul: "blocks reads of this key",
-    rollcall: "also blocks lists of keys, transactions, watches and snapshots that contain it",
-    reason: "The setting is a restriction",
+    consul: "The agent blocks reads of this key",
+    rollcall:
+      "The agent also blocks the lists of keys, transactions, watches and snapshots that contain the key",
+    reason: "Otherwise, a client could read the blocked key through those requests",
     difference: [
       "These entries of http_config.block_endpoints also block lists of keys, transactions, watches and snapshots.",
       ofConfig(({ http }) => http.blockEndpoints.filter((path) => path.startsWith("/v1/kv"))),
     ],
   },
   "web-pages": {
-    subject: "Requests from web pages, and other host names for a loopback address",
-    consul: "accepted",
-    rollcall: "[refused](#requests-from-web-pages), except for those that `http_config` allows",
-    reason: "A malicious page can use the browser of an operator",
+    subject:
+      "Requests that a web page sends from a browser, and requests that reach a loopback address under another host name",
+    consul: "The agent accepts them",
+    rollcall:
+      "The agent [refuses them](#requests-from-web-pages), unless `http_config` allows the page or the host name",
+    reason: "A malicious page could use an operator's browser to reach the agent",
     noDetector: BY_REQUESTS,
   },
 };
 
 export const DNS: Rows = {
   "dns-source-address": {
-    subject: "The source address of DNS replies over UDP, on `0.0.0.0` or `::`",
-    consul: "is the address that was queried",
+    subject:
+      "The address from which an agent sends DNS replies over UDP, if it listens on `0.0.0.0` or `::`",
+    consul: "The reply comes from the address to which the client sent the query",
     rollcall:
-      "is that address for the first 64 addresses of the interfaces, within 2 seconds after one appears. For others, such as 127.0.0.2, the kernel selects it",
-    reason: "Node does not tell the destination of a datagram",
+      "The same holds for the first 64 addresses of the machine's interfaces, and for a new address after at most 2 seconds. For other addresses, such as 127.0.0.2, the kernel selects the source address, so the client may discard the reply",
+    reason: "Node.js does not tell a program to which address a UDP packet was sent",
     difference: [
-      "DNS over UDP works for 64 addresses of the interfaces. If clients query others, such as 127.0.0.2, list the addresses in addresses.dns.",
+      "On these wildcard addresses, DNS over UDP works only for the first 64 addresses of the machine's interfaces. If clients send queries to another address, such as 127.0.0.2, list each address in addresses.dns.",
       ofConfig(({ dnsAddrs, ports }) =>
         dnsAddrs.filter((address) => ports.dns > 0 && ["0.0.0.0", "::"].includes(address)),
       ),
     ],
   },
   "heartbeat-interval": {
-    subject: "The last contact of a follower to its leader",
-    consul: "is up to 100 ms old. Autopilot compares this age with `last_contact_threshold`",
+    subject: "The time since a healthy follower last had contact with the leader",
+    consul: "The time is up to 100 ms. Autopilot compares this time with `last_contact_threshold`",
     rollcall:
-      "is up to 180 ms old. Autopilot compares only the delay of the next heartbeat with `last_contact_threshold`",
+      "The time is up to 180 ms. Autopilot compares `last_contact_threshold` only with the time by which the next heartbeat is overdue",
     reason:
-      "Each heartbeat costs processor time, and a server with little of it must still get its vote",
+      "Each heartbeat costs processor time, and a server with little processor time must still become a voter",
     noDetector: EVERYWHERE,
   },
   "dns-without-servers": {
     subject: "DNS queries to a client agent while no server responds",
     consul:
-      "fail at once if the servers refuse connections, and otherwise wait for the timeouts of RPC",
+      "A query fails at once if the servers refuse connections. Otherwise, it waits until the call to the servers times out",
     rollcall:
-      "fail within 2 s, unless the agent cache has the result. `cache.persist` keeps that cache across restarts",
-    reason: "Resolvers give up after 5 s",
+      "The agent answers from its cache if it can, and otherwise fails within 2 seconds. With `cache.persist`, the cache survives a restart",
+    reason: "DNS resolvers stop waiting after 5 seconds",
     noDetector: BY_OUTAGES,
   },
   "unused-cached-results": {
-    subject: "A result of the agent cache that is no longer requested",
-    consul: "is refreshed for three days",
+    subject: "A result in the agent cache that no client requests any longer",
+    consul: "The agent keeps the result current for three days",
     rollcall:
-      "is refreshed for 15 minutes to three days, depending on how long it was in use. In an outage, it can be older",
-    reason: "Each refreshed result costs the servers a blocking query",
+      "The agent keeps the result current for between 15 minutes and three days, depending on how long it was in use. So during an outage, a rarely used result can be older than with Consul",
+    reason: "Each result that an agent keeps current costs the servers a blocking query",
     noDetector: BY_REQUESTS,
   },
   "empty-names": {
     subject:
-      "DNS queries for `service.consul`, `dc1.consul` and other names without records, but with names below them",
-    consul: "NXDOMAIN",
-    rollcall: "NOERROR without records",
-    reason: "After NXDOMAIN, resolvers may deny all names below (RFC 8020)",
+      "A DNS query for a name that has no records itself, but has names below it, such as `service.consul` or `dc1.consul`",
+    consul: "The answer is NXDOMAIN (no such name)",
+    rollcall: "The answer is NOERROR, without records",
+    reason:
+      "After NXDOMAIN, a resolver may assume that no name below that name exists either (RFC 8020)",
     noDetector: BY_REQUESTS,
   },
   "fail-open": {
     subject:
-      'A service without a healthy instance, with `fail-open = "true"` in the `Meta` of its `service-defaults`',
-    consul: "NXDOMAIN",
-    rollcall: "returns [failing instances](../runbooks/bad-check.md)",
-    reason: "A wrong check must not remove a whole service",
+      'A DNS query for a service that has no healthy instance, and has `fail-open = "true"` in the `Meta` of its `service-defaults`',
+    consul: "The answer is NXDOMAIN",
+    rollcall: "The answer has the [failing instances](../runbooks/bad-check.md)",
+    reason: "The setting keeps a wrong check from removing a whole service",
     difference: [
       "DNS will return failing instances of these services while none is healthy. To prevent it, remove fail-open from their Meta.",
       entries("service-defaults", ({ Meta }) => Meta?.[FAIL_OPEN] === "true"),
     ],
   },
   "host-names": {
-    subject: "A and AAAA queries for an address that is a host name",
-    consul: "the CNAME, with addresses of the other type too; recursors are asked only for A",
-    rollcall: "the CNAME, with addresses of the requested type",
-    reason: "An answer must fit its question",
+    subject: "A DNS query of type A or AAAA for an instance whose address is a host name",
+    consul:
+      "The answer has a CNAME record, and can have addresses of the type that the client did not request. The agent asks its recursors only for A records",
+    rollcall: "The answer has a CNAME record, and only addresses of the requested type",
+    reason: "A client that asks for IPv6 addresses must not get IPv4 addresses, and the reverse",
     difference: [
       "These services have host names as addresses. DNS returns only addresses of the requested type for them.",
       services((instances, facts) => instances.some((one) => hasHostName(one, facts))),
     ],
   },
   "alt-domain": {
-    subject: "DNS replies that later versions have changed",
+    subject: "Two kinds of DNS replies that Consul has changed since 1.16",
     consul:
-      "unknown addresses cause SERVFAIL without recursors; names are in `domain` after a question in `alt_domain`",
-    rollcall: "as in Consul 1.22: NXDOMAIN; names are in the domain of the question",
-    reason: "Later versions have corrected them",
+      "Without recursors, the lookup of an unknown IP address gets SERVFAIL. The answer to a query in `alt_domain` has names in `domain`",
+    rollcall:
+      "The lookup of an unknown IP address gets NXDOMAIN. The names in an answer are in the same domain as the query",
+    reason: "Consul 1.22 behaves like Rollcall",
     difference: [
-      "Answers to questions in this domain have names in the same domain.",
+      "DNS answers to queries in this alternative domain will contain names in that domain, where Consul uses the main domain.",
       ofConfig(({ dnsAltDomain }) => (dnsAltDomain === "" ? [] : [`alt_domain ${dnsAltDomain}`])),
     ],
   },
   "srv-host-names": {
-    subject: "SRV queries for a service whose instances have names as addresses",
-    consul: "also return the addresses of all these names",
-    rollcall: "return the addresses of at most 32 names",
-    reason: "Each name needs a query to a recursor",
+    subject: "An SRV query for a service whose instances have host names as their addresses",
+    consul: "The answer also has the IP addresses of all these host names",
+    rollcall: "The answer has the IP addresses of at most 32 host names",
+    reason: "The agent must send a query to a recursor for each host name",
     difference: [
       "SRV answers for these services have the addresses of only 32 host names.",
       services(
@@ -234,19 +246,21 @@ export const DNS: Rows = {
   },
   "named-ports": {
     subject: "DNS queries for a named port, such as `web.service.admin.port.consul`",
-    consul: "NXDOMAIN if any instance does not have the port",
-    rollcall: "return the instances that have it",
-    reason: "A rollout of a new port must not hide the service",
+    consul: "The answer is NXDOMAIN if any instance lacks the port",
+    rollcall: "The answer has the instances that have the port",
+    reason: "While you add a port to one instance after the other, lookups must keep working",
     difference: [
       "The instances of these services have different named ports. DNS returns those that have the requested one.",
       services((instances) => new Set(instances.map(portNamesOf)).size > 1),
     ],
   },
   "dns-sample": {
-    subject: "Instances from which DNS selects its answers",
-    consul: "all",
-    rollcall: "16,384 random ones on each agent, until the service changes",
-    reason: "It limits the memory of each agent",
+    subject:
+      "The instances from which DNS selects its answers, for a service with more than 16,384 instances",
+    consul: "The agent selects from all instances",
+    rollcall:
+      "Each agent selects from a random sample of 16,384 instances, and draws a new sample when the service changes",
+    reason: "The sample limits the memory that each agent needs",
     difference: [
       "Each agent selects its DNS answers from 16,384 instances of these services.",
       services(({ length }) => length > 16_384),
@@ -258,56 +272,61 @@ export const SPELLINGS: Rows = {
   "query-expressions": {
     subject: "Expressions in templates of prepared queries",
     consul:
-      "in 1.8, calculates from left to right, joins adjacent strings, and reads `010` as an octal number",
-    rollcall: "has the language of 1.16, with operator precedence, comparisons and conditions",
-    reason: "Later versions have changed the language",
+      "Consul 1.8 calculates from left to right, joins adjacent strings, and reads `010` as an octal number",
+    rollcall:
+      "Rollcall evaluates expressions as Consul 1.16 does, with operator precedence, comparisons and conditions",
+    reason: "Consul itself has changed the language since 1.8",
     difference: [
       "These templates have expressions. If Consul 1.8 has stored them, they can get another meaning, or become invalid.",
       ({ snapshot }) => queriesWithExpressions(snapshot.state),
     ],
   },
   "chain-spelling": {
-    subject: "A config entry that breaks a discovery chain which spells its name in another way",
-    consul: "is stored, and later entries of other services are refused",
-    rollcall: "is refused",
-    reason: "The error must name the entry that causes it",
+    subject:
+      "A config entry would break the discovery chain of another service, which refers to the entry in another spelling",
+    consul: "The servers store the entry, and then refuse later entries of other services",
+    rollcall: "The servers refuse the entry",
+    reason: "The error must appear at the write that causes the problem",
     noDetector: BY_LATER_WRITES,
   },
   "check-spelling": {
-    subject: "An instance whose check spells its ID in another way",
-    consul: "cannot be deregistered",
-    rollcall: "is deregistered",
-    reason: "A deregistration must work",
+    subject: "An instance has a check that spells the ID of the instance differently",
+    consul: "You cannot deregister the instance",
+    rollcall: "You can deregister the instance",
+    reason: "You must be able to remove each record that you can register",
     noDetector: BY_LATER_WRITES,
   },
   "service-id-spelling": {
     subject:
-      "A service or check whose ID differs only in case from that of another one at the same agent",
-    consul: "is registered, and the catalog has only one of the two",
-    rollcall: "is refused by the API. In a configuration file, it causes a warning",
+      "You register a service or check whose ID differs only in case from another ID at the same agent",
+    consul: "The agent accepts both, but the catalog has only one of them",
+    rollcall:
+      "The HTTP API refuses the second registration. If both are in configuration files, the agent logs a warning",
     reason: "A successful registration must not remove another record",
     noDetector: BY_LATER_WRITES,
   },
   "node-spelling": {
-    subject: "The node of a check or coordinate",
-    consul: "has the spelling of the write",
-    rollcall: "has the spelling of the node",
-    reason: "A node has one name",
+    subject: "The node name in a check or a network coordinate",
+    consul: "The record keeps the spelling of the request that wrote it",
+    rollcall: "The record gets the spelling under which the node is registered",
+    reason: "A node should have the same name in all results",
     noDetector: BY_LATER_WRITES,
   },
   "gateway-spelling": {
-    subject: "A terminating gateway whose name changes only in case",
+    subject:
+      "You write the entry of a terminating gateway again, with its name in another spelling",
     consul:
-      "is stored. If its services stay the same, servers can later assign different virtual IPs, also among Consul's own",
-    rollcall: "is refused",
-    reason: "Servers must stay equal",
+      "The servers store the entry. If its services stay the same, the servers can later assign different virtual IPs to one service, even if all of them run Consul",
+    rollcall: "The servers refuse the entry",
+    reason: "All servers must keep the same data",
     noDetector: BY_LATER_WRITES,
   },
   "renamed-node": {
-    subject: "A node with an ID whose name changes only in case",
-    consul: "in 1.8, loses its services, and then differs from a Rollcall server",
-    rollcall: "keeps them, as in 1.16",
-    reason: "Later versions have corrected it",
+    subject: "A node that has an ID registers again, with its name in another spelling",
+    consul:
+      "Consul 1.8 deletes the services of the node, so its data then differs from that of a Rollcall server",
+    rollcall: "The node keeps its services",
+    reason: "Consul 1.16 keeps the services too",
     noDetector: BY_LATER_WRITES,
   },
 };
@@ -315,55 +334,61 @@ export const SPELLINGS: Rows = {
 export const AGENTS: Rows = {
   "join-lookup": {
     subject: "A host name with a dot in `retry_join` or `join`",
-    consul: "is first asked of one name server, with type ANY over TCP",
-    rollcall: "is resolved like every name, so `/etc/hosts` usually comes first",
-    reason: "One address is enough to join, and many servers refuse ANY",
+    consul: "The agent first asks one name server directly, with a query of type ANY over TCP",
+    rollcall:
+      "The agent resolves the name like any other name, so an entry in `/etc/hosts` usually wins",
+    reason: "One address is enough to join, and many name servers refuse queries of type ANY",
     noDetector: "The check does not read the `/etc/hosts` of agents",
   },
   "ca-files": {
-    subject: "A change of `connect.ca_provider` or `connect.ca_config` in the files",
-    consul: "has no effect",
-    rollcall: "applies while the CA has no root; later the leader logs it",
-    reason: "A wrong Vault token must be correctable",
+    subject:
+      "You change `connect.ca_provider` or `connect.ca_config` in the configuration files of the servers",
+    consul: "The change has no effect",
+    rollcall:
+      "The change applies as long as the CA has no root certificate. After that, the leader only logs that the files differ",
+    reason: "You must be able to correct a wrong Vault token that keeps the CA from starting",
     noDetector: "It concerns only later changes of the files",
   },
   "check-redirects": {
-    subject: "Redirects of HTTP checks",
-    consul: "followed",
+    subject: "The target of an HTTP check responds with a redirect",
+    consul: "The agent follows every redirect",
     rollcall:
-      "not from another host to a loopback address, not to the port of the agent's API, and to another host only with GET and HEAD",
-    reason: "A checked service must not lead the agent to its own API",
+      "The agent does not follow a redirect to the port of its own API, or from another host to a loopback address. It follows a redirect to another host only with the methods GET and HEAD",
+    reason: "A checked service must not be able to make the agent call its own API",
     noDetector: "Only the checked service knows whether it redirects",
   },
   systemd: {
-    subject: "systemd units with `Type=notify`",
-    consul: "ready after the first join",
+    subject:
+      "The moment at which an agent tells a systemd unit with `Type=notify` that it is ready",
+    consul: "The agent is ready when it has joined the cluster",
     rollcall:
-      "ready when the ports are open; [needs Perl, Python or `NotifyAccess=all`](../deploy/installing.md#systemd-without-a-package)",
-    reason: "A start without servers must not time out",
-    noDetector: "The check does not read units",
+      "The agent is ready when its ports are open. To send that message, it [needs Perl, Python or `NotifyAccess=all`](../deploy/installing.md#systemd-without-a-package)",
+    reason: "The start of an agent must not time out while the servers are down",
+    noDetector: "The check does not read systemd units",
   },
   "lost-servers": {
-    subject: "A client that has lost all servers",
-    consul: "retries their old addresses",
-    rollcall: "also resolves `retry_join` again, and finds servers with new addresses",
-    reason: "Servers in containers change their addresses",
+    subject: "A client agent can no longer reach any server",
+    consul: "The agent keeps trying the old addresses of the servers",
+    rollcall:
+      "The agent also resolves the names in `retry_join` again, so it finds servers that have new addresses",
+    reason: "Servers in containers often get new addresses",
     noDetector: BY_OUTAGES,
   },
   "fault-tags": {
-    subject: "An agent that cannot update the catalog, or reaches a member only indirectly",
-    consul: "logs it at most",
+    subject:
+      "An agent cannot update the catalog, or reaches another member only through third members",
+    consul: "At most, the agent logs the problem",
     rollcall:
-      "also reports it in [gossip tags](../runbooks/hidden-failures.md), which `members` shows",
-    reason: "Checks cannot show these failures",
+      "The agent also reports the problem in its [gossip tags](../runbooks/hidden-failures.md), so `members` shows it on every machine",
+    reason: "Health checks cannot show these failures",
     noDetector: BY_OUTAGES,
   },
   "dead-voters": {
-    subject: "A failed voter, while the stored `MinQuorum` of autopilot is 0",
-    consul: "is removed, and returns without a vote",
+    subject: "A voting server fails, while autopilot's setting `MinQuorum` is 0",
+    consul: "Autopilot removes the server. If the server comes back, it has no vote at first",
     rollcall:
-      "[keeps its vote](../internals/servers.md#failed-servers) until a replacement votes, if fewer than `bootstrap_expect` or three voters would remain",
-    reason: "A rolling reboot must not cost the quorum",
+      "If fewer than three voters, or fewer than `bootstrap_expect`, would remain, the server [keeps its vote](../internals/servers.md#failed-servers) until a replacement votes",
+    reason: "Rebooting one server after the other must not cost the cluster its quorum",
     difference: [
       'Autopilot keeps a failed voter until it has a replacement. To shrink the cluster, use "leave" or "force-leave". A MinQuorum of 1 keeps the behavior of Consul.',
       ({ snapshot: { state, serverNames } }) => {
@@ -375,24 +400,27 @@ export const AGENTS: Rows = {
   },
   "restarted-checks": {
     subject: "Checks after a restart of their agent",
-    consul: "are critical until their first run, at a random time within the interval",
-    rollcall: "keep their status in the catalog. Healthy ones run again within a second",
-    reason: "A restart must not remove healthy instances",
+    consul:
+      "Each check is critical until its first run, which happens at a random time within its interval",
+    rollcall:
+      "Each check keeps the status that it has in the catalog. A check that was healthy runs again within a second",
+    reason: "The restart of an agent must not remove healthy instances from DNS",
     noDetector: EVERYWHERE,
   },
   "lone-server": {
-    subject: "A server with `bootstrap_expect` whose `retry_join` reaches only itself",
-    consul: "stops joining",
-    rollcall: "keeps joining until it knows another server",
-    reason: "Otherwise the cluster can fail to form",
+    subject: "A server has `bootstrap_expect`, and its `retry_join` reaches only the server itself",
+    consul: "The server counts that as a successful join, and stops trying",
+    rollcall: "The server keeps trying until it knows another server",
+    reason: "Otherwise, servers that start at the same time may never find each other",
     noDetector: "It concerns only new clusters",
   },
   "cloud-providers": {
     subject: "[`retry_join` with `provider=…`](../deploy/cloud-auto-join.md)",
     consul:
-      "also aliyun, hcp, linode, packet, scaleway, softlayer, tencentcloud, triton and vsphere; the log contains the arguments with their credentials",
-    rollcall: "also Hetzner Cloud; the log contains no arguments",
-    reason: "Not implemented. Logs must not have secrets",
+      "Consul also has the providers aliyun, hcp, linode, packet, scaleway, softlayer, tencentcloud, triton and vsphere. Its log contains the arguments of the provider, including credentials",
+    rollcall:
+      "Rollcall lacks those providers, and adds one for Hetzner Cloud. Its log contains no arguments",
+    reason: "Those providers are not implemented. A log must not contain secrets",
     blocker: [
       "These providers find no agents. Use addresses, names or another provider.",
       ({ config }) =>
@@ -403,80 +431,86 @@ export const AGENTS: Rows = {
   },
   dogstatsd: {
     subject: "`telemetry.dogstatsd_addr` with `unix://`",
-    consul: "sends the metrics to the socket",
-    rollcall: "warns, and sends none. Use UDP: in Consul's Helm chart, `socketTransportType=UDP`",
-    reason: "Node has no Unix datagram sockets",
+    consul: "The agent sends its metrics to the Unix socket",
+    rollcall:
+      "The agent logs a warning, and sends no metrics there. Use UDP instead. In Consul's Helm chart, set `socketTransportType=UDP`",
+    reason: "Node.js has no Unix datagram sockets",
     detectedBy: "config-warnings",
   },
   validate: {
-    subject: "`validate`",
-    consul: "accepts some checks, watches and values with which the agent does not start",
-    rollcall: "refuses them",
-    reason: "It must predict the start",
+    subject: "The command `validate`",
+    consul:
+      "The command accepts some checks, watches and values with which the agent then fails to start",
+    rollcall: "The command refuses them",
+    reason: "The command must predict whether the agent starts",
     detectedBy: "config-errors",
   },
   "empty-template": {
     subject: "A template in `addresses` that finds no address",
-    consul: "listens on all addresses of `client_addr`",
-    rollcall: "warns, and listens only on the loopback addresses of `client_addr`",
-    reason: "The template is meant to exclude other networks",
+    consul: "The agent listens on all addresses of `client_addr`",
+    rollcall:
+      "The agent logs a warning, and listens only on the loopback addresses of `client_addr`",
+    reason: "The purpose of such a template is to keep other networks out",
     detectedBy: "config-warnings",
   },
   "address-templates": {
     subject: "Address templates",
-    consul: "read the interfaces from the kernel, and the default route from `ip`",
+    consul:
+      "The agent gets the network interfaces from the kernel, and the default route from the program `ip`",
     rollcall:
-      "select the same addresses, except in [a few cases](../reference/address-templates.md#differences-from-consul)",
-    reason: "Node has no access to netlink",
+      "The agent uses other sources, but selects the same addresses, except in [a few cases](../reference/address-templates.md#differences-from-consul)",
+    reason: "Node.js has no access to the kernel's netlink interface",
     noDetector: "It depends on the interfaces of each machine",
   },
   "rpc-connections": {
-    subject: "RPC connections of an agent to one server",
-    consul: "1",
+    subject: "The number of RPC connections from an agent to one server",
+    consul: "The agent opens one connection",
     rollcall:
-      "up to 4, for lists of keys and many blocking queries. Raise `limits.rpc_max_conns_per_client` if many agents share an address",
-    reason: "A large reply must not delay others",
+      "The agent opens up to four, if it reads lists of keys or has many blocking queries. If many agents share an IP address, raise `limits.rpc_max_conns_per_client`",
+    reason: "A large reply must not delay the other replies",
     difference: [
       "An agent opens up to 4 connections to a server. Raise limits.rpc_max_conns_per_client for these addresses.",
       crowdedAddresses,
     ],
   },
   "request-limits": {
-    subject: "Calls beyond `limits.request_limits`",
-    consul: "are refused, whoever sends them",
+    subject: "A server gets more calls than `limits.request_limits` allows",
+    consul: "The server refuses the excess calls, regardless of their sender",
     rollcall:
-      "are refused for [the heaviest callers](../reference/limits.md#rate-limits). The others can exceed the burst by as much again",
-    reason: "One caller must not make all others fail",
+      "The server refuses the calls of [the heaviest callers](../reference/limits.md#rate-limits). For the other callers, it allows a burst of up to twice the usual size",
+    reason: "One busy caller must not make the calls of all others fail",
     noDetector: BY_LOAD,
   },
   "several-addresses": {
-    subject: "Several private IPv4 addresses, without `bind_addr` or `advertise_addr`",
-    consul: "does not start",
+    subject:
+      "A machine has several private IPv4 addresses, and its agent has neither `bind_addr` nor `advertise_addr`",
+    consul: "The agent does not start",
     rollcall:
-      "advertises [the one from which it reaches `retry_join`](../deploy/addresses.md#without-a-template)",
-    reason: "Each machine with Docker has several",
+      "The agent advertises [the address from which it reaches `retry_join`](../deploy/addresses.md#without-a-template)",
+    reason: "Every machine with Docker has several such addresses",
     noDetector: "No running agent of Consul has such a configuration",
   },
   metrics: {
     subject: "Metrics",
     consul:
-      "also those of Go, BoltDB, its caches, its gRPC connections and inner steps of Raft and of replication, and old names that begin with `consul.consul`",
-    rollcall: "[those of this list](../reference/metrics.md)",
-    reason: "They describe the program",
+      "Consul has additional metrics for Go, BoltDB, its caches, its gRPC connections, and internal steps of Raft and of replication. It also has old names that begin with `consul.consul`",
+    rollcall: "Rollcall has [the metrics in this list](../reference/metrics.md)",
+    reason: "The additional metrics describe internals that Rollcall does not have",
     noDetector: "The check does not know your dashboards and alerts",
   },
   "web-ui": {
     subject: "Web UI",
-    consul: "its own",
-    rollcall: "[another one](../operate/web-ui.md), at the same address",
-    reason: "It uses only the public API",
+    consul: "The agent serves Consul's web UI",
+    rollcall: "The agent serves [Rollcall's own web UI](../operate/web-ui.md), at the same address",
+    reason: "Rollcall's UI is a separate design, built on its HTTP API",
     noDetector: EVERYWHERE,
   },
   trace: {
     subject: "`/debug/pprof/trace`",
-    consul: "for `go tool trace`",
-    rollcall: "for Chrome's developer tools ([profiles](../operate/monitoring.md#profiles))",
-    reason: "It describes the program",
+    consul: "The endpoint returns a file for `go tool trace`",
+    rollcall:
+      "The endpoint returns a file for Chrome's developer tools. See [Profiles](../operate/monitoring.md#profiles)",
+    reason: "Rollcall runs on Node.js, and not on Go",
     noDetector: BY_REQUESTS,
   },
 };

@@ -37,13 +37,13 @@ export const CONDITIONS: Rows<Detection> = {
   },
   "later-records": {
     difference: [
-      "Consul 1.16 would lose these parts, so a Rollcall leader adds no such server. Remove them before you go back to it.",
+      "Consul 1.16 cannot store these parts of your data, so a Rollcall leader does not add a server with that version. Remove these parts before you go back to Consul 1.16.",
       ({ snapshot }) => snapshot.laterRecords,
     ],
   },
   "way-back-to-1.8": {
     difference: [
-      'These servers lack api_compatibility = "1.8". When no server has it or runs Consul 1.8, there is no way back to that version.',
+      'These servers lack api_compatibility = "1.8". Once no server has that setting, and no server runs Consul 1.8, you cannot go back to Consul 1.8.',
       agents(
         ({ isServer, isRollcall, version }, facts) =>
           isServer && isRollcall && isAtLeast(version, "1.9.0") && runsConsul18(facts),
@@ -67,13 +67,13 @@ export const CONDITIONS: Rows<Detection> = {
   },
   "read-replicas": {
     blocker: [
-      "Consul lets these servers vote despite read_replica. Rollcall would not. Restart them without it, and add read replicas after the move.",
+      "Consul lets these servers vote despite read_replica. Rollcall would not. Restart them without that setting, and add read replicas after the move.",
       agents((agent) => !agent.isRollcall && isReadReplica(agent)),
     ],
   },
   bootstrap: {
     difference: [
-      "These servers form a new cluster if they ever start without their data, as on the way back. Remove bootstrap or bootstrap_expect = 1.",
+      "These servers form a new cluster if they ever start without their data, for example while you go back to Consul. Remove bootstrap or bootstrap_expect = 1.",
       agents(
         ({ tags }, { cluster }) =>
           tags["bootstrap"] === "1" && cluster !== undefined && votingServers(cluster).length > 1,

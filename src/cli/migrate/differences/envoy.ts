@@ -27,47 +27,49 @@ const withSource = (
 
 export const ENVOY = {
   "consul-fails": {
-    subject: "Settings at which Consul fails",
-    consul:
-      "sends the proxy nothing: for a TCP listener to a service with a router or resolver, an extension for a custom listener, limits of an ingress gateway with failover, JWT at a terminating gateway, and weights of an API gateway with a splitter",
-    rollcall: "applies them",
-    reason: "They are valid",
+    subject:
+      "Five valid combinations of settings: a TCP listener for a service that has a router or resolver; an extension on a custom listener; limits on an ingress gateway together with failover; a JWT at a terminating gateway; and weights in an API gateway together with a splitter",
+    consul: "Consul fails to translate the settings, and sends the proxy no configuration at all",
+    rollcall: "The proxy gets a configuration with these settings",
+    reason: "The settings are valid",
     noDetector:
-      "Only Consul's own translation shows it. Such a proxy has no traffic before the move",
+      "Only Consul can tell whether it fails. Such a proxy carries no traffic before the move",
   },
   "envoy-resources": {
-    subject: "Delivery of intentions, certificates and routes",
+    subject: "The way in which Envoy receives intentions, certificates and routes",
     consul:
-      "in listeners and clusters; the filters are `envoy.filters.network.rbac` and `envoy.filters.http.rbac`",
+      "They are part of the listeners and clusters. The filters for intentions have the names `envoy.filters.network.rbac` and `envoy.filters.http.rbac`",
     rollcall:
-      "as resources of their own, at other places in `/config_dump`; the filters are `authorization-tcp` and `authorization-http`. Terminating gateways have their routes in the listener",
-    reason: "A change closes only the connections that it must close",
+      "They are separate resources, so they appear at other places in `/config_dump`. The filters have the names `authorization-tcp` and `authorization-http`. The routes of a terminating gateway are part of its listener",
+    reason:
+      "Envoy closes connections when their listener changes. With separate resources, a change closes only the connections that it must close",
     detectedBy: "envoy",
   },
   "terminating-gateways": {
-    subject: "Names that a terminating gateway accepts",
+    subject: "The server names (SNI) that a terminating gateway accepts",
     consul:
-      "passes other names to its clusters without TLS and intentions. Peers, `ExternalSNI` and filters of subsets do not reach it",
+      "The gateway passes a connection with an unexpected name to its clusters, without checking TLS or intentions. Traffic from peers, with `ExternalSNI`, or for a subset with a filter does not reach the gateway",
     rollcall:
-      "closes such connections. Peers, `ExternalSNI` and [subsets](../mesh/envoy.md#terminating-gateways) reach it",
-    reason: "Intentions must apply to each connection",
+      "The gateway closes a connection with an unexpected name. Traffic from peers, with `ExternalSNI`, or for [subsets](../mesh/envoy.md#terminating-gateways) reaches the gateway",
+    reason: "Intentions must apply to every connection",
     difference: [
-      "Peers, ExternalSNI and subsets start to reach these gateways, as far as intentions allow.",
+      "Traffic from peers, with ExternalSNI, or for subsets starts to reach these gateways, as far as intentions allow.",
       reachableThroughTerminatingGateways,
     ],
   },
   "missing-cluster": {
-    subject: "A route to a missing cluster",
-    consul: "Envoy refuses all routes of the upstream",
-    rollcall: "only its requests fail, unless `mesh` has `ValidateClusters`",
-    reason: "As in later versions of Consul",
+    subject: "A route leads to a cluster that Envoy does not have",
+    consul: "Envoy refuses all routes of that upstream",
+    rollcall:
+      "Only the requests for that route fail, unless the config entry `mesh` sets `ValidateClusters`",
+    reason: "Later versions of Consul do the same",
     noDetector: "It depends on the state of the running proxies",
   },
   paths: {
     subject: "Paths of inbound requests",
-    consul: "stay as they are",
-    rollcall: "[are normalized](../reference/envoy-settings.md#paths-and-headers)",
-    reason: "`/a/../admin` must not pass as `/a`",
+    consul: "Envoy matches and forwards a path as the client sent it",
+    rollcall: "Envoy first [normalizes the path](../reference/envoy-settings.md#paths-and-headers)",
+    reason: "A request for `/a/../admin` must not match an intention that allows only `/a`",
     difference: [
       "Envoy normalizes the paths of requests before these entries match them, and the service receives the normalized path.",
       all(
@@ -77,24 +79,24 @@ export const ENVOY = {
     ],
   },
   "caller-identity": {
-    subject: "The caller in the metadata `consul`",
+    subject: "The identity of the caller, which extensions read from Envoy's metadata `consul`",
     consul:
-      "comes from a header, and is missing for gRPC, custom listeners, and with `SanitizeXForwardedClientCert`",
-    rollcall: "comes from the certificate, through the filter `caller-identity`",
+      "The identity comes from a header. It is missing for gRPC, on custom listeners, and with `SanitizeXForwardedClientCert`",
+    rollcall: "The filter `caller-identity` takes the identity from the caller's certificate",
     reason: "A caller can forge the header",
     difference: [
-      "The extensions of these records get the caller from its certificate.",
+      "The Envoy extensions of these records get the identity of the caller from its certificate, and no longer from a header.",
       withSetting(({ EnvoyExtensions }) => EnvoyExtensions?.length),
     ],
   },
   "peer-intentions": {
     subject:
-      "Intentions for a peer, if the service must not see `x-forwarded-client-cert`, or a request passes no mesh gateway",
-    consul: "do not apply: the default policy decides",
-    rollcall: "apply, and Envoy removes the header afterward",
-    reason: "An intention that denies must apply",
+      "Intentions whose source is in a peered cluster, if `SanitizeXForwardedClientCert` removes the header `x-forwarded-client-cert`, or if the request does not pass through a mesh gateway",
+    consul: "These intentions do not apply, so the default policy decides",
+    rollcall: "These intentions apply. Envoy removes the header only after it has checked them",
+    reason: "An intention that denies a source must always apply",
     allows: [
-      "With SanitizeXForwardedClientCert, Consul ignores these intentions for peers. Rollcall allows what they allow. Delete their sources.",
+      "With SanitizeXForwardedClientCert, Consul ignores these intentions for peers. Rollcall applies them, so the requests that they allow start to pass. If you do not want that, delete these sources from the intentions.",
       peersWithoutHeader,
     ],
     difference: [
@@ -105,16 +107,20 @@ export const ENVOY = {
   "unexpected-peers": {
     subject:
       "Requests from a peer to which the service is not exported, or with an unexpected certificate",
-    consul: "pass if the default policy allows connections",
-    rollcall: "are denied. A mesh gateway trusts only the peer whose name a client requests",
-    reason: "Nobody may borrow the identity of a gateway",
+    consul: "Envoy lets the requests pass if the default policy allows connections",
+    rollcall:
+      "Envoy denies the requests. For each connection, a mesh gateway trusts only the CA of the peer that the client names",
+    reason: "A caller must not gain access through the identity of the gateway",
     noDetector: BY_REQUESTS,
   },
   wildcards: {
-    subject: "An intention from `*` to a service, and one from a source to `*`",
-    consul: "Envoy follows the second if it differs from the default policy",
-    rollcall: "the first decides",
-    reason: "It has the higher precedence, also for Consul's `intention check`",
+    subject:
+      "Two intentions match a connection: one from `*` to the destination, and one from the source to `*`",
+    consul:
+      "Envoy follows the intention from the source to `*`, if its action differs from the default policy",
+    rollcall: "Envoy follows the intention from `*` to the destination",
+    reason:
+      "That intention has the higher precedence, and Consul's own `intention check` follows it too",
     allows: [
       "An intention from * takes precedence over one to *, so Envoy can allow these connections. Add an intention for each.",
       overriddenByWildcards("allow"),
@@ -127,14 +133,14 @@ export const ENVOY = {
   "intention-case": SERVICE_MESH["intention-case"],
   jwt: SERVICE_MESH["jwt"],
   "jwt-providers": {
-    subject: "JWT providers",
+    subject: "Config entries of the kind `jwt-provider`",
     consul:
-      "ignores `ClockSkewSeconds` and `CacheConfig`, misreads durations, and gives each sidecar a cluster for each provider, which is `STATIC` by default. Custom listeners and terminating gateways verify no tokens",
+      "Consul ignores `ClockSkewSeconds` and `CacheConfig`, and misreads durations. Each sidecar gets an Envoy cluster for each provider, whose type is `STATIC` by default. Custom listeners and terminating gateways verify no JWTs",
     rollcall:
-      "applies all fields, also at terminating gateways and custom listeners. The default is `STRICT_DNS`",
-    reason: "As documented for Consul",
+      "All fields apply, and custom listeners and terminating gateways verify JWTs too. The default type of the cluster is `STRICT_DNS`",
+    reason: "Consul's documentation describes this behavior",
     allows: [
-      "Envoy accepts more tokens for these entries: it applies a ClockSkewSeconds above 60, and verifies tokens at terminating gateways and custom listeners.",
+      "Envoy accepts more JWTs for these entries than under Consul, because it applies a ClockSkewSeconds above 60, and verifies JWTs at terminating gateways and custom listeners.",
       all(
         entries("jwt-provider", ({ ClockSkewSeconds }) => ClockSkewSeconds > 60),
         unverifiedJwts,
@@ -142,14 +148,14 @@ export const ENVOY = {
     ],
   },
   extensions: {
-    subject: "Extensions",
+    subject: "Envoy extensions",
     consul:
-      "drops those of a registration. `Services` of a patch omits peers, and clusters whose name starts with a hash. If `protocol` is in upper case or does not fit each inbound chain, `ext-authz` checks connections in place of requests, or is omitted",
+      "Consul drops the extensions in the registration of a proxy. A patch that is limited by `Services` skips upstreams in peers, and clusters whose name starts with a hash. If `protocol` is written in upper case, or does not fit all inbound filter chains, `ext-authz` checks whole connections instead of single requests, or is left out",
     rollcall:
-      "applies them. `ext-authz` checks the requests of each HTTP chain, and the connections of the others",
-    reason: "Otherwise a required extension would be missing",
+      "The extensions of a registration apply, and a patch reaches all clusters of its `Services`. `ext-authz` checks each request on filter chains for HTTP, and each connection on the other chains",
+    reason: "Otherwise, the proxy could run without an extension that it requires",
     allows: [
-      "With the protocol or the custom listener of these records, ext-authz decides about requests where it decided about connections. Check its rules.",
+      "For these records, the extension ext-authz checks each HTTP request, while under Consul it checks each connection. Make sure that the rules of your authorization service fit requests.",
       authorizedConnections,
     ],
     difference: [
@@ -158,12 +164,12 @@ export const ENVOY = {
     ],
   },
   "exposed-paths": {
-    subject: "Exposed paths",
+    subject: "Paths that a proxy exposes outside of the mesh with `Expose`",
     consul:
-      "get outbound extensions, and use the protocol of the service on its port. Checks must come from loopback or the advertised address",
+      "The extensions for outbound traffic also apply to these paths. A path to the port of the service uses the protocol of the service. Exposed checks accept requests only from loopback addresses and from the agent's advertised address",
     rollcall:
-      "get no extensions, and use their own protocol. Checks may also come from the address of the proxy",
-    reason: "The agent's checks come from there",
+      "No extensions apply to these paths, and each path uses its own protocol. Exposed checks also accept requests from the address of the proxy",
+    reason: "The agent's checks can come from the address of the proxy",
     allows: [
       "The exposed checks of these proxies also accept requests from the address of the proxy itself.",
       checksFromProxies,
@@ -174,19 +180,20 @@ export const ENVOY = {
     ],
   },
   "gateway-health": {
-    subject: "Health of mesh gateways, and of the instances of prepared queries",
-    consul: "unhealthy ones can get traffic. Gateways have the health of the service behind them",
+    subject: "The health of mesh gateways, and of the instances that a prepared query returns",
+    consul:
+      "Unhealthy gateways and instances can get traffic. Envoy is told the health of the service behind a gateway, and not that of the gateway",
     rollcall:
-      "unhealthy ones get none. A service without healthy instances has no endpoints. Errors can exclude all gateways of a peer, which starts a failover",
-    reason: "A failed gateway must not lose requests",
+      "Unhealthy gateways and instances get no traffic. A service without healthy instances has no endpoints. If all gateways of a peer return errors, Envoy can exclude all of them, which starts a failover",
+    reason: "Requests must not go to a gateway that has failed",
     noDetector: BY_OUTAGES,
   },
   "proxy-host-names": {
-    subject: "Host names as addresses",
+    subject: "Instances and gateways whose address is a host name",
     consul:
-      "resolves only IPv4, and for gateways only the first name. Terminating gateways ignore `DefaultSubset` for them",
+      "Envoy resolves a name only to IPv4 addresses, and uses only the first of several gateways with host names. A terminating gateway ignores `DefaultSubset` for such instances",
     rollcall:
-      "prefers IPv4, and uses all healthy gateways with `STRICT_DNS`. `DefaultSubset` applies",
+      "Envoy prefers IPv4 addresses, but can use IPv6. With `STRICT_DNS`, it uses all healthy gateways. `DefaultSubset` applies",
     reason: "One failed gateway must not stop all traffic",
     difference: [
       "Envoy also resolves the host names of these proxies and gateways to IPv6 addresses, and uses all healthy gateways.",
@@ -194,43 +201,45 @@ export const ENVOY = {
     ],
   },
   "server-names": {
-    subject: "The name in the certificate of a server",
+    subject: "The name that Envoy expects in the certificate of an upstream",
     consul:
-      "is not checked for a prepared query without instances, and is wrong for one through a terminating gateway. The `SNI` of a terminating gateway matches any type of name",
-    rollcall: "is always checked. The `SNI` matches DNS names",
-    reason: "It must be the requested service",
+      "For a prepared query without instances, Envoy checks no name. For a prepared query through a terminating gateway, it expects a wrong name. The `SNI` of a terminating gateway may match a name of any type in the certificate",
+    rollcall: "Envoy always checks the name. The `SNI` must match a DNS name in the certificate",
+    reason: "A proxy must verify that it has reached the requested service",
     difference: [
       "The certificates of the services behind these gateways must have the SNI as a DNS name.",
       entries("terminating-gateway", ({ Services }) => Services?.some(({ SNI }) => SNI)),
     ],
   },
   "transparent-proxies": {
-    subject: "Addresses that a transparent proxy reaches",
+    subject: "The addresses that a transparent proxy sends into the mesh",
     consul:
-      "omits its own service, and upstreams with a listener. Peers, terminating gateways and resolvers can add addresses",
+      "The proxy leaves out its own service, and upstreams that have their own listener. Peers, terminating gateways and resolvers can add further addresses to a service",
     rollcall:
-      "reaches the virtual IP of each permitted service. Only its own instances add addresses",
-    reason: "Nobody may take the traffic to other addresses",
+      "The proxy handles the virtual IP of every service that intentions permit. Only the instances of a service can add further addresses to it",
+    reason:
+      "A peer or another service must not be able to capture the traffic to addresses that are not its own",
     difference: [
-      "These transparent proxies reach the virtual IP of each service that intentions permit, and no added addresses.",
+      "These transparent proxies reach the virtual IP of each service that intentions permit, but no longer the addresses that peers, terminating gateways or resolvers add.",
       transparentProxies,
     ],
   },
   "destination-ports": {
-    subject: "The port of a `Destination`",
+    subject:
+      "Traffic of a transparent proxy to a port that a `Destination` in `service-defaults` uses",
     consul:
-      "cannot reach the mesh. For HTTP, `Host` must be an address without a port. The protocol of `proxy-defaults` does not apply",
+      "On that port, the proxy can no longer reach services of the mesh. For HTTP, the header `Host` must be an address of the destination without a port. The protocol in `proxy-defaults` does not apply to the destination",
     rollcall:
-      "reaches the mesh and other hosts too. For HTTP, the IP address or `Host` selects the destination",
-    reason: "A destination must not break other traffic",
+      "On that port, the proxy still reaches services of the mesh and other hosts. For HTTP, either the IP address or the header `Host` selects the destination",
+    reason: "A destination must not break other traffic on the same port",
     detectedBy: "transparent-proxies",
   },
   "ignored-settings": {
-    subject: "Settings that Consul ignores",
-    consul:
-      "`RequestTimeout` of a resolver behind a router, or behind a splitter whose targets all have one, hash policies if only `Protocol` of an upstream selects HTTP, empty header values, tracing to peers, the gateway mode `local` in the `service-defaults` of a target in a peer, HTTP/2 and keepalive to destinations, some TLS versions of gateways, a port in `Hosts` with SDS, the default of `MaxEjectionPercent` in ingress gateways, and fields of `UpstreamConfig` in blocks that a registration has too",
-    rollcall: "applies them",
-    reason: "The configuration asks for them",
+    subject:
+      "These settings: `RequestTimeout` of a resolver behind a router, or behind a splitter whose targets all have a timeout; hash policies, if only the `Protocol` of an upstream selects HTTP; empty values of headers; tracing of requests to peers; the gateway mode `local` in the `service-defaults` of a target in a peer; HTTP/2 and keepalive toward destinations; some TLS versions of gateways; a port in `Hosts` together with SDS; the default of `MaxEjectionPercent` in ingress gateways; and the fields of a block of `UpstreamConfig`, if the registration has the same block",
+    consul: "Consul accepts these settings, but does not pass them to Envoy",
+    rollcall: "Rollcall passes them to Envoy",
+    reason: "An operator who writes a setting expects it to apply",
     allows: [
       "These gateways start to accept TLS 1.0 or 1.1, which Consul ignores in their entries. Raise the minimum version.",
       oldTlsVersions,
@@ -241,32 +250,36 @@ export const ENVOY = {
     ],
   },
   "api-gateways": {
-    subject: "Rules of API gateways",
+    subject: "A rule of an API gateway that leads to several services",
     consul:
-      "use weighted clusters without the `URLRewrite` of their services, and lose services with resolvers",
-    rollcall: "use a route with a `runtime_fraction` for each service, and follow resolvers",
-    reason: "Each service has its own filters",
+      "The rule becomes one route with weighted clusters. The `URLRewrite` of each service is lost, and a service with a resolver is not reached",
+    rollcall:
+      "Each service gets its own route, with a `runtime_fraction` for its weight. `URLRewrite` and resolvers apply",
+    reason: "Each service of a rule can have its own filters, which need a route of their own",
     difference: [
       "These routes reach services with resolvers, and rewrite paths for each service.",
       entries("http-route", () => true),
     ],
   },
   "shared-clusters": {
-    subject: "A cluster that several upstreams share, or that has a custom name",
-    consul: "has the settings of a random upstream. Listeners keep the standard name",
-    rollcall: "has the settings of the last upstream. Listeners use the custom name",
-    reason: "The result must be stable, and work",
+    subject: "Several upstreams share one Envoy cluster, or a cluster has a custom name",
+    consul:
+      "A shared cluster gets the settings of a random one of the upstreams. Listeners refer to the standard name, even if the cluster has a custom one",
+    rollcall:
+      "A shared cluster gets the settings of the last upstream. Listeners refer to the custom name",
+    reason:
+      "The same settings must always give the same configuration, and a listener must refer to a cluster that exists",
     difference: [
-      "Upstreams of these proxies share a cluster, or have a custom one. Compare their settings.",
+      "Several upstreams of these proxies share an Envoy cluster, or an upstream has a custom cluster. Make sure that upstreams which share a cluster have the same settings.",
       sharedClusters,
     ],
   },
   "exported-services": {
-    subject: "Services, gateways and listeners without instances or routes",
-    consul: "mostly have no resources",
+    subject: "Services, gateways and listeners that have no instances or no routes",
+    consul: "In most cases, Envoy gets no resources for them",
     rollcall:
-      "have empty ones. Mesh gateways always reach and export a service that has only sidecars",
-    reason: "Listeners stay the same when instances come and go",
+      "Envoy gets empty resources for them. Mesh gateways also reach and export a service of which only the sidecars are registered",
+    reason: "The listeners then stay the same when instances come and go",
     difference: [
       "Mesh gateways start to reach and export these services, as far as intentions allow.",
       servicesWithoutInstances,
@@ -274,19 +287,23 @@ export const ENVOY = {
   },
   "telemetry-collector": {
     subject: "`envoy_telemetry_collector_bind_socket_dir`",
-    consul: "adds an upstream and a sink for metrics",
-    rollcall: "has no effect",
-    reason: "The collector serves HashiCorp's cloud",
+    consul:
+      "The setting adds an upstream for the telemetry collector, and makes Envoy send its metrics there",
+    rollcall: "The setting has no effect",
+    reason:
+      "The collector sends the metrics to HashiCorp Cloud Platform, which Rollcall does not use",
     difference: [
       "These proxies stop sending metrics to the telemetry collector.",
       withConfig((config) => config["envoy_telemetry_collector_bind_socket_dir"]),
     ],
   },
   "bootstrap-file": {
-    subject: "Bootstrap file",
-    consul: "the admin interface follows `AccessLogs`",
-    rollcall: "it follows `-admin-access-log-path`. Envoy sends pings to the agent",
-    reason: "Envoy must notice a lost agent",
+    subject: "The file with which Envoy starts (its bootstrap file)",
+    consul:
+      "`AccessLogs` in `proxy-defaults` also configures the access log of Envoy's admin interface",
+    rollcall:
+      "Only the flag `-admin-access-log-path` configures that log. The file also makes Envoy send pings to the agent",
+    reason: "With the pings, Envoy notices that it has lost the connection to its agent",
     difference: [
       "AccessLogs of this entry no longer applies to the admin interface. Use -admin-access-log-path.",
       entries("proxy-defaults", ({ AccessLogs }) => AccessLogs?.Enabled),

@@ -200,7 +200,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   metric_labels: { noDetector: BY_REQUESTS },
   transparent_proxy_services: {
     difference: [
-      "These transparent proxies stop following changes if intentions permit them more services than limits.transparent_proxy_max_services.",
+      "These transparent proxies stop receiving updates if intentions permit them to reach more services than limits.transparent_proxy_max_services.",
       (facts) => {
         const configured = facts.config?.settings?.limits.transparentProxyMaxServices;
         const limit = configured ?? LIMITS.transparent_proxy_services.value;
@@ -210,7 +210,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   xds_request_size: {
     difference: [
-      "These gateways stop following changes if they reach more than about 20,000 services.",
+      "These gateways stop receiving updates if they reach more than about 20,000 services.",
       (facts) =>
         serviceCount(facts) * CLUSTER_BYTES > LIMITS.xds_request_size.value
           ? proxies(({ Kind }) => Kind !== "connect-proxy")(facts)
@@ -259,7 +259,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   repeated_mesh_records: {
     blocker: [
-      "The wildcards of these gateways repeat more services than the limit repeated_mesh_records. Name the services.",
+      "Each listener with the service * gets a copy of all services, and for these gateways the copies exceed the limit repeated_mesh_records. List the services by name instead.",
       (facts) => {
         const count = serviceCount(facts);
         return entries("ingress-gateway", ({ Listeners }) => {
@@ -272,7 +272,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   merged_settings_size: {
     difference: [
-      "The defaults, repeated for all proxies, exceed the limit merged_settings_size. Reads with ?merge-central-config can fail.",
+      "The size of proxy-defaults, multiplied by the number of proxies, exceeds the limit merged_settings_size. Reads with ?merge-central-config can fail.",
       (facts) =>
         entries(
           "proxy-defaults",

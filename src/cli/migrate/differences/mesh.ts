@@ -40,22 +40,22 @@ const refusedEntries = ({ snapshot }: Facts): string[] =>
 
 export const SERVICE_MESH = {
   envoy: {
-    subject: "Envoy",
-    consul: "the versions of its own time",
+    subject: "The supported versions of Envoy",
+    consul: "Each release supports the versions of Envoy that were current when it appeared",
     rollcall:
-      "[the versions that are supported now](../mesh/envoy.md); [its configuration differs](../migrate/envoy-differences.md)",
-    reason: "Older versions get no security fixes",
+      "Rollcall supports [the current versions](../mesh/envoy.md), and gives them [a slightly different configuration](../migrate/envoy-differences.md)",
+    reason: "Older versions of Envoy get no security fixes",
     difference: [
       "Rollcall is tested with Envoy 1.36 to 1.40. Upgrade each older Envoy together with the agent on its node.",
       proxiesOfConsul,
     ],
   },
   "intention-case": {
-    subject: "Sources of intentions whose names differ only in case",
-    consul: "are different services",
-    rollcall: "are one service",
+    subject: "Sources of intentions whose names differ only in case, such as `web` and `WEB`",
+    consul: "The names stand for different services",
+    rollcall: "The names stand for the same service",
     reason:
-      "A token for `web` gets a certificate for `WEB` too, which must not avoid an intention that denies",
+      "A token for `web` can also get a certificate for `WEB`, and must not bypass an intention that denies `web` with that certificate",
     allows: [
       "Intentions ignore the case of names, so these connections can become allowed. Correct or delete the intention.",
       ({ snapshot }) => intentionChanges(snapshot.state).gained,
@@ -66,32 +66,35 @@ export const SERVICE_MESH = {
     ],
   },
   jwt: {
-    subject: "A source that needs a JWT",
+    subject: "An intention requires a JSON Web Token (JWT) from its source",
     consul:
-      "needs none for TCP, for `intention check` and `/v1/agent/connect/authorize`, or if the default policy allows connections",
+      "The requirement does not apply to TCP services, to `intention check` and `/v1/agent/connect/authorize`, or if the default policy allows connections",
     rollcall:
-      "[always needs one](../reference/envoy-settings.md#require-a-jwt), and is denied where it cannot send one",
-    reason: "The intention requires it",
+      "The source [always needs the JWT](../reference/envoy-settings.md#require-a-jwt). Where it cannot send one, as over TCP, it is denied",
+    reason: "An operator who requires a JWT expects no access without one",
     difference: [
       "These intentions also require a JWT where Consul does not: for TCP, for the built-in proxy, and if the default policy allows connections.",
       entries("service-intentions", needsJwt),
     ],
   },
   "mesh-write": {
-    subject: "Envoy extensions, `envoy_*_json` and log files of proxies",
-    consul: "need `service:write`",
-    rollcall: "new ones [need `mesh:write`](../reference/mesh-permissions.md)",
-    reason: "They can run programs and write files",
+    subject: "Setting Envoy extensions, `envoy_*_json` or log files for a proxy",
+    consul: "The token needs `service:write`",
+    rollcall:
+      "To add or change such a setting, the token [needs `mesh:write`](../reference/mesh-permissions.md)",
+    reason: "These settings can make a proxy run programs and write files",
     difference: [
-      "These settings keep working, but with ACLs only mesh:write can add or change them. Give it to the tokens that write them: an agent that has left registers its proxies again.",
+      "These settings keep working, but with ACLs only mesh:write can add or change them. Give that permission to the tokens that register these proxies or write these entries, because an agent that has left the cluster must register its proxies again.",
       privilegedRecords,
     ],
   },
   "regular-expressions": {
-    subject: "Regular expressions that Envoy refuses",
-    consul: "are stored, and block all later intentions or routes",
-    rollcall: "are refused. A stored one denies its source, or skips its route",
-    reason: "One entry must not stop all changes",
+    subject: "A config entry has a regular expression that Envoy refuses",
+    consul:
+      "The servers store the entry. Envoy then refuses all later updates of its intentions or routes",
+    rollcall:
+      "The servers refuse the entry. If such an entry is already stored, proxies deny the source, or skip the route, that has the expression",
+    reason: "One faulty entry must not block all other changes",
     blocker: [
       "Envoy refuses these expressions. Rollcall denies their sources, and skips their routes. Correct them.",
       ({ snapshot }) =>
@@ -103,10 +106,10 @@ export const SERVICE_MESH = {
   },
   "own-trust-domain": {
     subject:
-      "A peer's trust bundle has the own trust domain; its certificate has the URIs of several clusters",
-    consul: "the peer can act as a local service",
-    rollcall: "denied",
-    reason: "A peer must not pose as a local service",
+      "A peered cluster claims the trust domain of this cluster, or presents a certificate with the URIs of several clusters",
+    consul: "The peer can act as a local service",
+    rollcall: "The connections of the peer are denied",
+    reason: "A peer must not be able to pose as a local service",
     difference: [
       "These peers have the trust domain of this cluster, so their connections are denied.",
       ({ snapshot: { state } }) =>
@@ -117,51 +120,58 @@ export const SERVICE_MESH = {
     ],
   },
   "own-extensions": {
-    subject: "`EnvoyExtensions` of a registration",
-    consul: "are replaced by those of config entries",
-    rollcall: "apply after them",
-    reason: "Otherwise a required extension would be missing",
+    subject: "`EnvoyExtensions` in the registration of a proxy",
+    consul: "The extensions in config entries replace them",
+    rollcall: "They apply after the extensions in config entries",
+    reason: "Otherwise, the proxy could run without an extension that it requires",
     difference: [
       "The extensions in the registrations of these proxies start to apply.",
       proxies(({ Proxy }) => Proxy.EnvoyExtensions?.length),
     ],
   },
   "global-protocol": {
-    subject: "A change of `proxy-defaults` while a router or splitter needs its protocol",
-    consul: "is refused by 1.16.4, which takes the protocol for TCP",
-    rollcall: "is accepted, if Rollcall leads",
+    subject:
+      "You change `proxy-defaults` while a router or splitter depends on the protocol in that entry",
+    consul: "Consul 1.16.4 refuses the change, because it wrongly assumes the protocol TCP",
+    rollcall: "The change is accepted if the leader runs Rollcall",
     reason: "The change is valid",
     noDetector: BY_LATER_WRITES,
   },
   "refused-entries": {
     subject: "Config entries with [unsafe values](../migrate/refusals.md#config-entries)",
-    consul: "are accepted",
-    rollcall: "are refused",
-    reason: "Ignoring them would grant access, lose data or select other records",
-    difference: ["These entries stay, but cannot be written again as they are.", refusedEntries],
+    consul: "The servers accept them",
+    rollcall: "The servers refuse them",
+    reason:
+      "Ignoring these values would grant access, lose data, or make the entry apply to other records",
+    difference: [
+      "These config entries stay stored, but Rollcall refuses them if you write them again unchanged.",
+      refusedEntries,
+    ],
   },
   "intentions-with-1.8": {
-    subject: "Intentions while a server of Consul 1.8 is in the cluster",
-    consul: "are read-only",
-    rollcall: "[are writable](../reference/config-entries.md#together-with-servers-of-consul-18)",
-    reason: "They are needed during a move",
+    subject: "Intentions, while a server of Consul 1.8 is in the cluster",
+    consul: "You can read intentions, but not change them",
+    rollcall:
+      "You [can change them](../reference/config-entries.md#together-with-servers-of-consul-18)",
+    reason: "You may have to change an intention during a move",
     noDetector: BY_LATER_WRITES,
   },
   "vault-credentials": {
-    subject: "New logins of the CA to Vault",
-    consul: "can use any file and cloud identity of the servers",
-    rollcall: "only those that `connect.ca_config` names",
-    reason: "`operator:write` must not read the files of the servers",
+    subject: "You configure a new login to Vault for the CA through the API",
+    consul: "The login can use any file and any cloud identity of the servers",
+    rollcall:
+      "The login can use only the files and cloud identities that `connect.ca_config` in the servers' configuration names",
+    reason: "A token with `operator:write` must not be able to read the files of the servers",
     difference: [
       "This login to Vault keeps working. To change it or its address, name its files or its cloud in connect.ca_config of the servers.",
       (facts) => vaultLoginsOf(facts, /^(approle|aws|azure|gcp|jwt|kubernetes)$/),
     ],
   },
   "ca-private-key": {
-    subject: "Private key in `/v1/connect/ca/configuration`",
-    consul: "shown",
-    rollcall: "replaced by `<hidden>`",
-    reason: "It is a secret",
+    subject: "The private key of the CA in the response of `/v1/connect/ca/configuration`",
+    consul: "The response contains the key",
+    rollcall: "The response has `<hidden>` in its place",
+    reason: "The key is a secret",
     difference: [
       "The API no longer returns this setting of the CA. Keep your own copy.",
       ({ snapshot }) =>
@@ -170,31 +180,34 @@ export const SERVICE_MESH = {
   },
   "ca-defaults": {
     subject: "A configuration of the CA without `IntermediateCertTTL`",
-    consul: "the next leader stores the default in it",
-    rollcall: "stays as written, with the same default",
+    consul: "The next leader adds the default value to the stored configuration",
+    rollcall: "The stored configuration stays as you wrote it, and the same default applies",
     reason: "An election must not change a setting",
     noDetector: "A Consul leader has stored the default already",
   },
   "ca-key-type": {
-    subject: "`PrivateKeyType` and `PrivateKeyBits` of the CA",
-    consul: "in 1.8, apply to the next root",
-    rollcall: "replace the root",
-    reason: "Later versions do the same",
+    subject: "A change of `PrivateKeyType` or `PrivateKeyBits` of the CA",
+    consul: "Consul 1.8 applies the change only when it next creates a root certificate",
+    rollcall: "The change replaces the root certificate at once",
+    reason: "Later versions of Consul do the same",
     noDetector: BY_LATER_WRITES,
   },
   "certificate-requests": {
-    subject: "Certificate requests with the name of a server, or without a URI",
-    consul: "the first are signed, the second crash the server",
-    rollcall: "refused",
-    reason: "A service must not pose as a server",
+    subject: "A request for a certificate contains the name of a server, or contains no URI",
+    consul:
+      "A request with the name of a server is signed. A request without a URI crashes the server",
+    rollcall: "The servers refuse both requests",
+    reason: "A service must not be able to pose as a server",
     noDetector: BY_REQUESTS,
   },
   "denied-connections": {
     subject: "A TCP connection that intentions deny",
-    consul: "is closed at the first byte of the client, and counted in `connect_authz.rbac.denied`",
+    consul:
+      "Envoy closes the connection when the client sends its first byte, and counts it in the statistic `connect_authz.rbac.denied`",
     rollcall:
-      "fails in the TLS handshake, and is counted in `ssl.fail_verify_san` of the listener. For the client's proxy, it is a failed connection",
-    reason: "A denied source must not receive what a service sends first",
+      "The TLS handshake fails, and Envoy counts that in the listener's statistic `ssl.fail_verify_san`. The client's proxy sees a failed connection",
+    reason:
+      "Some services send data before the client does, and a denied client must not receive that data",
     detectedBy: "envoy",
   },
 } satisfies Rows;

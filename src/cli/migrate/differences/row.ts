@@ -24,15 +24,15 @@ export type Detection =
   /** The reason why the check cannot name records. */
   | { readonly noDetector: string };
 
-/** The texts are Markdown. */
+/** The texts are Markdown. `consul`, `rollcall` and `reason` are whole sentences, without the final period. */
 export type Difference = Detection &
   Readonly<Record<"subject" | "consul" | "rollcall" | "reason", string>>;
 
 /** Rows by their ID, which is that of their findings. */
 export type Rows<Row = Difference> = Readonly<Record<string, Row>>;
 
-export const BY_REQUESTS = "It depends on the requests of clients";
-export const BY_LATER_WRITES = "It concerns only later writes";
-export const BY_OUTAGES = "It shows only in an outage";
+export const BY_REQUESTS = "It depends on the requests that your programs send";
+export const BY_LATER_WRITES = "It affects only writes after the move";
+export const BY_OUTAGES = "It appears only during an outage";
 export const BY_LOAD = "It depends on the load";
 export const EVERYWHERE = "It applies to every cluster";

@@ -16,8 +16,8 @@ import {
 import { transparentProxies } from "../mesh-settings.ts";
 import type { Rows } from "./row.ts";
 
-const NOT_BUILT = "Not implemented";
-const NOT_PUBLIC = "Its format is not documented";
+const NOT_BUILT = "This feature is not implemented";
+
 const ENTERPRISE_TAGS = ["ft_ns", "ft_ap", "ap", "segment"];
 const AUTH_METHOD_TYPES = new Set(["jwt", "kubernetes", "oidc"]);
 
@@ -50,8 +50,8 @@ const isSkipped = ({ config }: Facts, type: number): boolean =>
 export const NOT_IMPLEMENTED: Rows = {
   enterprise: {
     subject: "Namespaces, partitions, segments and other features of Consul Enterprise",
-    consul: "with a license",
-    rollcall: "no",
+    consul: "Consul Enterprise has them",
+    rollcall: "Rollcall does not have them",
     reason: NOT_BUILT,
     blocker: [
       "Rollcall does not replace Consul Enterprise.",
@@ -65,19 +65,20 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "unknown-records": {
-    subject: "Records and log commands of types that Consul 1.16 lacks",
-    consul: "later versions write them",
-    rollcall: "a server does not load them, unless `skip_record_types` drops them",
-    reason: "An unknown record can be a restriction",
+    subject: "Types of records and of Raft commands that Consul added after 1.16",
+    consul: "Later versions store them in snapshots and in the Raft log",
+    rollcall:
+      "A server refuses to load them, unless its setting `skip_record_types` tells it to drop them",
+    reason: "An unknown record might restrict access, so dropping it could grant access",
     blocker: [
       "A later version of Consul wrote these records, and Rollcall cannot load them. If they restrict nothing, add their types to skip_record_types of each server, and pass that configuration.",
       (facts) => unknownTypes(facts, (type) => isLaterRecordType(type) && !isSkipped(facts, type)),
     ],
   },
   "unknown-entries": {
-    subject: "Config entries of unknown kinds",
-    consul: "later versions apply them",
-    rollcall: "stores them without an effect",
+    subject: "Kinds of config entries that Rollcall does not know",
+    consul: "The version that added the kind applies such an entry",
+    rollcall: "The servers store the entry, but it has no effect",
     reason: NOT_BUILT,
     blocker: [
       "Config entries of unknown kinds would have no effect. Delete them.",
@@ -85,9 +86,9 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "unknown-fields": {
-    subject: "Unknown fields of other records",
-    consul: "later versions apply them",
-    rollcall: "stores them without an effect",
+    subject: "Fields of other records that Rollcall does not know",
+    consul: "The version that added the field applies it",
+    rollcall: "The servers store the field, but it has no effect",
     reason: NOT_BUILT,
     blocker: [
       "Unknown fields may restrict access, and Rollcall cannot enforce them. Remove them.",
@@ -100,9 +101,9 @@ export const NOT_IMPLEMENTED: Rows = {
   },
   policies: {
     subject: "ACL policies with rules that Consul 1.16 refuses",
-    consul: "other versions apply them",
-    rollcall: "refuses them",
-    reason: "An unknown rule can be a restriction",
+    consul: "Other versions of Consul accept and apply such rules",
+    rollcall: "Rollcall refuses the rules, as Consul 1.16 does",
+    reason: "An unknown rule might deny something, so skipping it could grant access",
     blocker: [
       "Rollcall refuses the rules of these ACL policies. Change them.",
       ({ snapshot }) =>
@@ -117,9 +118,9 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   resources: {
-    subject: "The API of resources",
-    consul: "experimental",
-    rollcall: "no",
+    subject: "The resource API, which the commands `consul resource …` use",
+    consul: "Consul has it as an experiment",
+    rollcall: "Rollcall does not have it",
     reason: NOT_BUILT,
     blocker: [
       "Consul's experimental API of resources is not implemented.",
@@ -129,8 +130,8 @@ export const NOT_IMPLEMENTED: Rows = {
   "mesh-settings": {
     subject:
       "Envoy extensions for Wasm and Lambda, and [other mesh settings](../reference/envoy-settings.md#not-supported)",
-    consul: "yes",
-    rollcall: "no",
+    consul: "Consul applies them",
+    rollcall: "Rollcall does not support them",
     reason: NOT_BUILT,
     blocker: [
       "These settings of the service mesh are not implemented. Remove them.",
@@ -148,12 +149,13 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "ca-provider": {
-    subject: "[Certificates for services](../mesh/service-certificates.md)",
-    consul: "from the built-in CA, Vault and AWS",
-    rollcall: "from the built-in CA, [Vault and OpenBao](../mesh/vault-ca.md)",
-    reason: NOT_BUILT,
+    subject:
+      "The certificate authority (CA) that signs the [certificates of services](../mesh/service-certificates.md)",
+    consul: "The CA can be the built-in one, Vault, or AWS Private CA",
+    rollcall: "The CA can be the built-in one, [Vault or OpenBao](../mesh/vault-ca.md)",
+    reason: "AWS Private CA is not implemented",
     blocker: [
-      'Only the built-in CA and Vault are implemented. Change to one with "consul connect ca set-config".',
+      'Only the built-in CA and Vault are implemented. Change to one of them with "consul connect ca set-config".',
       (facts) =>
         ["consul", "vault"].includes(caProviderOf(facts))
           ? []
@@ -161,9 +163,9 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "vault-login": {
-    subject: "Logins of the CA to Vault through AliCloud",
-    consul: "yes",
-    rollcall: "no",
+    subject: "Vault's auth method for AliCloud",
+    consul: "The CA of the service mesh can log in to Vault with it",
+    rollcall: "The CA needs a token or another auth method",
     reason: NOT_BUILT,
     blocker: [
       "The CA cannot log in to Vault with this auth method. Give it a token or another auth method.",
@@ -171,9 +173,9 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "vault-with-1.8": {
-    subject: "Vault as the CA beside agents of Consul 1.8",
-    consul: "yes",
-    rollcall: "can miss changes of the settings",
+    subject: "Vault as the CA, while the cluster still has agents of Consul 1.8",
+    consul: "Consul supports that combination",
+    rollcall: "Rollcall can miss a change that Consul 1.8 makes to the settings of the CA",
     reason: NOT_BUILT,
     blocker: [
       "With Vault as the CA, Rollcall can miss changes of its settings that these versions make. Upgrade to Consul 1.16 first.",
@@ -182,8 +184,8 @@ export const NOT_IMPLEMENTED: Rows = {
   },
   "auth-methods": {
     subject: "Auth methods of type `aws-iam`",
-    consul: "yes",
-    rollcall: "no",
+    consul: "Programs can log in with an identity of AWS",
+    rollcall: "Such a login fails",
     reason: NOT_BUILT,
     blocker: [
       "Logins with these auth methods would fail: their type is not implemented.",
@@ -199,10 +201,11 @@ export const NOT_IMPLEMENTED: Rows = {
 /** From the documentation of these versions. They were never run. */
 export const LATER_VERSIONS: Rows = {
   "feature-gates": {
-    subject: "Feature gates",
-    consul: "enable experimental features",
-    rollcall: "has none, and its servers switch them off: they report Consul 1.16.4",
-    reason: NOT_PUBLIC,
+    subject: "Feature gates, which Consul 2.1 has",
+    consul: "Operators use them to switch on experimental features",
+    rollcall:
+      "Rollcall has none. Its servers report the version Consul 1.16.4, so the first Rollcall server switches these features off for the whole cluster",
+    reason: "Consul does not document how it stores the gates",
     blocker: [
       'The first Rollcall server switches these features off. Disable them with "consul operator feature set".',
       since(
@@ -218,8 +221,8 @@ export const LATER_VERSIONS: Rows = {
   },
   "api-gateway-dns": {
     subject: "DNS names below `api-gateway.consul`",
-    consul: "yes",
-    rollcall: "NXDOMAIN",
+    consul: "DNS resolves these names",
+    rollcall: "DNS answers NXDOMAIN (no such name)",
     reason: NOT_BUILT,
     difference: [
       "Rollcall does not resolve *.api-gateway.consul. Let clients use NAME.service.consul of these gateways.",
@@ -230,10 +233,10 @@ export const LATER_VERSIONS: Rows = {
     ],
   },
   nftables: {
-    subject: "`connect redirect-traffic`",
-    consul: "uses nftables since 2.1",
-    rollcall: "uses iptables",
-    reason: "As in Consul 1.16",
+    subject: "The firewall rules that `connect redirect-traffic` creates",
+    consul: "The command uses nftables since Consul 2.1",
+    rollcall: "The command uses iptables",
+    reason: "Consul 1.16 uses iptables too",
     difference: [
       'The command "connect redirect-traffic" needs iptables, and keeps the nftables rules of Consul. Remove those before you run it for these proxies.',
       since("2.1.0", transparentProxies),
@@ -241,8 +244,9 @@ export const LATER_VERSIONS: Rows = {
   },
   "oidc-logout": {
     subject: "`logout` after a login with OpenID Connect",
-    consul: "also ends the session at the provider",
-    rollcall: "only deletes the token, and refuses the settings for that logout",
+    consul: "The command deletes the token, and also ends the session at the identity provider",
+    rollcall:
+      "The command only deletes the token. The servers refuse the settings of an auth method that configure a logout at the provider",
     reason: NOT_BUILT,
     difference: [
       "A logout does not end the session at the provider of these auth methods.",

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { test } from "vitest";
 import { CONSUL_1_16 } from "../harness/index.ts";
-import { isExamplePage, parsePage, type Block } from "./page-blocks.ts";
+import { isExamplePage, isLanguageGuide, parsePage, type Block } from "./page-blocks.ts";
 import { PageShell, SHELL_TAGS } from "./page-shell.ts";
 import { parseSecureGuide, prepare } from "./secure-guide.ts";
 
@@ -15,7 +15,7 @@ const MOVING = "docs/migrate/moving-from-consul.md";
 /** Continues the example of `MOVING`. */
 const BACK = "docs/migrate/back-to-consul.md";
 const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].filter(
-  (page) => isExamplePage(page) && page !== BACK,
+  (page) => isExamplePage(page) && !isLanguageGuide(page) && page !== BACK,
 );
 
 /** The tags of the pages that need further programs. */

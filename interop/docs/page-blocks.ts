@@ -42,6 +42,10 @@ interface MarkedCode {
 export const isExamplePage = (path: string): boolean =>
   /^(docs\/(?!runbooks\/).+|(client\/|examples\/)?README)\.md$/.test(path);
 
+/** Example pages that need the toolchain of a language. interop/programs/language-guides.test.ts runs them. */
+export const isLanguageGuide = (path: string): boolean =>
+  /^docs\/develop\/(spring|go|python|node)\.md$/.test(path);
+
 /** Returns the page without its generated parts (codegen/reference-pages.ts). */
 export const withoutGenerated = (markdown: string): string =>
   markdown.replaceAll(/<!-- generated: .*?<!-- end -->/gs, "");

@@ -72,6 +72,8 @@ const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
   "previous-release": hasPreviousRelease,
   /** A tree of scripts/test/peers.sh, with qemu and the libraries for arm64. */
   "arm64-emulator": () => findProgram("arm64-emulator") !== undefined,
+  /** Debian has the modules for virtual environments in a package of their own. */
+  "python3-venv": () => outputOf("python3", "-c", "import ensurepip, pip") !== undefined,
   gpg: () => findProgram("gpg") !== undefined && findProgram("gpgv") !== undefined,
   /** Only root may attach it to a process that is not its child. */
   strace: () => process.getuid?.() === 0 && findProgram("strace") !== undefined,

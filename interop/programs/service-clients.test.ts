@@ -1,22 +1,6 @@
-/**
- * Services that use a client library register themselves, find each other, and read their configuration from keys: with the npm
- * package `consul`, and with Spring Cloud Consul. The first build of the latter downloads its packages.
- */
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+/** A service that uses the npm package `consul` registers itself, finds instances, and reads its configuration from keys. */
 import { expect, test } from "vitest";
-import {
-  createDirectory,
-  eventually,
-  Program,
-  run,
-  startDevAgent,
-  type AgentProcess,
-} from "../harness/index.ts";
-
-/** With only its simple compiler and collector, Java needs less time for a short run. */
-const JAVA_FLAGS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
-const SPRING_SOURCES = fileURLToPath(new URL("spring-client/pom.xml", import.meta.url));
+import { eventually, Program, startDevAgent, type AgentProcess } from "../harness/index.ts";
 
 /** Prints the instances of the service "orders" and the value of a key, after each change. */
 const NODE = `
@@ -58,57 +42,5 @@ test(
     await prints("greeting: bye\n");
     await agent.request("/v1/agent/service/deregister/orders", { method: "PUT" });
     await prints("instances: \n");
-  },
-);
-
-test(
-  "Spring Cloud Consul registers, discovers and reloads its configuration",
-  { tags: ["mvn"] },
-  async () => {
-    const directory = createDirectory();
-    const maven = [
-      "env",
-      `MAVEN_OPTS=${process.env["MAVEN_OPTS"] ?? ""} ${JAVA_FLAGS.join(" ")}`,
-      "mvn",
-      "-B",
-      "-q",
-    ];
-    const built = await run([
-      ...maven,
-      "-f",
-      SPRING_SOURCES,
-      `-DoutputDirectory=${directory}`,
-      "package",
-    ]);
-    expect(built.code, built.stdout).toBe(0);
-    await using agent = await startDevAgent();
-    const { address } = agent;
-    await write(agent, "hello");
-    await using client = new Program([
-      "java",
-      ...JAVA_FLAGS,
-      "-jar",
-      join(directory, "client.jar"),
-      `--server.address=${address}`,
-      "--server.port=8080",
-      `--spring.cloud.consul.host=${address}`,
-      `--spring.cloud.consul.discovery.hostname=${address}`,
-    ]);
-    const responds = (path: string, text: string) =>
-      eventually(
-        `${path} responds ${text}`,
-        async () => (await fetch(`http://${address}:8080${path}`)).text(),
-        (body) => body === text,
-      );
-    await responds("/greeting", "hello");
-    await responds("/find?service=orders", `[${address}:8080]`);
-    await write(agent, "bye");
-    await responds("/greeting", "bye");
-    await client.kill("SIGTERM");
-    await eventually(
-      "the service is deregistered",
-      async () => (await agent.request("/v1/health/service/orders")).json() as unknown[],
-      ({ length }) => length === 0,
-    );
   },
 );

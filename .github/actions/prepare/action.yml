@@ -16,5 +16,5 @@ runs:
       with:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
-    - run: apt-get update && apt-get install -y --no-install-recommends default-jdk-headless maven systemd unzip
+    - run: apt-get update && apt-get install -y --no-install-recommends default-jdk-headless maven python3-venv systemd unzip
       shell: bash

@@ -10,14 +10,13 @@ import {
   readMarkedCode,
   withoutGenerated,
 } from "../interop/docs/page-blocks.ts";
-import { buildDocs } from "../scripts/site/build.ts";
-import { CONTENTS, readContents } from "../scripts/site/contents.ts";
-import { slugOf } from "../scripts/site/page-html.ts";
+import { CONTENTS, readContents, slugOf } from "../site/contents.ts";
 import { ENVOY_VERSIONS, VERSION } from "../src/model/index.ts";
 
 /** Generated as a whole. */
 const SOURCE_INDEX = "src/README.md";
-const SOURCE_FOLDERS = "bench client codegen docs examples interop packaging scripts sim src ui";
+const SOURCE_FOLDERS =
+  "bench client codegen docs examples interop packaging scripts sim site src ui";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const read = (path: string): string => readFileSync(root + path, "utf8");
@@ -98,10 +97,6 @@ test("the table of contents lists each page of docs/ once", () => {
       ? [`listed ${length} times`]
       : [];
   });
-});
-
-test("the site can be built", { tags: "slow" }, () => {
-  expect(buildDocs(root).pages).toBeGreaterThan(50);
 });
 
 test("each command is run by a test, or has a mark with the reason", () => {

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
-import icon from "../../../scripts/site/assets/rollcall.svg";
+import icon from "../../rollcall.svg";
 import { brokenNodes, catalog, datacenters, loadDatacenters, overview } from "../catalog.ts";
 import { after } from "../browser.ts";
 import { checkConnection, connection, connectionSinceMs, datacenter } from "../connection.ts";

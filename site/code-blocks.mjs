@@ -30,7 +30,7 @@ export function codeBlocks(markdown) {
         ? sessionHtml(token.content, markdown)
         : fence([Object.assign(token, { info: language })], 0, ...rest);
     const caption = fileName ? `<div class="file-name">${escapeHtml(fileName)}</div>` : "";
-    return `<div class="vp-block code${token.meta?.isFirstTab ? " active" : ""}">${caption}${code}</div>\n`;
+    return `<div class="code${token.meta?.isFirstTab ? " active" : ""}">${caption}${code}</div>\n`;
   };
 
   // The theme of VitePress switches the tabs of elements with these classes.

@@ -167,14 +167,17 @@ test.for([
       "get-started/concepts",
       "develop/spring",
       "reference/configuration",
-      "project/examples/index",
+      "services/register",
     ]) {
       await visit(page, `${BASE}${route}.html`);
       expect(await page.evaluate("document.documentElement.scrollWidth"), route).toBe(
         SIZES[size].width,
       );
+      const hiddenCode = page.locator("main pre:not(.vp-code-group *)").filter({ visible: false });
+      expect(await hiddenCode.count(), route).toBe(0);
       const directory = process.env["SCREENSHOTS"];
       if (directory === undefined) continue;
+      await page.evaluate(`document.querySelector("main :is(img, .vp-code-group, .file-name)")?.scrollIntoView({ block: "center" })`);
       await page.screenshot({
         path: join(directory, `site-${route.replaceAll("/", "-")}-${size}.png`),
       });

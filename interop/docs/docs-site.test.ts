@@ -177,7 +177,9 @@ test.for([
       expect(await hiddenCode.count(), route).toBe(0);
       const directory = process.env["SCREENSHOTS"];
       if (directory === undefined) continue;
-      await page.evaluate(`document.querySelector("main :is(img, .vp-code-group, .file-name)")?.scrollIntoView({ block: "center" })`);
+      await page.evaluate(
+        `document.querySelector("main :is(img, .vp-code-group, .file-name)")?.scrollIntoView({ block: "center" })`,
+      );
       await page.screenshot({
         path: join(directory, `site-${route.replaceAll("/", "-")}-${size}.png`),
       });

@@ -326,10 +326,12 @@ describe("history in the web UI", () => {
   test("loads older pages, adds new changes, and shows where the history starts after a purge", async () => {
     await send("PUT kv/old/first", "1");
     await fill("many/", 16);
-    await using opened = await visit("root", "changes?filter=old/");
+    await using opened = await visit("root", "changes");
     const { page, faults } = opened;
-    await heading(page, "No match in the latest changes");
+    await heading(page, /^At least/);
     await page.getByRole("button", { name: "Load older changes" }).click();
+    await heading(page, /^\d+ changes in the last hour/);
+    await page.getByRole("searchbox").fill("old/");
     await heading(page, /^1 change in the last hour/);
     // New lines wait while the pointer is in the list.
     await page.mouse.move(0, 0);

@@ -1,6 +1,6 @@
 import type { StateChange } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { authorOf, changeLines, changesTitle } from "./changes.ts";
+import { authorOf, changeLines, changesTitle, matchesLine } from "./changes.ts";
 import { observedChanges } from "./observed-changes.ts";
 
 const change = (second: number, of: Partial<StateChange>): StateChange => ({
@@ -120,4 +120,32 @@ test("does not present the token of an agent's sync as the author", () => {
   expect(authorOf(change(1, { Author: { ...Author, IsCallerUnknown: true } }))).toBe(
     "by an unknown caller (n1 synced with token owner)",
   );
+});
+
+const deletes = (Index: number, IsRecursive: boolean, ...names: readonly string[]) =>
+  names.map((Name) => change(Index, { Kind: "key", Action: "deleted", Name, IsRecursive }));
+
+test("folds the keys of a recursive delete or of a large transaction into one line", () => {
+  expect(
+    linesOf(
+      ...deletes(1, true, "app/db/host", "app/db/port", "app/dns/ttl"),
+      ...deletes(2, false, "a", "b"),
+      ...deletes(3, false, "a/1", "a/2", "a/3", "a/4", "a/5", "z/1"),
+    ),
+  ).toEqual([
+    "- | Several folders | 6 keys deleted | x1",
+    "- | b | key deleted | x1",
+    "- | a | key deleted | x1",
+    "- | app/ | 3 keys deleted | x1",
+  ]);
+  const cut = changeLines({ changes: deletes(1, true, "a/1", "a/2"), next: "1.2" }, "dc1");
+  expect(cut).toMatchObject([{ text: "at least 2 keys deleted" }]);
+});
+
+test("finds a key in a line that stands for many keys", () => {
+  const grouped = change(2, { Kind: "key", Action: "deleted", Name: "shop/", Count: 500 });
+  const lines = changeLines({ changes: [grouped, ...deletes(1, true, "a/Host", "a/b")] }, "dc1");
+  const found = (text: string) =>
+    lines.filter((line) => matchesLine(line, text)).map(({ subject }) => subject);
+  expect(["host", "shop/db/pool", "a/c"].map(found)).toEqual([["a/"], ["shop/"], []]);
 });

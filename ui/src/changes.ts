@@ -41,6 +41,10 @@ export interface ChangeLine {
   readonly count: number;
   readonly author: string;
   readonly canUndo: boolean;
+  /** The keys of a request that the line stands for, if they are known. */
+  readonly keys?: readonly string[];
+  /** Whether the line stands for keys of which only the common prefix, the subject, is known. */
+  readonly isPrefix: boolean;
 }
 
 /** The label of each group, and its kinds in the API. */
@@ -74,6 +78,42 @@ export function authorOf({ Author }: StateChange): string {
 /** Equal changes within this time are one line. Writes of the same key always are: some programs write one every second. */
 const FOLD_MS = 10_000;
 
+/** A transaction with more keys is one line. */
+const SEPARATE_KEYS_MAX = 5;
+
+type FoldedChange = StateChange & Pick<ChangeLine, "keys">;
+
+/** Replaces the keys of a recursive delete, or of a large transaction, by one change with their common folder. */
+function foldRequests(changes: readonly StateChange[]): readonly FoldedChange[] {
+  const requestOf = ({ Kind, Count, Index, Action }: StateChange): string =>
+    Kind === "key" && !Count ? `${Index} ${Action}` : "";
+  const requests = new Map<string, StateChange[]>();
+  for (const change of changes) {
+    const request = requestOf(change);
+    if (request !== "" && requests.get(request)?.push(change) === undefined)
+      requests.set(request, [change]);
+  }
+  return changes.flatMap((change) => {
+    const all = requests.get(requestOf(change)) ?? [];
+    if (all.length <= (all[0]?.IsRecursive ? 1 : SEPARATE_KEYS_MAX)) return [change];
+    if (change !== all[0]) return [];
+    const keys = all.map(({ Name }) => Name);
+    let Name = change.Name.replace(/[^/]*$/, "");
+    while (!keys.every((key) => key.startsWith(Name))) Name = Name.replace(/[^/]*\/$/, "");
+    return [{ ...change, Name, Count: keys.length, keys }];
+  });
+}
+
+/** @param wanted in lower case */
+export function matchesLine(line: ChangeLine, wanted: string): boolean {
+  const { subject, node = "", text, detail, author, keys = [], isPrefix } = line;
+  return (
+    `${subject} ${node} ${text} ${detail} ${author}`.toLowerCase().includes(wanted) ||
+    keys.some((key) => key.toLowerCase().includes(wanted)) ||
+    (isPrefix && wanted.startsWith(subject.toLowerCase()))
+  );
+}
+
 export function changeLines(
   { changes, gaps = [], next = "" }: Pick<RecordedChanges, "changes"> & Partial<RecordedChanges>,
   dc: string,
@@ -81,11 +121,23 @@ export function changeLines(
   const lines: ChangeLine[] = [];
   /** Place in `lines` of the last line for equal changes. */
   const places = new Map<string, number>();
-  for (const change of changes) {
+  for (const change of foldRequests(changes)) {
     const { Kind, Action, Name, Node = "", ServiceID = "", Status = "", Output } = change;
+    const { keys, Count = 0 } = change;
     const author = authorOf(change);
     const edit = Kind === "intention" ? Output : "";
-    const equal = [Kind, Action, Name, change.ID, Node, ServiceID, Status, author, edit].join("\0");
+    const equal = [
+      Kind,
+      Action,
+      Name,
+      change.ID,
+      Node,
+      ServiceID,
+      Status,
+      author,
+      edit,
+      Count,
+    ].join("\0");
     const atMs = parseTimeMs(change.Time ?? "");
     const place = places.get(equal) ?? lines.length;
     const later = lines[place];
@@ -96,6 +148,9 @@ export function changeLines(
     places.set(equal, lines.length);
     const key = `${change.Index} ${equal}`;
     const canUndo = UNDO_KINDS.includes(Kind) || (Kind === "acl" && Boolean(change.ID));
+    const description = describe(change, dc);
+    // A page can end in the middle of a request, and the next page then has more of its keys.
+    const isCut = keys !== undefined && next !== "" && change.Index === changes.at(-1)?.Index;
     lines.push({
       key,
       index: change.Index,
@@ -103,7 +158,10 @@ export function changeLines(
       count: 1,
       author,
       canUndo,
-      ...describe(change, dc),
+      isPrefix: Kind === "key" && Count > 1 && keys === undefined,
+      ...description,
+      ...(keys && { keys }),
+      ...(isCut && { text: `at least ${description.text}` }),
     });
   }
   const firstIndex = next === "" ? 0 : (changes.at(-1)?.Index ?? Infinity);
@@ -139,6 +197,7 @@ function gapLine([key, gap]: readonly [string, HistoryGap]): ChangeLine {
     count: 1,
     author: "",
     canUndo: false,
+    isPrefix: false,
   };
 }
 
@@ -197,6 +256,7 @@ function describe(change: StateChange, dc: string): Description {
       return {
         ...plain,
         group: "keys",
+        subject: Name || "Several folders",
         text:
           Count > 1
             ? `${Count.toLocaleString("en")} keys ${Action}`

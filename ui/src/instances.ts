@@ -35,6 +35,15 @@ export function instanceOf(record: CheckServiceNode): Instance {
   };
 }
 
+/** Returns the texts in which the filter of a list of instances searches. Metadata has the form `key=value`. */
+export const instanceTexts = ({ id, node, address, record }: Instance): readonly string[] => [
+  id,
+  node,
+  address,
+  ...(record.Service.Tags ?? []),
+  ...Object.entries(record.Service.Meta ?? {}).map((entry) => entry.join("=")),
+];
+
 /** Returns the checks of a proxy without those of its node. */
 export const ownChecks = ({ record }: Instance) =>
   (record.Checks ?? []).filter(({ ServiceID }) => ServiceID !== "");

@@ -4,13 +4,13 @@ import { useEffect } from "preact/hooks";
 import { effect } from "@preact/signals";
 import { observeVisibility } from "./browser.ts";
 import { catalog, loadDatacenters, startCatalog } from "./catalog.ts";
+import { observeCutCells } from "./column-widths.ts";
 import { connection, observeConnection } from "./connection.ts";
 import { keepDrafts } from "./drafts.ts";
 import { hrefOf, observeLocation, page } from "./location.ts";
 import { CreateKeyPage } from "./pages/create-key.tsx";
 import { KvPage } from "./pages/kv.tsx";
 import { LookupPage } from "./pages/lookup.tsx";
-import { NodePage } from "./pages/node.tsx";
 import { NodesPage } from "./pages/nodes.tsx";
 import { ServicePage } from "./pages/service.tsx";
 import { ServicesPage } from "./pages/services.tsx";
@@ -45,6 +45,7 @@ const ConfigEntryPage = lazy(
   "Config entry",
   async () => (await import("./pages/config-entry.tsx")).ConfigEntryPage,
 );
+const NodePage = lazy("Node", async () => (await import("./pages/node.tsx")).NodePage);
 const PeeringsPage = lazy(
   "Peerings",
   async () => (await import("./pages/peerings.tsx")).PeeringsPage,
@@ -162,6 +163,7 @@ applyPreferences();
 observeLocation();
 observeVisibility();
 observeKeys();
+observeCutCells();
 startCatalog();
 startServerHealth();
 observeChanges();

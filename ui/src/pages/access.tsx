@@ -22,9 +22,11 @@ import {
   type Resource,
 } from "../access.ts";
 import { agentSettings } from "../agent-settings.ts";
+import { columnWidths } from "../column-widths.ts";
 import { client } from "../connection.ts";
 import { useLoaded } from "../live-query.ts";
-import { hrefOf, open, queryValue, setQueryValue } from "../location.ts";
+import { hrefOf, open, queryValue } from "../location.ts";
+import { matchesFilter, TextFilter } from "../parts/filters.tsx";
 import { Rows } from "../parts/rows.tsx";
 import { Command, Failure, Loading, Notice, RequestButton } from "../parts/states.tsx";
 import type { Page } from "../routes.ts";
@@ -223,6 +225,7 @@ function Question({ dc, question, tokens }: QuestionProps) {
 
 function Answer({ dc, answer }: { readonly dc: string; readonly answer: Answers }) {
   const { explanation, tokens } = answer;
+  const [shownMax, setShownMax] = useState(ALLOWED_MAX);
   return (
     <section class="answer panel">
       <p>
@@ -235,7 +238,7 @@ function Answer({ dc, answer }: { readonly dc: string; readonly answer: Answers 
           {tokens.length === 0
             ? "No token may. "
             : `${tokens.length === 1 ? "1 token" : `${tokens.length} tokens`} may: `}
-          {tokens.slice(0, ALLOWED_MAX).map((each) => (
+          {tokens.slice(0, shownMax).map((each) => (
             <a
               key={each.AccessorID}
               class="tag"
@@ -246,12 +249,17 @@ function Answer({ dc, answer }: { readonly dc: string; readonly answer: Answers 
               {each.Policy !== "" && ` (${each.Policy})`}
             </a>
           ))}
+          {tokens.length > shownMax && (
+            <button type="button" class="plain" onClick={() => setShownMax(Infinity)}>
+              Show all {tokens.length}
+            </button>
+          )}
         </p>
       )}
     </section>
   );
 }
-/** More are not read. */
+/** Further tokens are shown after a click. */
 const ALLOWED_MAX = 20;
 
 function OwnToken({ own }: { readonly own: ACLToken | undefined }) {
@@ -317,9 +325,9 @@ function itemsOf({ kind, lists, ownId }: ListsProps): readonly Item[] {
 
 function Lists(props: ListsProps) {
   const { dc, kind, lists } = props;
-  const filter = queryValue("filter").trim().toLowerCase();
-  const items = itemsOf(props)
-    .filter(({ name, grants, id }) => `${name}\n${grants}\n${id}`.toLowerCase().includes(filter))
+  const all = itemsOf(props);
+  const items = all
+    .filter(({ name, grants, detail, id }) => matchesFilter(name, grants, detail, id))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return (
     <section>
@@ -336,22 +344,21 @@ function Lists(props: ListsProps) {
         <Tab href={hrefOf({ name: "intentions", dc, service: "" })} isOpen={false}>
           Intentions
         </Tab>
-        <input
-          type="search"
-          data-key="f"
-          placeholder="Filter"
-          aria-label="Filter"
-          value={queryValue("filter")}
-          onInput={(event) => setQueryValue("filter", event.currentTarget.value)}
-        />
+        <TextFilter label="Filter" />
         <a class="button" href={hrefOf({ name: "access-record", dc, kind, id: "" })}>
           Create a {SINGULAR[kind]}
         </a>
       </div>
       {items.length === 0 ? (
-        <p class="empty">{filter === "" ? "There are none yet." : "None matches."}</p>
+        <p class="empty">{all.length === 0 ? "There are none yet." : "None matches."}</p>
       ) : (
-        <Rows label={ACCESS_KINDS[kind]} items={items} keyOf={({ id }) => id} class="access">
+        <Rows
+          label={ACCESS_KINDS[kind]}
+          items={items}
+          keyOf={({ id }) => id}
+          class="access"
+          widths={columnWidths(all, { name: ({ name }) => name, detail: ({ detail }) => detail })}
+        >
           {({ id, name, grants, detail }) => (
             <>
               <span role="cell" class="name">

@@ -1,19 +1,22 @@
 /** The page of recent changes, latest first. */
-import { useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { parseTimeMs, wallMs } from "../browser.ts";
 import {
   CHANGE_GROUPS,
   changeLines,
   changesTitle,
   kindsOf,
+  matchesLine,
   WINDOWS,
   type ChangeLine,
   type ChangeWindow,
   type RecordedChanges,
 } from "../changes.ts";
+import { columnWidths } from "../column-widths.ts";
 import { reloadQueries } from "../live-query.ts";
 import { hrefOf, queryValue, setQueryValue, urlOf } from "../location.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
+import { TextFilter } from "../parts/filters.tsx";
 import { useHold } from "../parts/held-order.ts";
 import { copy } from "../parts/messages.tsx";
 import { Rows } from "../parts/rows.tsx";
@@ -25,16 +28,34 @@ import { momentOf } from "../time.ts";
 
 /** A link to an old change loads at most this many pages. */
 const LINKED_PAGES_MAX = 10;
+/** The text filter loads at most this many pages by itself, which bounds the memory of the tab. */
+const SEARCHED_PAGES_MAX = 50;
+
+/** Returns whether all changes of the selected time are loaded. */
+const coversWindow = ({ changes, next }: RecordedChanges): boolean =>
+  next === "" ||
+  parseTimeMs(changes.at(-1)?.Time ?? "") < startOf(windowOf(queryValue("since", "1h")));
+
+/** The servers cannot search for a text, so the text filter needs all changes of the selected time. */
+const needsOlder = (loaded: RecordedChanges & { readonly pageCount: number }): boolean =>
+  queryValue("filter").trim() !== "" &&
+  loaded.pageCount < SEARCHED_PAGES_MAX &&
+  !coversWindow(loaded);
 
 export function ChangesPage({ dc }: { readonly dc: string }) {
   const wantedPages = useRef(1);
-  const { value, error } = useRecentChanges(
-    kindsOf(queryValue("kind")),
-    ({ changes, pageCount }) => {
-      const isLinkOlder = Number(queryValue("at", "Infinity")) < (changes.at(-1)?.Index ?? 0);
-      return pageCount < Math.max(wantedPages.current, isLinkOlder ? LINKED_PAGES_MAX : 0);
-    },
-  );
+  const { value, error } = useRecentChanges(kindsOf(queryValue("kind")), (loaded) => {
+    const { changes, pageCount } = loaded;
+    const isLinkOlder = Number(queryValue("at", "Infinity")) < (changes.at(-1)?.Index ?? 0);
+    return (
+      needsOlder(loaded) ||
+      pageCount < Math.max(wantedPages.current, isLinkOlder ? LINKED_PAGES_MAX : 0)
+    );
+  });
+  const isSearching = value !== undefined && error === undefined && needsOlder(value);
+  useEffect(() => {
+    if (isSearching) reloadQueries();
+  }, [isSearching]);
   const loadOlder = (): void => {
     wantedPages.current = (value?.pageCount ?? 0) + 1;
     reloadQueries();
@@ -47,7 +68,7 @@ export function ChangesPage({ dc }: { readonly dc: string }) {
       ? { ...last.current, changes: [], next: "loading" }
       : undefined);
   if (last.current !== undefined)
-    return <ChangeList {...{ dc, loadOlder }} recorded={last.current} />;
+    return <ChangeList {...{ dc, loadOlder, isSearching }} recorded={last.current} />;
   if (error === undefined) return <Loading title="Changes" />;
   return <Failure title="The changes cannot be shown" error={error} needs="`node:read`" />;
 }
@@ -56,9 +77,10 @@ interface ChangeListProps {
   readonly dc: string;
   readonly recorded: RecordedChanges;
   readonly loadOlder: () => void;
+  readonly isSearching: boolean;
 }
 
-function ChangeList({ dc, recorded, loadOlder }: ChangeListProps) {
+function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
   const { isHeld, handlers } = useHold();
   const shown = useRef(recorded);
   const [, repaint] = useState(0);
@@ -67,7 +89,7 @@ function ChangeList({ dc, recorded, loadOlder }: ChangeListProps) {
     repaint((n) => n + 1);
   };
   // New lines would move the others under the pointer.
-  if (!isHeld) shown.current = recorded;
+  if (!isHeld || recorded.changes[0] === shown.current.changes[0]) shown.current = recorded;
   const lastShown = shown.current.changes[0]?.Index ?? 0;
   const waiting = recorded.changes.filter(({ Index }) => Index > lastShown).length;
   const filter = queryValue("filter").trim().toLowerCase();
@@ -75,19 +97,24 @@ function ChangeList({ dc, recorded, loadOlder }: ChangeListProps) {
   const at = queryValue("at");
   const window = windowOf(queryValue("since", "1h"));
   const startMs = startOf(window);
-  const { changes, next } = shown.current;
+  const { next } = shown.current;
   const matching = useMemo(() => changeLines(shown.current, dc), [shown.current, dc]).filter(
-    ({ group, subject, node = "", text, detail, author }) =>
-      group === "gap" ||
-      ((kind === "" || kind === group) &&
-        `${subject} ${node} ${text} ${detail} ${author}`.toLowerCase().includes(filter)),
+    (line) =>
+      line.group === "gap" || ((kind === "" || kind === line.group) && matchesLine(line, filter)),
   );
   // A change without a time may belong to any time.
   const lines = matching.filter(({ atMs, index }) => !(atMs < startMs) || at === String(index));
   const earlierCount =
     countOf(matching.filter(({ atMs }) => !(atMs < startOf(LONGEST)))) - countOf(lines);
-  const isComplete = next === "" || parseTimeMs(changes.at(-1)?.Time ?? "") < startMs;
-  const title = changesTitle(countOf(lines), window, isComplete);
+  const title = isSearching
+    ? `Searching the last ${WINDOWS[window][0]}`
+    : changesTitle(countOf(lines), window, coversWindow(shown.current));
+  const widths = columnWidths(lines, {
+    name: ({ subject }) => subject,
+    "name-and-node": ({ subject, node }) =>
+      node === undefined ? subject : `${subject} on ${node}`,
+    action: ({ text, count }) => (count > 1 ? `${text} ${count} times` : text),
+  });
   const text = (): string => textOf(lines, `${title} in ${dc}`);
   return (
     <>
@@ -104,7 +131,13 @@ function ChangeList({ dc, recorded, loadOlder }: ChangeListProps) {
           </button>
         )}
         {lines.length > 0 && (
-          <Rows label="Changes" items={lines} keyOf={({ key }) => key} class="changes">
+          <Rows
+            label="Changes"
+            items={lines}
+            keyOf={({ key }) => key}
+            class="changes"
+            widths={widths}
+          >
             {(line) => <Cells line={line} isMarked={at === String(line.index)} />}
           </Rows>
         )}
@@ -141,14 +174,7 @@ function originOf({ server, sinceMs }: RecordedChanges): string {
 function Filters({ window }: { readonly window: ChangeWindow }) {
   return (
     <div class="filters" role="search">
-      <input
-        type="search"
-        data-key="f"
-        placeholder="Filter by name or text"
-        aria-label="Filter by name or text"
-        value={queryValue("filter")}
-        onInput={(event) => setQueryValue("filter", event.currentTarget.value)}
-      />
+      <TextFilter label="Filter by name or text" />
       <select
         aria-label="Time"
         onChange={(event) => setQueryValue("since", event.currentTarget.value, "1h")}

@@ -1,11 +1,13 @@
 /** The config entries of all kinds. */
 import type { ConfigKind } from "@rollcall/client";
 import { agentSettings } from "../agent-settings.ts";
+import { columnWidths } from "../column-widths.ts";
 import { CONFIG_KINDS, StoredEntry } from "../config-entries.ts";
 import { client } from "../connection.ts";
 import { useLive, withoutIndex, type ReadOptions } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
-import { matchesFilter, MeshTabs } from "../parts/mesh-tabs.tsx";
+import { matchesFilter } from "../parts/filters.tsx";
+import { MeshTabs } from "../parts/mesh-tabs.tsx";
 import { Rows } from "../parts/rows.tsx";
 import { Failure, Loading, PartialNote } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
@@ -84,6 +86,7 @@ export function ConfigEntriesPage({ dc }: { readonly dc: string }) {
           keyOf={keyOf}
           stateOf={({ ModifyIndex }) => String(ModifyIndex)}
           class="mesh-list"
+          widths={columnWidths(entries, { name: ({ name }) => name })}
         >
           {({ kind, name, problems: [problem] }) => (
             <>

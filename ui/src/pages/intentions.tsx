@@ -2,6 +2,7 @@
 import type { Intention } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { catalog } from "../catalog.ts";
+import { columnWidths } from "../column-widths.ts";
 import { client, writeObstacle } from "../connection.ts";
 import { changeIntention, decide } from "../intention-writes.ts";
 import {
@@ -17,9 +18,11 @@ import {
   type Connection,
 } from "../intentions.ts";
 import { useLive, withoutIndex, type ReadOptions } from "../live-query.ts";
-import { hrefOf, open, queryValue, setQueryValue } from "../location.ts";
+import { hrefOf, open, queryValue } from "../location.ts";
+import { TextFilter } from "../parts/filters.tsx";
 import { PermissionsDialog } from "../parts/permissions-dialog.tsx";
 import { Rows } from "../parts/rows.tsx";
+import { ServiceNames } from "../parts/service-names.tsx";
 import { Failure, Loading, PartialNote, withCode } from "../parts/states.tsx";
 import type { Page } from "../routes.ts";
 import "./intentions.css";
@@ -111,14 +114,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
       ) : (
         <div class="table">
           <div class="filters" role="search">
-            <input
-              type="search"
-              data-key="f"
-              placeholder="Filter the intentions"
-              aria-label="Filter the intentions"
-              value={queryValue("filter")}
-              onInput={(event) => setQueryValue("filter", event.currentTarget.value)}
-            />
+            <TextFilter label="Filter the intentions" />
           </div>
           {rows.length === 0 ? (
             <p class="empty">No intention matches "{queryValue("filter")}".</p>
@@ -128,6 +124,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
               items={rows}
               keyOf={(one) => arrow(connectionOf(one))}
               class="intentions"
+              widths={columnWidths(shown, { name: (one) => arrow(connectionOf(one)) })}
             >
               {(intention) => <Cells intention={intention} intentions={shown} edit={edit} />}
             </Rows>
@@ -158,13 +155,10 @@ interface QuestionProps extends ListProps {
   readonly connection: Connection;
 }
 
-/** More names would make the browser's list slow. */
-const NAMES_MAX = 500;
-
 /** Asks about a connection, or decides about it with an intention. */
 function Question({ page, connection, intentions, edit }: QuestionProps) {
   const [{ source, destination }, setConnection] = useState(connection);
-  const names = (catalog.value.value?.Services ?? []).slice(0, NAMES_MAX);
+  const names = (catalog.value.value?.Services ?? []).map(({ Name }) => Name);
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const asked = { source: source.trim(), destination: destination.trim() };
@@ -202,11 +196,7 @@ function Question({ page, connection, intentions, edit }: QuestionProps) {
           onInput={(event) => setConnection({ source, destination: event.currentTarget.value })}
         />
       </label>
-      <datalist id="services">
-        {names.map(({ Name }) => (
-          <option key={Name} value={Name} />
-        ))}
-      </datalist>
+      <ServiceNames id="services" names={names} />
       <button type="submit" class="primary">
         Check
       </button>

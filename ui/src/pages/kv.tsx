@@ -1,8 +1,10 @@
 /** Key/Value: the keys of a folder, and the open key beside them. */
 import { agentSettings } from "../agent-settings.ts";
+import { columnWidths } from "../column-widths.ts";
 import { client } from "../connection.ts";
 import { polled, useLive, type Read } from "../live-query.ts";
-import { hrefOf, page as openPage, queryValue, setQueryValue } from "../location.ts";
+import { hrefOf, page as openPage, queryValue } from "../location.ts";
+import { TextFilter } from "../parts/filters.tsx";
 import { FolderHeading } from "../parts/folder-heading.tsx";
 import { KeyView } from "../parts/key-view.tsx";
 import { lazy } from "../parts/lazy.tsx";
@@ -87,26 +89,19 @@ interface KeyListProps extends FolderProps {
 
 function KeyList({ dc, folder, opened, keys, isPartial }: KeyListProps) {
   const isOnly = opened === folder;
-  const filter = isOnly ? queryValue("filter") : "";
+  const filter = queryValue("filter");
   const wanted = filter.trim().toLowerCase();
   const isFolder = (key: string): boolean => key.endsWith("/");
   const shown = keys
     .filter((key) => key !== folder && key.slice(folder.length).toLowerCase().includes(wanted))
     .toSorted((a, b) => Number(isFolder(b)) - Number(isFolder(a)) || (a < b ? -1 : 1));
   return (
-    <section class="folder">
+    <section class="folder" style={columnWidths(keys, { name: (key) => key.slice(folder.length) })}>
       {isOnly && <FolderHeading dc={dc} folder={folder} count={keys.length} />}
       {isOnly && <PartialNote isPartial={isPartial} />}
-      {isOnly && keys.length > 0 && (
+      {keys.length > 0 && (
         <div class="filters">
-          <input
-            type="search"
-            data-key="f"
-            placeholder="Filter this folder"
-            aria-label="Filter this folder"
-            value={filter}
-            onInput={(event) => setQueryValue("filter", event.currentTarget.value)}
-          />
+          <TextFilter label="Filter this folder" />
         </div>
       )}
       {isOnly && keys.length === 0 && <LastDelete folder={folder} />}
@@ -126,7 +121,10 @@ function KeyList({ dc, folder, opened, keys, isPartial }: KeyListProps) {
               </svg>
               <span role="cell" class="name">
                 <a
-                  href={hrefOf({ name: "kv", dc, path: key })}
+                  href={hrefOf(
+                    { name: "kv", dc, path: key },
+                    isFolder(key) || filter === "" ? {} : { filter },
+                  )}
                   aria-current={key === opened ? "true" : undefined}
                 >
                   {key.slice(folder.length)}

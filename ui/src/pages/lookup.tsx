@@ -3,8 +3,9 @@ import type { ExplainedInstances } from "@rollcall/client";
 import { useEffect, useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { datacenters, faults, faultsNote, loadDatacenters, overview } from "../catalog.ts";
+import { columnWidths } from "../column-widths.ts";
 import { client } from "../connection.ts";
-import { sidecarText, type Instance } from "../instances.ts";
+import { instanceTexts, sidecarText, type Instance } from "../instances.ts";
 import { useLive, withoutIndex } from "../live-query.ts";
 import { hrefOf, open, queryValue, setQueryValue, urlOf } from "../location.ts";
 import {
@@ -24,6 +25,7 @@ import {
 import { NO_FAULTS, STATUS_WORDS, unsyncedTexts } from "../../../src/health-rules/index.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
+import { countText, matchesFilter, TextFilter } from "../parts/filters.tsx";
 import { Basis, Findings } from "../parts/findings.tsx";
 import { Command, Failure, Loading, PartialNote } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
@@ -118,42 +120,18 @@ function Result({
         instances={[...returned, ...excluded.map(({ instance }) => instance)]}
       />
       <Questions request={request} result={result} page={page} />
-      {excluded.length > 0 && (
-        <section>
-          <h2>
-            Not returned <small>{excluded.length}</small>
-          </h2>
-          <div class="rows lookup" role="table" aria-label="Not returned">
-            {excluded.map(({ instance, reasons }) => (
-              <InstanceCells key={instance.key} instance={instance} reasons={reasons} />
-            ))}
-          </div>
-        </section>
-      )}
-      {failing.length > 0 && (
-        <section>
-          <h2>
-            Not used by the service mesh <small>{failing.length}</small>
-          </h2>
-          <div class="rows lookup" role="table" aria-label="Not used by the service mesh">
-            {failing.map((proxy) => (
-              <InstanceCells key={proxy.key} instance={proxy} reasons={criticalChecks(proxy)} />
-            ))}
-          </div>
-        </section>
-      )}
-      {returned.length > 0 && (
-        <section>
-          <h2>
-            Returned <small>{returned.length}</small>
-          </h2>
-          <div class="rows lookup" role="table" aria-label="Returned">
-            {returned.map((instance) => (
-              <InstanceCells key={instance.key} instance={instance} reasons={[]} />
-            ))}
-          </div>
-        </section>
-      )}
+      <div class="filters" role="search">
+        <TextFilter label="Filter by ID, node, address or reason" />
+      </div>
+      <InstanceList title="Not returned" rows={excluded} />
+      <InstanceList
+        title="Not used by the service mesh"
+        rows={failing.map((instance) => ({ instance, reasons: criticalChecks(instance) }))}
+      />
+      <InstanceList
+        title="Returned"
+        rows={returned.map((instance) => ({ instance, reasons: [] }))}
+      />
       <section>
         <h2>The same request</h2>
         <Command text={lookupCommand(request, location.origin + agentSettings.apiPath)} />
@@ -162,13 +140,47 @@ function Result({
   );
 }
 
-function InstanceCells({
-  instance,
-  reasons,
-}: {
+interface InstanceRow {
   readonly instance: Instance;
   readonly reasons: readonly string[];
+}
+
+function InstanceList({
+  title,
+  rows,
+}: {
+  readonly title: string;
+  readonly rows: readonly InstanceRow[];
 }) {
+  if (rows.length === 0) return null;
+  const shown = rows.filter(({ instance, reasons }) =>
+    matchesFilter(...instanceTexts(instance), ...reasons),
+  );
+  const widths = columnWidths(rows, {
+    name: ({ instance }) => instance.id,
+    address: ({ instance }) => `${instance.address} on ${instance.node}`,
+  });
+  return (
+    <section>
+      <h2>
+        {title} <small>{countText(shown, rows)}</small>
+      </h2>
+      <div
+        class="rows lookup"
+        role="table"
+        aria-label={title}
+        hidden={shown.length === 0}
+        style={widths}
+      >
+        {shown.map((row) => (
+          <InstanceCells key={row.instance.key} {...row} />
+        ))}
+      </div>
+    </section>
+  );
+}
+
+function InstanceCells({ instance, reasons }: InstanceRow) {
   const { id, node, address, status, record } = instance;
   const dc = record.Node.Datacenter;
   const href = hrefOf({

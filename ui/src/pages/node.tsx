@@ -3,6 +3,7 @@ import type { NodeInfo, Session } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { faults, faultsNote } from "../catalog.ts";
+import { columnWidths } from "../column-widths.ts";
 import { client } from "../connection.ts";
 import { polled, useLive } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
@@ -13,6 +14,7 @@ import {
   isMaintenanceCheck,
   isUnreachable,
   NO_FAULTS,
+  statusOfCheck,
   statusOfChecks,
   unsyncedTexts,
   worstOf,
@@ -23,6 +25,13 @@ import { Checks } from "../parts/checks.tsx";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
 import { Dialog, DialogHeading } from "../parts/dialog.tsx";
 import { Fields } from "../parts/fields.tsx";
+import {
+  countText,
+  matchesFilter,
+  matchesStatus,
+  StatusFilter,
+  TextFilter,
+} from "../parts/filters.tsx";
 import { Basis, Findings } from "../parts/findings.tsx";
 import { sayChanged } from "../parts/messages.tsx";
 import { Failure, Loading, Notice } from "../parts/states.tsx";
@@ -75,9 +84,31 @@ export function NodePage({ page }: { readonly page: Extract<Page, { name: "node"
 function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeInfo }) {
   const { Node: name, Address, Meta, TaggedAddresses, ID } = info;
   const checks = info.Checks ?? [];
-  const services = info.Services ?? [];
   const isDown = checks.some(isUnreachable);
   const reported = faults.value ?? NO_FAULTS;
+  const instances = (info.Services ?? []).map(({ ID: id, Service, Port, Address: own, Tags }) => {
+    const last = statusOfChecks(checks.filter(({ ServiceID }) => ["", id].includes(ServiceID)));
+    return {
+      id,
+      service: Service,
+      address: `${own || Address}${Port === 0 ? "" : `:${Port}`}`,
+      tags: (Tags ?? []).join(", "),
+      status: reported.unsynced.has(name) ? worstOf([last, "warning"]) : last,
+    };
+  });
+  const shownInstances = instances.filter(
+    ({ id, service, address, tags, status }) =>
+      matchesStatus(status) && matchesFilter(id, service, address, tags),
+  );
+  const shownChecks = checks.filter(
+    (check) =>
+      matchesStatus(statusOfCheck(check)) &&
+      matchesFilter(check.Name, check.ServiceID, check.ServiceName, check.Output),
+  );
+  const widths = columnWidths(instances, {
+    name: ({ id }) => id,
+    address: ({ address }) => address,
+  });
   return (
     <>
       <div class="heading">
@@ -102,46 +133,45 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
           ...clockTexts(reported, name),
         ]}
       />
-      <Section tab="health-checks" title="Checks" count={checks.length}>
-        <div class="panel">
-          <Checks checks={checks} isMixed />
+      <div class="filters" role="search">
+        <TextFilter label="Filter checks, instances and sessions" />
+        <StatusFilter />
+      </div>
+      <Section tab="health-checks" title="Checks" count={countText(shownChecks, checks)}>
+        <div class="panel" hidden={shownChecks.length === 0 && checks.length > 0}>
+          <Checks checks={shownChecks} isMixed />
         </div>
       </Section>
-      {services.length > 0 && (
-        <Section tab="service-instances" title="Instances" count={services.length}>
-          <div class="rows nodes" role="table" aria-label="Instances">
-            {services.map(({ ID: id, Service, Port, Address: own, Tags }) => {
-              const relevant = checks.filter(
-                ({ ServiceID }) => ServiceID === id || ServiceID === "",
-              );
-              const last = statusOfChecks(relevant);
-              const status = reported.unsynced.has(name) ? worstOf([last, "warning"]) : last;
-              return (
-                <div key={id} class="row" role="row">
-                  <StatusIcon status={status} label="" />
-                  <span role="cell" class="name">
-                    <a
-                      href={hrefOf({
-                        name: "service",
-                        dc,
-                        service: Service,
-                        instance: { node: name, id },
-                      })}
-                    >
-                      {id}
-                    </a>
-                  </span>
-                  <span role="cell" class="address">
-                    {own || Address}
-                    {Port === 0 ? "" : `:${Port}`}
-                  </span>
-                  <span role="cell" class="number" />
-                  <span role="cell" class="reason">
-                    {(Tags ?? []).join(", ")}
-                  </span>
-                </div>
-              );
-            })}
+      {instances.length > 0 && (
+        <Section
+          tab="service-instances"
+          title="Instances"
+          count={countText(shownInstances, instances)}
+        >
+          <div
+            class="rows nodes"
+            role="table"
+            aria-label="Instances"
+            hidden={shownInstances.length === 0}
+            style={widths}
+          >
+            {shownInstances.map(({ id, service, address, tags, status }) => (
+              <div key={id} class="row" role="row">
+                <StatusIcon status={status} label="" />
+                <span role="cell" class="name">
+                  <a href={hrefOf({ name: "service", dc, service, instance: { node: name, id } })}>
+                    {id}
+                  </a>
+                </span>
+                <span role="cell" class="address">
+                  {address}
+                </span>
+                <span role="cell" class="number" />
+                <span role="cell" class="reason">
+                  {tags}
+                </span>
+              </div>
+            ))}
           </div>
         </Section>
       )}
@@ -168,7 +198,7 @@ interface SectionProps {
   /** The last part of the path in Consul's UI, where the section is a tab. */
   readonly tab: string;
   readonly title: string;
-  readonly count?: number;
+  readonly count?: string;
   readonly children: ComponentChildren;
 }
 
@@ -250,10 +280,18 @@ function Sessions({ node }: { readonly node: string }) {
     }),
   );
   if (value === undefined || value.length === 0) return null;
+  const shown = value.filter(({ Name, ID }) => matchesFilter(Name, ID));
+  const widths = columnWidths(value, { name: ({ Name, ID }) => Name || ID });
   return (
-    <Section tab="lock-sessions" title="Sessions" count={value.length}>
-      <div class="rows sessions" role="table" aria-label="Sessions">
-        {value.map((session) => (
+    <Section tab="lock-sessions" title="Sessions" count={countText(shown, value)}>
+      <div
+        class="rows sessions"
+        role="table"
+        aria-label="Sessions"
+        hidden={shown.length === 0}
+        style={widths}
+      >
+        {shown.map((session) => (
           <SessionRow key={session.ID} session={session} />
         ))}
       </div>

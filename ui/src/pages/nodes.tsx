@@ -1,9 +1,11 @@
 /** All nodes of the datacenter, with those that need attention first. */
 import { useMemo } from "preact/hooks";
 import { catalog, faults, faultsNote } from "../catalog.ts";
+import { columnWidths } from "../column-widths.ts";
 import { datacenter } from "../connection.ts";
-import { hrefOf, queryValue, setQueryValue } from "../location.ts";
+import { hrefOf, queryValue } from "../location.ts";
 import { nodeHealths, nodesTitle, type NodeHealth } from "../nodes.ts";
+import { Choice, TextFilter } from "../parts/filters.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
 import { Rows } from "../parts/rows.tsx";
 import { Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
@@ -18,6 +20,10 @@ export function NodesPage() {
   const nodes = useMemo(
     () => (value === undefined ? [] : nodeHealths(value, reported)),
     [value, reported],
+  );
+  const widths = useMemo(
+    () => columnWidths(nodes, { name: ({ name }) => name, address: ({ address }) => address }),
+    [nodes],
   );
   const filter = queryValue("filter").trim().toLowerCase();
   const status = queryValue("status");
@@ -39,26 +45,15 @@ export function NodesPage() {
       <PartialNote isPartial={isPartial} />
       {faultsNote.value !== "" && <p class="detail">{faultsNote.value}</p>}
       <div class="filters">
-        <input
-          type="search"
-          data-key="f"
-          placeholder="Filter by name or address"
-          aria-label="Filter by name or address"
-          value={queryValue("filter")}
-          onInput={(event) => setQueryValue("filter", event.currentTarget.value)}
+        <TextFilter label="Filter by name or address" />
+        <Choice
+          name="status"
+          label="Status"
+          options={[
+            ["problems", "with problems"],
+            ["passing", "healthy"],
+          ]}
         />
-        <select
-          aria-label="Status"
-          onChange={(event) => setQueryValue("status", event.currentTarget.value)}
-        >
-          <option value="">Status: all</option>
-          <option value="problems" selected={status === "problems"}>
-            with problems
-          </option>
-          <option value="passing" selected={status === "passing"}>
-            healthy
-          </option>
-        </select>
       </div>
       {shown.length === 0 && <p class="empty">No node matches.</p>}
       <div class="table" {...held.handlers}>
@@ -74,6 +69,7 @@ export function NodesPage() {
             keyOf={({ name }) => name}
             stateOf={({ status }) => status}
             class="nodes"
+            widths={widths}
           >
             {(node) => <Cells node={node} dc={dc} />}
           </Rows>

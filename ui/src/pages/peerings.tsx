@@ -3,12 +3,14 @@ import type { Peering, ServiceSummary } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { parseTimeMs, wallMs } from "../browser.ts";
+import { columnWidths } from "../column-widths.ts";
 import { client } from "../connection.ts";
 import { polled, useLive } from "../live-query.ts";
 import { hrefOf, open } from "../location.ts";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
 import { Fields } from "../parts/fields.tsx";
-import { matchesFilter, MeshTabs } from "../parts/mesh-tabs.tsx";
+import { countText, matchesFilter, TextFilter } from "../parts/filters.tsx";
+import { MeshTabs } from "../parts/mesh-tabs.tsx";
 import { sayChanged } from "../parts/messages.tsx";
 import { PeeringButton } from "../parts/peering-dialog.tsx";
 import { Rows } from "../parts/rows.tsx";
@@ -120,6 +122,7 @@ function List({
           keyOf={({ Name }) => Name}
           stateOf={({ State }) => State}
           class="mesh-list"
+          widths={columnWidths(peerings, { name: ({ Name }) => Name })}
         >
           {(peering) => {
             const [status, meaning] = stateOf(peering);
@@ -200,6 +203,9 @@ function Details({
         />
         <Fields title="Metadata" fields={Object.entries(Meta ?? {})} />
       </div>
+      <div class="filters" role="search">
+        <TextFilter label="Filter the services" />
+      </div>
       <Services dc={dc} peer={Name} direction="Imported" />
       <Services dc={dc} peer={Name} direction="Exported" />
       <p class="actions">
@@ -239,11 +245,12 @@ function Services({ dc, peer, direction }: ServicesProps) {
     polled((options) => client.peek().call(endpoint, { ...options, peer })),
   );
   const services = (value ?? []).filter(({ Kind }) => Kind !== "connect-proxy");
+  const shown = services.filter(({ Name }) => matchesFilter(Name));
   const label = `${direction} services`;
   return (
     <section>
       <h2>
-        {label} {value !== undefined && <small>{services.length}</small>}
+        {label} {value !== undefined && <small>{countText(shown, services)}</small>}
       </h2>
       <PartialNote isPartial={isPartial} />
       {error !== undefined && <p class="finding">They cannot be listed: {error.message}</p>}
@@ -254,8 +261,14 @@ function Services({ dc, peer, direction }: ServicesProps) {
             : `${dc} exports no services to ${peer}.`}
         </p>
       )}
-      {services.length > 0 && (
-        <Rows label={label} items={services} keyOf={({ Name }) => Name} class="mesh-list">
+      {shown.length > 0 && (
+        <Rows
+          label={label}
+          items={shown}
+          keyOf={({ Name }) => Name}
+          class="mesh-list"
+          widths={columnWidths(services, { name: ({ Name }) => Name })}
+        >
           {(service) =>
             isImported ? (
               <ImportedCells service={service} peer={peer} />

@@ -3,6 +3,7 @@ import type { KvReplicationState, OperatorHealthReply } from "@rollcall/client";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { download, formatTimeMs, parseTimeMs, wallMs } from "../browser.ts";
+import { columnWidths } from "../column-widths.ts";
 import { client, connection, datacenter } from "../connection.ts";
 import { useLive, useLoaded, withoutIndex } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
@@ -89,7 +90,12 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
             : "If another server fails, nothing can be written."}
         </p>
       )}
-      <div class="rows servers versions table" role="table" aria-label="Servers">
+      <div
+        class="rows servers versions table"
+        role="table"
+        aria-label="Servers"
+        style={columnWidths(servers, { name: ({ Name }) => Name })}
+      >
         {servers.map(
           ({
             ID,
@@ -190,7 +196,12 @@ function Replications() {
   return (
     <section>
       <h2>Replication</h2>
-      <div class="rows servers" role="table" aria-label="Replication">
+      <div
+        class="rows servers"
+        role="table"
+        aria-label="Replication"
+        style={columnWidths(all, { name: ({ Prefix, Type }) => Prefix || Type })}
+      >
         {all.map(({ Type, Prefix, From, Lag, LastError }) => (
           <div key={Type + Prefix} class="row" role="row">
             <StatusIcon status={LastError === "" ? "passing" : "critical"} label="" />
@@ -228,7 +239,12 @@ function NoLeader() {
   return (
     <>
       <h1>{noLeaderTitle(servers)}</h1>
-      <div class="rows servers table" role="table" aria-label="Servers">
+      <div
+        class="rows servers table"
+        role="table"
+        aria-label="Servers"
+        style={columnWidths(servers, { name: ({ name }) => name })}
+      >
         {servers.map(({ name, address, isReachable }) => (
           <div key={name} class="row" role="row">
             <StatusIcon status={isReachable ? "passing" : "critical"} label="" />

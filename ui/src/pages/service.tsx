@@ -5,12 +5,14 @@ import { useRef, useState } from "preact/hooks";
 import { agentSettings, dashboardUrlOf } from "../agent-settings.ts";
 import { wallMs } from "../browser.ts";
 import { faults, faultsNote } from "../catalog.ts";
+import { columnWidths } from "../column-widths.ts";
 import { client } from "../connection.ts";
 import {
   commonTraitText,
   compareInstances,
   instanceKey,
   instanceOf,
+  instanceTexts,
   ownChecks,
   serviceTitle,
   sidecarText,
@@ -31,6 +33,7 @@ import { Checks } from "../parts/checks.tsx";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
 import { Fields } from "../parts/fields.tsx";
+import { matchesFilter, matchesStatus, StatusFilter, TextFilter } from "../parts/filters.tsx";
 import { Basis, Findings } from "../parts/findings.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
 import { InstanceActions } from "../parts/instance-actions.tsx";
@@ -117,6 +120,14 @@ function Instances({ service, dc, records, isPartial, proxies, opened, tab }: In
   // A proxy without an instance on its node has a row of its own.
   const rows = [...instances, ...proxies.filter((proxy) => !attached.has(proxy))];
   const held = useHeldOrder(rows.toSorted(compareInstances), ({ key }) => key, service);
+  const shown = held.items.filter(
+    (one) => matchesStatus(one.status) && matchesFilter(...instanceTexts(one)),
+  );
+  const widths = columnWidths(rows, {
+    name: ({ id }) => id,
+    address: ({ address }) => address,
+    node: ({ node }) => node,
+  });
   const gone = useGone(instances);
   const dashboard = dashboardUrlOf(agentSettings.dashboardUrl, service, dc);
   const openedKey = opened && instanceKey(opened.node, opened.id);
@@ -179,14 +190,31 @@ function Instances({ service, dc, records, isPartial, proxies, opened, tab }: In
         </a>
       </nav>
       {Content !== undefined && <Content service={service} dc={dc} />}
+      {Content === undefined && rows.length > 0 && (
+        <div class="filters" role="search">
+          <TextFilter label="Filter by ID, node, address or tag" />
+          <StatusFilter />
+          {shown.length < rows.length && (
+            <p class="detail" role="status">
+              {shown.length} of {rows.length} instances match.
+            </p>
+          )}
+        </div>
+      )}
       <div {...held.handlers} hidden={Content !== undefined}>
         {held.movedCount > 0 && (
           <button type="button" class="moved" onClick={held.sortAgain}>
             {held.movedCount} rows moved: sort again
           </button>
         )}
-        <div class="rows instances" role="table" aria-label="Instances" hidden={rows.length === 0}>
-          {held.items.map((instance) => (
+        <div
+          class="rows instances"
+          role="table"
+          aria-label="Instances"
+          hidden={shown.length === 0}
+          style={widths}
+        >
+          {shown.map((instance) => (
             <InstanceRow
               key={instance.key}
               instance={instance}

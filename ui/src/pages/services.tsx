@@ -2,10 +2,12 @@
 import { useMemo } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { catalog, faultsNote, overview } from "../catalog.ts";
+import { columnWidths } from "../column-widths.ts";
 import { datacenter } from "../connection.ts";
 import { useFailOpen, type FailOpenState } from "../fail-open.ts";
 import { hrefOf, queryValue, setQueryValue, urlOf } from "../location.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
+import { Choice, StatusFilter, TextFilter } from "../parts/filters.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
 import { Rows } from "../parts/rows.tsx";
 import {
@@ -17,13 +19,12 @@ import {
   PartialNote,
 } from "../parts/states.tsx";
 import { Since } from "../parts/since.tsx";
-import { InstanceStrip, StatusIcon } from "../parts/status-icon.tsx";
+import { InstanceStrip, StatusIcon, stripWidthPx } from "../parts/status-icon.tsx";
 import {
   effectText,
   overviewDetail,
   overviewTitle,
   STATUS_WORDS,
-  STATUSES,
   worstFirst,
   type NodeProblem,
   type Overview,
@@ -90,6 +91,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
   const { items: held, movedCount, sortAgain, handlers } = useHeldOrder(items, keyOf, reset);
   const title = overviewTitle(found);
   const failOpen = useFailOpen(dc, hasNoPassingInstance);
+  const widths = useMemo(() => widthsOf(found, failOpen), [found, failOpen]);
   return (
     <>
       <div class="heading">
@@ -117,7 +119,14 @@ function ServiceList({ found }: { readonly found: Overview }) {
                 {/* The heading has the number of services with problems. Nodes stand for several of them. */}
                 {group !== "attention" && <small> {rows.length.toLocaleString("en")}</small>}
               </h2>
-              <Rows label={label} items={rows} keyOf={keyOf} stateOf={stateOf} class="services">
+              <Rows
+                label={label}
+                items={rows}
+                keyOf={keyOf}
+                stateOf={stateOf}
+                class="services"
+                widths={widths}
+              >
                 {(item) => (
                   <Cells item={item} dc={dc} failOpen={failOpen?.get(item.key.toLowerCase())} />
                 )}
@@ -129,6 +138,19 @@ function ServiceList({ found }: { readonly found: Overview }) {
       {held.length === 0 && <NoMatch filter={filter} />}
     </>
   );
+}
+
+/** All groups get the same widths, and a filter does not change them. */
+function widthsOf({ all }: Overview, failOpen: ReturnType<typeof useFailOpen>) {
+  const services = [...all.values()];
+  const stripPx = services.reduce((widest, one) => Math.max(widest, stripWidthPx(one)), 0);
+  return {
+    "--strip": `${stripPx}px`,
+    ...columnWidths(services, {
+      name: ({ name }) => (failOpen?.has(name.toLowerCase()) ? `${name} fail-open is on` : name),
+      number: ({ total }) => `${total} of ${total} passing`,
+    }),
+  };
 }
 
 const hasNoPassingInstance = (lowerCaseName: string): boolean =>
@@ -219,19 +241,8 @@ function Filters({ found, sort }: { readonly found: Overview; readonly sort: str
   const sources = useMemo(() => sourcesOf(found), [found]);
   return (
     <div class="filters" role="search">
-      <input
-        type="search"
-        data-key="f"
-        placeholder="Filter by name or tag"
-        aria-label="Filter by name or tag"
-        value={queryValue("filter")}
-        onInput={(event) => setQueryValue("filter", event.currentTarget.value)}
-      />
-      <Choice
-        name="status"
-        label="Status"
-        options={STATUSES.map((each) => [each, STATUS_WORDS[each]])}
-      />
+      <TextFilter label="Filter by name or tag" />
+      <StatusFilter />
       {sources.length > 0 && (
         <Choice name="source" label="Source" options={sources.map((each) => [each, each])} />
       )}
@@ -246,27 +257,6 @@ function Filters({ found, sort }: { readonly found: Overview; readonly sort: str
         ))}
       </select>
     </div>
-  );
-}
-
-interface ChoiceProps {
-  readonly name: string;
-  readonly label: string;
-  readonly options: readonly (readonly [value: string, text: string])[];
-}
-
-/** A filter with one of several values, in the query string. */
-function Choice({ name, label, options }: ChoiceProps) {
-  const chosen = queryValue(name);
-  return (
-    <select aria-label={label} onChange={(event) => setQueryValue(name, event.currentTarget.value)}>
-      <option value="">{label}: all</option>
-      {options.map(([value, text]) => (
-        <option key={value} value={value} selected={value === chosen}>
-          {text}
-        </option>
-      ))}
-    </select>
   );
 }
 

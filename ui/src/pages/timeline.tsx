@@ -199,7 +199,8 @@ function Earlier({ dc, kind, untilMs, beforeIndex }: EarlierProps) {
     { kind, untilMs, limit: 200 },
     ({ changes, pageCount }) =>
       pageCount < PAGES_MAX &&
-      changes.filter(({ Index }) => Index < beforeIndex).length < EARLIER_MAX,
+      changeLines({ changes: changes.filter(({ Index }) => Index < beforeIndex) }, dc).length <
+        EARLIER_MAX,
   );
   const lines =
     value &&

@@ -7,6 +7,7 @@ import { decide } from "../intention-writes.ts";
 import { ANY, arrow, conditionsOf, type Connection } from "../intentions.ts";
 import { polled, useLive, type ReadOptions } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
+import { matchesFilter, TextFilter } from "../parts/filters.tsx";
 import { Graph, type GraphEdge } from "../parts/graph.tsx";
 import { PartialNote, RequestButton, withCode } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
@@ -105,21 +106,23 @@ export function Topology(subject: Subject) {
     nodes:
       mesh[side].length === 0
         ? [{ id: side, class: "nothing", content: "None is registered or named by an intention." }]
-        : mesh[side].map((edge) => ({
-            id: side + edge.key,
-            class: isBlocked(edge) || faultAt(side, edge)?.status === "critical" ? "blocked" : "",
-            content: (
-              <Card
-                service={service}
-                edge={edge}
-                fault={faultAt(side, edge)}
-                side={side}
-                mesh={mesh}
-                dc={dc}
-                traffic={rates}
-              />
-            ),
-          })),
+        : mesh[side]
+            .filter(({ name }) => matchesFilter(name))
+            .map((edge) => ({
+              id: side + edge.key,
+              class: isBlocked(edge) || faultAt(side, edge)?.status === "critical" ? "blocked" : "",
+              content: (
+                <Card
+                  service={service}
+                  edge={edge}
+                  fault={faultAt(side, edge)}
+                  side={side}
+                  mesh={mesh}
+                  dc={dc}
+                  traffic={rates}
+                />
+              ),
+            })),
   });
   const self = { id: SELF, class: "self", content: <OwnCard service={service} mesh={mesh} /> };
   return (
@@ -130,6 +133,9 @@ export function Topology(subject: Subject) {
       {rates !== undefined && rates.downstreams.size + rates.upstreams.size === 0 && (
         <p class="detail">Prometheus has no metrics of these connections.</p>
       )}
+      <div class="filters" role="search">
+        <TextFilter label="Filter by name" />
+      </div>
       <Graph
         label={`Topology of ${service}`}
         columns={[

@@ -5,6 +5,7 @@ import { client } from "../connection.ts";
 import { polled, useLive } from "../live-query.ts";
 import { hrefOf, open, queryValue } from "../location.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
+import { ServiceNames } from "../parts/service-names.tsx";
 import { Command, Failure, Loading, withCode } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import type { Page } from "../routes.ts";
@@ -142,17 +143,10 @@ function Form({ dc, source, destination, peer }: Question) {
       <button type="submit" class="primary">
         Check
       </button>
-      <datalist id="service-names">
-        {[...names].slice(0, SUGGESTIONS_MAX).map((name) => (
-          <option key={name} value={name} />
-        ))}
-      </datalist>
+      <ServiceNames id="service-names" names={[...names]} />
     </form>
   );
 }
-
-/** More options make typing slow. */
-const SUGGESTIONS_MAX = 1000;
 
 const textOf = ({ Summary, Steps }: Troubleshooting): string =>
   [

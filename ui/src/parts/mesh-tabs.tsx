@@ -1,13 +1,10 @@
 /** The tabs of the lists of the service mesh, and the filter of the open list. */
 import type { ComponentChildren } from "preact";
 import { datacenter } from "../connection.ts";
-import { hrefOf, page, queryValue, setQueryValue } from "../location.ts";
+import { hrefOf, page } from "../location.ts";
 import type { Page } from "../routes.ts";
+import { TextFilter } from "./filters.tsx";
 import "./mesh-tabs.css";
-
-/** Returns whether the filter of the open list matches the text. */
-export const matchesFilter = (text: string): boolean =>
-  text.toLowerCase().includes(queryValue("filter").trim().toLowerCase());
 
 /** @param children controls after the filter */
 export function MeshTabs({ children }: { readonly children?: ComponentChildren }) {
@@ -28,14 +25,7 @@ export function MeshTabs({ children }: { readonly children?: ComponentChildren }
           {label}
         </a>
       ))}
-      <input
-        type="search"
-        data-key="f"
-        placeholder="Filter"
-        aria-label="Filter"
-        value={queryValue("filter")}
-        onInput={(event) => setQueryValue("filter", event.currentTarget.value)}
-      />
+      <TextFilter label="Filter" />
       {children}
     </div>
   );

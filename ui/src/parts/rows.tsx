@@ -3,6 +3,7 @@
  */
 import { cloneElement, type ComponentChildren, type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import type { ColumnWidths } from "../column-widths.ts";
 import { rowHeightPx } from "../preferences.ts";
 
 /** Tables up to this size are rendered completely, which also lets the browser search in them. */
@@ -23,6 +24,7 @@ export interface RowsProps<T> {
   /** Returns the cells. The first link in them is opened by a click on the row. */
   readonly children: (item: T) => ComponentChildren;
   readonly class?: string;
+  readonly widths?: ColumnWidths;
   /** A row whose state changes gets a tint for a second. */
   readonly stateOf?: (item: T) => string;
 }
@@ -33,6 +35,7 @@ export function Rows<T>({
   keyOf,
   children,
   class: name = "",
+  widths = {},
   stateOf,
 }: RowsProps<T>) {
   const table = useRef<HTMLDivElement>(null);
@@ -77,8 +80,8 @@ export function Rows<T>({
       aria-rowcount={items.length}
       style={
         isComplete && rows === final
-          ? {}
-          : { height: `${items.length * height}px`, paddingTop: `${from * height}px` }
+          ? widths
+          : { ...widths, height: `${items.length * height}px`, paddingTop: `${from * height}px` }
       }
     >
       {rows}

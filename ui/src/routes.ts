@@ -9,7 +9,7 @@ export interface InstanceKey {
   readonly id: string;
 }
 /** The page of a service shows its instances if it has no tab. */
-export type ServiceTab = "timeline" | "topology" | "routing";
+export type ServiceTab = "usage" | "timeline" | "topology" | "routing";
 export type Page =
   | Readonly<{ name: "services"; dc: string }>
   | Readonly<{
@@ -44,6 +44,7 @@ export type Page =
 
 /** Our tab for each of Consul's. Those of its gateways are `upstreams` and `services`. */
 const SERVICE_TABS = new Map<string, ServiceTab>([
+  ["usage", "usage"],
   ["timeline", "timeline"],
   ["topology", "topology"],
   ["upstreams", "topology"],

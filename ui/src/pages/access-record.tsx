@@ -24,6 +24,7 @@ import { Dialog } from "../parts/dialog.tsx";
 import { LinkList } from "../parts/link-list.tsx";
 import { copy, say, sayChanged } from "../parts/messages.tsx";
 import { Failure, Loading, Notice } from "../parts/states.tsx";
+import { LoadedRecentUsers, UsedBy } from "../parts/used-by.tsx";
 import { findRuleFaults, faultOfRefusal, type RuleFault } from "../rule-faults.ts";
 import type { Page } from "../routes.ts";
 import { duration } from "../time.ts";
@@ -264,6 +265,12 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
           )}
         </p>
       </form>
+      {kind === "tokens" && !isNew && (
+        <section>
+          <h2>Recent use</h2>
+          <UsedBy question="token" name={id} />
+        </section>
+      )}
       {isReviewing && (
         <Dialog title="Save" onClose={() => setReviewing(false)} class="wide">
           <h2>{isNew ? `Create this ${SINGULAR[kind]}?` : `Save ${name}?`}</h2>
@@ -415,6 +422,9 @@ function DeleteButton({ dc, kind, id, name, uses }: DeleteProps) {
             : `${listOf(uses)} will lose its permissions.`}{" "}
         This cannot be undone.
       </p>
+      {kind !== "roles" && (
+        <LoadedRecentUsers question={kind === "tokens" ? "token" : "policy"} name={id} />
+      )}
     </ConfirmButton>
   );
 }

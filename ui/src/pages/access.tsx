@@ -29,8 +29,11 @@ import { hrefOf, open, queryValue } from "../location.ts";
 import { matchesFilter, TextFilter } from "../parts/filters.tsx";
 import { Rows } from "../parts/rows.tsx";
 import { Command, Failure, Loading, Notice, RequestButton } from "../parts/states.tsx";
+import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../parts/unused-filter.tsx";
+import { useUsage, useVerdicts } from "../read-usage.ts";
 import type { Page } from "../routes.ts";
 import { token } from "../token.ts";
+import { DEFAULT_PERIOD, lastUseText, stateOf } from "../usage.ts";
 import { AccessRecordPage, untilText } from "./access-record.tsx";
 
 type AccessPageOf = Extract<Page, { name: "access" | "access-record" }>;
@@ -120,7 +123,13 @@ function AccessOverview({ page }: { readonly page: Extract<Page, { name: "access
       {lists.all === undefined ? (
         <OwnToken own={lists.own} />
       ) : (
-        <Lists dc={page.dc} kind={kind} lists={lists.all} ownId={lists.own?.AccessorID ?? ""} />
+        <Lists
+          loads={loads}
+          dc={page.dc}
+          kind={kind}
+          lists={lists.all}
+          ownId={lists.own?.AccessorID ?? ""}
+        />
       )}
     </>
   );
@@ -284,6 +293,8 @@ interface ListsProps {
   readonly kind: AccessKind;
   readonly lists: NonNullable<AccessLists["all"]>;
   readonly ownId: string;
+  /** Grows with each click on Reload. */
+  readonly loads: number;
 }
 interface Item {
   readonly id: string;
@@ -326,8 +337,15 @@ function itemsOf({ kind, lists, ownId }: ListsProps): readonly Item[] {
 function Lists(props: ListsProps) {
   const { dc, kind, lists } = props;
   const all = itemsOf(props);
+  const isTokens = kind === "tokens";
+  const period = unusedPeriod() || DEFAULT_PERIOD;
+  const usage = useUsage(isTokens ? { question: "tokens", period } : undefined, props.loads);
+  const verdictOf = useVerdicts(usage);
+  const lastUseOf = ({ id }: Pick<Item, "id">): string =>
+    usage === undefined ? "" : lastUseText(verdictOf(id), usage.report ?? { Now: "" }, period);
   const items = all
     .filter(({ name, grants, detail, id }) => matchesFilter(name, grants, detail, id))
+    .filter(({ id }) => !isTokens || matchesUnused(verdictOf(id)))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return (
     <section>
@@ -345,10 +363,18 @@ function Lists(props: ListsProps) {
           Intentions
         </Tab>
         <TextFilter label="Filter" />
+        {isTokens && <UnusedFilter />}
         <a class="button" href={hrefOf({ name: "access-record", dc, kind, id: "" })}>
           Create a {SINGULAR[kind]}
         </a>
       </div>
+      {isTokens && (
+        <UnknownNote
+          usage={usage}
+          verdicts={all.map(({ id }) => verdictOf(id))}
+          noun={["token", "tokens"]}
+        />
+      )}
       {items.length === 0 ? (
         <p class="empty">{all.length === 0 ? "There are none yet." : "None matches."}</p>
       ) : (
@@ -356,8 +382,12 @@ function Lists(props: ListsProps) {
           label={ACCESS_KINDS[kind]}
           items={items}
           keyOf={({ id }) => id}
-          class="access"
-          widths={columnWidths(all, { name: ({ name }) => name, detail: ({ detail }) => detail })}
+          class={isTokens ? "access tokens" : "access"}
+          widths={columnWidths(all, {
+            name: ({ name }) => name,
+            detail: ({ detail }) => detail,
+            use: lastUseOf,
+          })}
         >
           {({ id, name, grants, detail }) => (
             <>
@@ -368,6 +398,11 @@ function Lists(props: ListsProps) {
               <span role="cell" class="reason">
                 {detail}
               </span>
+              {isTokens && (
+                <span role="cell" class={`last-use ${stateOf(verdictOf(id))}`}>
+                  {lastUseOf({ id })}
+                </span>
+              )}
             </>
           )}
         </Rows>

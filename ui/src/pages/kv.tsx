@@ -1,4 +1,5 @@
 /** Key/Value: the keys of a folder, and the open key beside them. */
+import { useMemo } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { columnWidths } from "../column-widths.ts";
 import { client } from "../connection.ts";
@@ -10,11 +11,19 @@ import { KeyView } from "../parts/key-view.tsx";
 import { lazy } from "../parts/lazy.tsx";
 import { Rows } from "../parts/rows.tsx";
 import { Command, Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
+import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../parts/unused-filter.tsx";
+import { useUsage } from "../read-usage.ts";
 import type { Page } from "../routes.ts";
+import { token } from "../token.ts";
+import { keyVerdicts, unknown } from "../usage.ts";
 
 type KvPageType = Extract<Page, { name: "kv" }>;
 
 const LastDelete = lazy("Undo", async () => (await import("../parts/last-delete.tsx")).LastDelete, {
+  isTab: true,
+});
+
+const UsedBy = lazy("Used by", async () => (await import("../parts/used-by.tsx")).UsedBy, {
   isTab: true,
 });
 
@@ -79,7 +88,47 @@ function Folder({ dc, folder, opened }: FolderProps) {
       />
     );
   }
-  return <KeyList {...{ dc, folder, opened, isPartial }} keys={value} />;
+  const isOnly = opened === folder;
+  const hasTabs = isOnly && folder !== "" && value.length > 0;
+  const isUsage = hasTabs && queryValue("tab") === "usage";
+  const page = { name: "kv", dc, path: folder } as const;
+  return (
+    <section
+      class="folder"
+      style={columnWidths(value, { name: (key) => key.slice(folder.length) })}
+    >
+      {isOnly && <FolderHeading dc={dc} folder={folder} count={value.length} />}
+      {isOnly && <PartialNote isPartial={isPartial} />}
+      {hasTabs && (
+        <nav class="tabs" aria-label="Views of the folder">
+          <a href={hrefOf(page)} aria-current={isUsage ? undefined : "page"}>
+            Keys
+          </a>
+          <a href={hrefOf(page, { tab: "usage" })} aria-current={isUsage ? "page" : undefined}>
+            Used by
+          </a>
+        </nav>
+      )}
+      {isUsage ? (
+        <UsedBy question="key" name={folder} />
+      ) : (
+        <KeyList {...{ dc, folder, opened, isPartial }} keys={value} />
+      )}
+    </section>
+  );
+}
+
+/** Returns the verdicts for the filter "unused". @param period "" if that filter is off */
+function useKeyVerdicts(folder: string, period: string, isPartial: boolean) {
+  const usage = useUsage(period === "" ? undefined : { question: "keys", name: folder, period });
+  // An agent does not tell a caller without a token that it has left out keys.
+  const mayLackKeys = isPartial || (agentSettings.hasAcls && token.value === "");
+  const verdictOf = useMemo(() => {
+    const failure = usage?.failure;
+    if (failure !== undefined) return () => unknown(failure);
+    return keyVerdicts(usage?.report?.Verdicts ?? [], mayLackKeys);
+  }, [usage, mayLackKeys]);
+  return { usage, verdictOf };
 }
 
 interface KeyListProps extends FolderProps {
@@ -92,23 +141,31 @@ function KeyList({ dc, folder, opened, keys, isPartial }: KeyListProps) {
   const filter = queryValue("filter");
   const wanted = filter.trim().toLowerCase();
   const isFolder = (key: string): boolean => key.endsWith("/");
-  const shown = keys
-    .filter((key) => key !== folder && key.slice(folder.length).toLowerCase().includes(wanted))
+  const period = isOnly ? unusedPeriod() : "";
+  const { usage, verdictOf } = useKeyVerdicts(folder, period, isPartial);
+  const entries = keys.filter((key) => key !== folder);
+  const shown = entries
+    .filter((key) => key.slice(folder.length).toLowerCase().includes(wanted))
+    .filter((key) => period === "" || matchesUnused(verdictOf(key)))
     .toSorted((a, b) => Number(isFolder(b)) - Number(isFolder(a)) || (a < b ? -1 : 1));
   return (
-    <section class="folder" style={columnWidths(keys, { name: (key) => key.slice(folder.length) })}>
-      {isOnly && <FolderHeading dc={dc} folder={folder} count={keys.length} />}
-      {isOnly && <PartialNote isPartial={isPartial} />}
+    <>
       {keys.length > 0 && (
         <div class="filters">
           <TextFilter label="Filter this folder" />
+          {isOnly && <UnusedFilter />}
         </div>
+      )}
+      {period !== "" && (
+        <UnknownNote usage={usage} verdicts={entries.map(verdictOf)} noun={["entry", "entries"]} />
       )}
       {isOnly && keys.length === 0 && <LastDelete folder={folder} />}
       {keys.length === 0 ? (
         <NoKeys folder={folder} />
       ) : shown.length === 0 ? (
-        <p class="empty">No key matches "{filter}".</p>
+        (period === "" || usage !== undefined) && (
+          <p class="empty">{filter === "" ? "No key matches." : `No key matches "${filter}".`}</p>
+        )
       ) : (
         <Rows label="Keys" items={shown} keyOf={(key) => key} class="keys-list">
           {(key) => (
@@ -134,7 +191,7 @@ function KeyList({ dc, folder, opened, keys, isPartial }: KeyListProps) {
           )}
         </Rows>
       )}
-    </section>
+    </>
   );
 }
 

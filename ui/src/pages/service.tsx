@@ -53,6 +53,10 @@ const tabOf = (tab: ServiceTab, title: string, load: () => Promise<TabContent>) 
 });
 /** The tabs after that of the instances. */
 const TABS = [
+  tabOf("usage", "Used by", async () => {
+    const { UsedBy } = await import("../parts/used-by.tsx");
+    return ({ service }) => <UsedBy question="service" name={service} />;
+  }),
   tabOf("timeline", "Timeline", async () => (await import("./timeline.tsx")).Timeline),
   tabOf("topology", "Topology", async () => (await import("./topology.tsx")).Topology),
   tabOf(

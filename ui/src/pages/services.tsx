@@ -20,6 +20,8 @@ import {
 } from "../parts/states.tsx";
 import { Since } from "../parts/since.tsx";
 import { InstanceStrip, StatusIcon, stripWidthPx } from "../parts/status-icon.tsx";
+import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../parts/unused-filter.tsx";
+import { useUsage, useVerdicts } from "../read-usage.ts";
 import {
   effectText,
   overviewDetail,
@@ -84,10 +86,14 @@ function ServiceList({ found }: { readonly found: Overview }) {
   const source = queryValue("source");
   const sort = queryValue("sort", "worst");
   const sorted = useMemo(() => sortedItems(found, sort), [found, sort]);
-  const isFiltered = `${filter}${status}${source}` !== "";
-  const isShown = matcher({ filter, status, source });
+  const period = unusedPeriod();
+  const usage = useUsage(period === "" ? undefined : { question: "services", period });
+  const verdictOf = useVerdicts(usage);
+  const isFiltered = `${filter}${status}${source}${period}` !== "";
+  const matches = matcher({ filter, status, source });
+  const isShown = (item: Item): boolean => matches(item) && matchesUnused(verdictOf(item.key));
   const items = sorted.filter(isFiltered ? isShown : (item) => item.isOnFailingNode !== true);
-  const reset = [dc, filter, status, source, sort].join("\n");
+  const reset = [dc, filter, status, source, period, sort].join("\n");
   const { items: held, movedCount, sortAgain, handlers } = useHeldOrder(items, keyOf, reset);
   const title = overviewTitle(found);
   const failOpen = useFailOpen(dc, hasNoPassingInstance);
@@ -103,6 +109,14 @@ function ServiceList({ found }: { readonly found: Overview }) {
       {faultsNote.value !== "" && <p class="detail">{faultsNote.value}</p>}
       <FailingOpen states={failOpen} dc={dc} />
       <Filters found={found} sort={sort} />
+      {period !== "" && (
+        // The servers register themselves as the service `consul`, and give no verdict on it.
+        <UnknownNote
+          usage={usage}
+          verdicts={[...found.all.keys()].filter((name) => name !== "consul").map(verdictOf)}
+          noun={["service", "services"]}
+        />
+      )}
       <div {...handlers}>
         {movedCount > 0 && (
           <button type="button" class="moved" onClick={sortAgain}>
@@ -135,7 +149,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
           );
         })}
       </div>
-      {held.length === 0 && <NoMatch filter={filter} />}
+      {held.length === 0 && (period === "" || usage !== undefined) && <NoMatch filter={filter} />}
     </>
   );
 }
@@ -246,6 +260,7 @@ function Filters({ found, sort }: { readonly found: Overview; readonly sort: str
       {sources.length > 0 && (
         <Choice name="source" label="Source" options={sources.map((each) => [each, each])} />
       )}
+      <UnusedFilter />
       <select
         aria-label="Order"
         onChange={(event) => setQueryValue("sort", event.currentTarget.value, "worst")}
@@ -324,7 +339,7 @@ function Tag({ tag }: { readonly tag: string }) {
 
 function NoMatch({ filter }: { readonly filter: string }) {
   const clear = (): void => {
-    for (const name of ["filter", "status", "source"]) setQueryValue(name, "");
+    for (const name of ["filter", "status", "source", "unused"]) setQueryValue(name, "");
   };
   return (
     <div class="empty">

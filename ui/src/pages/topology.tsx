@@ -1,7 +1,7 @@
-/** The tab Topology of a service: its downstreams and upstreams with their health, and whether they may connect. */
+/** The tab Topology of a service: its downstreams and upstreams with their health, and whether they may connect. Its lookups follow. */
 import { ApiError, type CheckServiceNode } from "@rollcall/client";
 import { agentSettings } from "../agent-settings.ts";
-import { catalog, overview } from "../catalog.ts";
+import { catalog, localHealth } from "../catalog.ts";
 import { client, writeObstacle } from "../connection.ts";
 import { decide } from "../intention-writes.ts";
 import { ANY, arrow, conditionsOf, type Connection } from "../intentions.ts";
@@ -9,6 +9,7 @@ import { polled, useLive, type ReadOptions } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
 import { matchesFilter, TextFilter } from "../parts/filters.tsx";
 import { Graph, type GraphEdge } from "../parts/graph.tsx";
+import { LookupGraph } from "../parts/lookup-graph.tsx";
 import { PartialNote, RequestButton, withCode } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { useAllowed } from "../permission.ts";
@@ -61,6 +62,18 @@ const usePolled = <T,>(
 const isForbidden = (error: Error): boolean => error instanceof ApiError && error.status === 403;
 
 export function Topology(subject: Subject) {
+  return (
+    <div class="topology">
+      <div class="filters" role="search">
+        <TextFilter label="Filter by name" />
+      </div>
+      <MeshTopology {...subject} />
+      <LookupGraph {...subject} />
+    </div>
+  );
+}
+
+function MeshTopology(subject: Subject) {
   const { service, dc } = subject;
   const { value: mesh, error } = usePolled(subject, (options) =>
     readTopology(client.peek(), options, subject),
@@ -93,11 +106,7 @@ export function Topology(subject: Subject) {
     );
   }
   if (mesh.downstreams.length + mesh.upstreams.length === 0) {
-    return (
-      <p class="empty">
-        <span>{withCode(emptyText(service, mesh.kind))}</span>
-      </p>
-    );
+    return <p class="detail">{withCode(emptyText(service, mesh.kind))}</p>;
   }
   const findings = topologyFindings(service, mesh);
   const rates = traffic.error === undefined ? traffic.value : undefined;
@@ -126,16 +135,13 @@ export function Topology(subject: Subject) {
   });
   const self = { id: SELF, class: "self", content: <OwnCard service={service} mesh={mesh} /> };
   return (
-    <div class="topology">
+    <>
       {findings.length > 0 && <p class="finding">{findings.join(" ")}</p>}
       <PartialNote isPartial={mesh.isPartial} />
       {traffic.error !== undefined && <p class="detail">{withCode(metricsFault(traffic.error))}</p>}
       {rates !== undefined && rates.downstreams.size + rates.upstreams.size === 0 && (
         <p class="detail">Prometheus has no metrics of these connections.</p>
       )}
-      <div class="filters" role="search">
-        <TextFilter label="Filter by name" />
-      </div>
       <Graph
         label={`Topology of ${service}`}
         columns={[
@@ -156,7 +162,7 @@ export function Topology(subject: Subject) {
           })),
         ]}
       />
-    </div>
+    </>
   );
 }
 
@@ -178,16 +184,6 @@ function metricsFault(error: Error): string {
   return error.message.includes("Permission denied")
     ? "For rates and errors, your token needs `node:read` and `service:read` on all names."
     : "For rates and errors, add the path of queries to `ui_config.metrics_proxy.path_allowlist`.";
-}
-
-function localHealth(name: string): Health {
-  const health = overview.value?.all.get(name);
-  if (health !== undefined)
-    return { status: health.status, text: `${health.passing} of ${health.total} passing` };
-  return {
-    status: "none",
-    text: catalog.value.isPartial ? "No visible instances" : "No instances",
-  };
 }
 
 function remoteHealth(records: readonly CheckServiceNode[] | undefined): Health {

@@ -4,9 +4,16 @@ import { client, writeObstacle } from "../connection.ts";
 import { copyFolder, createKeys, deleteKeys } from "../kv-changes.ts";
 import { useLive } from "../live-query.ts";
 import { hrefOf, open } from "../location.ts";
+import { useUsage } from "../read-usage.ts";
+import { DEFAULT_PERIOD } from "../usage.ts";
 import { NameField } from "./confirm-button.tsx";
 import { Dialog } from "./dialog.tsx";
+import { lazy } from "./lazy.tsx";
 import { copy, say, sayChanged } from "./messages.tsx";
+
+const RecentUsers = lazy("Recent users", async () => (await import("./used-by.tsx")).RecentUsers, {
+  isTab: true,
+});
 
 export function FolderHeading({
   dc,
@@ -51,11 +58,16 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
   const [typed, setTyped] = useState("");
   const api = client.value;
   const { value: entries, error } = useLive(`delete ${folder}`, async (options) => {
-    const answer = await api.call("GET /v1/kv/:key", { ...options, path: folder, keys: true });
+    // A plain list of all keys would count as a use of each of them, and a list with a separator does not. No key has this separator.
+    const request = { ...options, path: folder, keys: true, separator: "\u{10FFFF}" };
+    const answer = await api.call("GET /v1/kv/:key", request);
     return { ...answer, value: (answer.value ?? []) as readonly string[] };
   });
+  const record = { question: "key", name: folder } as const;
+  const usage = useUsage({ ...record, period: DEFAULT_PERIOD });
   const count = entries?.length ?? 0;
-  const isConfirmed = entries !== undefined && (count <= UNCONFIRMED_MAX || typed === folder);
+  const isLoaded = entries !== undefined && usage !== undefined;
+  const isConfirmed = isLoaded && (count <= UNCONFIRMED_MAX || typed === folder);
   const remove = async (): Promise<void> => {
     try {
       const before = await api.kv.list(folder);
@@ -84,6 +96,7 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
         Delete {folder} with {entries === undefined ? "its" : count} {count === 1 ? "key" : "keys"}?
       </h2>
       {error !== undefined && <p class="field-error">{error.message}</p>}
+      <RecentUsers {...record} usage={usage} />
       {count > UNCONFIRMED_MAX && <NameField name={folder} typed={typed} setTyped={setTyped} />}
       <div class="command">
         <code>{command}</code>

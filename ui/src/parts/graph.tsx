@@ -13,6 +13,8 @@ export interface GraphNode {
 }
 export interface GraphColumn {
   readonly title: string;
+  /** The number of all entries, if the column may show only some of them. */
+  readonly count?: number;
   readonly nodes: readonly GraphNode[];
 }
 export interface GraphEdge {
@@ -74,9 +76,12 @@ export function Graph({ label, columns, edges }: GraphProps) {
           </g>
         ))}
       </svg>
-      {columns.map(({ title, nodes }) => (
+      {columns.map(({ title, count, nodes }) => (
         <div key={title} class="column">
-          <h2>{title}</h2>
+          <h2>
+            {title}
+            {count !== undefined && <small> {count}</small>}
+          </h2>
           <ul aria-label={title}>
             {nodes.map(({ id, content, class: name = "" }) => (
               <li

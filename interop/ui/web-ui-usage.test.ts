@@ -1,0 +1,222 @@
+/**
+ * Usage in the web UI, with 300 services and ACLs that deny: "Used by", the last use of tokens, the filter "unused", the graph of
+ * lookups, and the dialogs that delete. The record is only seconds old, so nothing can be unused for days: the tests ask about 1 second.
+ * @module-tag chromium
+ */
+import type { UsageReport } from "@rollcall/client";
+import type { Browser, Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { openBrowser } from "./browser.ts";
+import { BIG, faultsOfLooks, FOLDER, keyName, LargeCluster, SERVICES } from "./large-cluster.ts";
+
+interface Token {
+  readonly AccessorID: string;
+  readonly SecretID: string;
+}
+
+/** Nearly all services look up this one. */
+const HUB = "identity-api-eu-west-1-primary";
+const CALLERS = SERVICES.filter((name) => name !== HUB).slice(0, 280);
+const TARGETS = [BIG, ...SERVICES.slice(20, 24)];
+const UNUSED_COUNT = SERVICES.length - 1 - TARGETS.length;
+const READ = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
+
+describe("usage in the web UI", () => {
+  let browser: Browser;
+  let cluster: LargeCluster;
+  let [reader, idle]: Token[] = [];
+  let policyId = "";
+
+  const createToken = (Description: string, grants: object) =>
+    cluster.send<Token>("PUT acl/token", { Description, ...grants });
+  async function lookUp(from: string, targets: readonly string[]): Promise<void> {
+    const { SecretID } = await createToken(from, { ServiceIdentities: [{ ServiceName: from }] });
+    for (const to of targets) await cluster.send(`GET catalog/service/${to}`, "", SecretID);
+  }
+
+  beforeAll(async () => {
+    browser = await openBrowser();
+    cluster = await LargeCluster.start(browser);
+    await cluster.fill();
+    await cluster.writeKeys(["platform/retired-importer/url", "legacy/billing/url"]);
+    const Rules = `${READ} key "${FOLDER}${keyName(1)}" { policy = "read" } key "${FOLDER}" { policy = "read" }`;
+    policyId = (await cluster.send<{ ID: string }>("PUT acl/policy", { Name: "ingest", Rules })).ID;
+    const Policies = [{ ID: policyId }];
+    reader = await createToken("Nightly report of platform-ingest-canary-eu-west-1", { Policies });
+    idle = await createToken("Importer that was retired last spring", { Policies });
+    await cluster.send(`GET kv/${FOLDER}${keyName(1)}`, "", reader.SecretID);
+    await cluster.send(`GET catalog/service/${BIG}`, "", reader.SecretID);
+    for (let at = 0; at < CALLERS.length; at += 40)
+      await Promise.all(CALLERS.slice(at, at + 40).map((name) => lookUp(name, [HUB])));
+    await lookUp(HUB, TARGETS);
+  });
+  afterAll(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]));
+
+  const rowsOf = (page: Page, name: string) => page.getByRole("table", { name }).getByRole("row");
+  const cardsOf = (page: Page, name: string) =>
+    page.getByRole("list", { name }).getByRole("listitem");
+
+  test("lists the unused services, and none of those whose use is unknown", async () => {
+    await using opened = await cluster.visit("services?unused=1s");
+    const { page } = opened;
+    await page.getByRole("heading", { name: `Healthy ${UNUSED_COUNT}` }).waitFor();
+    expect(await page.getByRole("link", { name: BIG }).count()).toBe(0);
+    expect(await faultsOfLooks(opened, "usage-services-unused")).toEqual([]);
+    await page.getByLabel("Use").selectOption("30d");
+    await page
+      .getByText(
+        `The use of ${UNUSED_COUNT} services is unknown, so the filter hides them. The record begins only at`,
+      )
+      .waitFor();
+    expect(await page.getByRole("row").count()).toBe(0);
+    expect(await faultsOfLooks(opened, "usage-services-unknown")).toEqual([]);
+  });
+
+  test("shows the last use of each token, and filters the unused ones", async () => {
+    await using opened = await cluster.visit("acls/tokens?filter=ingest");
+    const { page } = opened;
+    await page.getByRole("searchbox").fill("");
+    await page
+      .getByText(/^The use of \d+ tokens? is unknown\. The record begins only at/)
+      .waitFor();
+    await page.getByRole("row", { name: /^Importer.*use unknown$/ }).waitFor();
+    await page.getByRole("row", { name: /^Nightly.* used (just now|\d min ago)$/ }).waitFor();
+    expect(await faultsOfLooks(opened, "usage-tokens")).toEqual([]);
+    await page.goto(cluster.urlOf("acls/tokens?unused=1s"));
+    await page.getByRole("row", { name: /^Importer.*unused for 1s$/ }).waitFor();
+    expect(await page.getByRole("row", { name: /^Nightly/ }).count()).toBe(0);
+  });
+
+  test("lists the unused entries of a folder", async () => {
+    await using opened = await cluster.visit("kv/");
+    const { page, faults } = opened;
+    // A write is a use, so no key of this young cluster is unused. This makes two real verdicts older.
+    await page.route(/v1\/usage\/list/, async (route) => {
+      const report = (await (await route.fetch()).json()) as UsageReport;
+      const Verdicts = report.Verdicts?.map((one) =>
+        /legacy|retired/.test(one.Name) ? { ...one, Verdict: "unused" } : one,
+      );
+      await route.fulfill({ json: { ...report, Verdicts } });
+    });
+    for (const [folder, entry] of [
+      ["", "legacy/"],
+      ["platform/", "retired-importer/"],
+    ]) {
+      await page.goto(cluster.urlOf(`kv/${folder}?unused=30d`));
+      await expect.poll(() => rowsOf(page, "Keys").allInnerTexts()).toEqual([entry]);
+    }
+    expect(faults).toEqual([]);
+  });
+
+  test("names the users of a service, and marks the user's own token", async () => {
+    await using opened = await cluster.visit(`services/${HUB}`);
+    const { page } = opened;
+    await page.getByRole("link", { name: "Used by" }).click();
+    await page.getByText("Used in the last 30 days.").waitFor();
+    await page.getByRole("row", { name: /\(your token\)/ }).waitFor();
+    await page.getByText(/^Recorded since .* by 1 of 1 server\./).waitFor();
+    expect(await faultsOfLooks(opened, "usage-service")).toEqual([]);
+    await page.getByRole("searchbox").fill(CALLERS[279] ?? "");
+    await expect.poll(() => rowsOf(page, "Uses").count()).toBe(2);
+  });
+
+  test("draws the lookups of a service outside of the mesh, with a limit of cards", async () => {
+    await using opened = await cluster.visit(`services/${HUB}/topology`);
+    const { page } = opened;
+    const [callers, targets] = [cardsOf(page, "Looked up by"), cardsOf(page, "Looks up")];
+    await callers.first().getByText(BIG).waitFor();
+    expect([await callers.count(), await targets.count()]).toEqual([9, 5]);
+    await expect.poll(() => page.locator(".lookups .lines g").count()).toBe(13);
+    expect(await faultsOfLooks(opened, "usage-graph")).toEqual([]);
+    await page.getByRole("searchbox").fill("search-cache-us-east-2");
+    await expect.poll(() => callers.count()).toBe(4);
+    await page.getByRole("searchbox").fill("");
+    await page.getByRole("button", { name: /^Show 27\d more$/ }).click();
+    await expect.poll(() => callers.count()).toBeGreaterThanOrEqual(CALLERS.length);
+    await targets.getByRole("link", { name: BIG }).click();
+    await cardsOf(page, "Selected").getByText(BIG).waitFor();
+    await callers
+      .getByText(/^a program on this node/)
+      .first()
+      .waitFor();
+    expect(await faultsOfLooks(opened, "usage-graph-small")).toEqual([]);
+  });
+
+  test("names the users of a folder and of a token on their pages", async () => {
+    await using opened = await cluster.visit(`kv/${FOLDER}`);
+    const { page } = opened;
+    await page.getByRole("link", { name: "Used by" }).click();
+    await page.getByRole("row", { name: /Nightly report/ }).waitFor();
+    expect(await faultsOfLooks(opened, "usage-folder")).toEqual([]);
+    await page.getByRole("link", { name: /Nightly report/ }).click();
+    await page.getByRole("cell", { name: `service ${BIG}` }).waitFor();
+    await page.getByRole("table").scrollIntoViewIfNeeded();
+    expect(await faultsOfLooks(opened, "usage-token")).toEqual([]);
+  });
+
+  test("shows the recent users before a folder, a policy or a token is deleted", async () => {
+    await using opened = await cluster.visit("kv/");
+    const { page } = opened;
+    for (const [name, path, text] of [
+      ["folder", `kv/${FOLDER}`, "Nightly report"],
+      ["policy", `acls/policies/${policyId}`, "Nightly report"],
+      ["token", `acls/tokens/${reader?.AccessorID}`, `key ${FOLDER}`],
+      [
+        "idle-token",
+        `acls/tokens/${idle?.AccessorID}`,
+        "It is unknown whether it was used in the last 30 days. The record begins only",
+      ],
+    ] as const) {
+      await page.goto(cluster.urlOf(path));
+      await page.getByRole("button", { name: /^Delete/ }).click();
+      await page.getByRole("group", { name: "Recent users" }).getByText(text).first().waitFor();
+      expect(await faultsOfLooks(opened, `usage-delete-${name}`)).toEqual([]);
+    }
+  });
+
+  test("hides other tokens from a reader, and names the permission that it lacks", async () => {
+    await using opened = await cluster.visit(`services/${HUB}/usage`, reader?.SecretID);
+    const { page, faults } = opened;
+    await page.getByRole("cell", { name: "(hidden)" }).first().waitFor();
+    expect(await page.getByRole("main").innerText()).not.toContain(CALLERS[5]);
+    await page.goto(cluster.urlOf(`kv/${FOLDER}?tab=usage`));
+    await page
+      .getByText(
+        `It is unknown whether it was used in the last 30 days. Your token needs key:read on all keys under ${FOLDER}.`,
+      )
+      .waitFor();
+    expect(faults).toEqual([]);
+  });
+
+  test("calls nothing unused if the servers run Consul", async () => {
+    await using opened = await cluster.visit("services");
+    const { page, faults } = opened;
+    // An agent gives this response if its server lacks the method.
+    const body = "The server runs Consul or an earlier Rollcall, and records no usage. Upgrade it";
+    await page.route(/v1\/usage\//, (route) => route.fulfill({ status: 500, body }));
+    for (const path of [
+      "services?unused=1s",
+      "kv/?unused=1s",
+      "acls/tokens?unused=1s",
+      `services/${HUB}/usage`,
+      `services/${HUB}/topology`,
+    ]) {
+      await page.goto(cluster.urlOf(path));
+      await page.getByText(new RegExp(`unknown.*${body}`)).waitFor();
+      expect(await page.getByRole("row").count(), path).toBe(0);
+    }
+    expect(faults).toEqual([]);
+  });
+
+  test("calls nothing unused if the recording is switched off", async () => {
+    await using silent = await LargeCluster.start(browser, "usage { enabled = false }");
+    await silent.writeKeys(["a/b/c"]);
+    await using opened = await silent.visit("kv/?unused=1s");
+    const { page } = opened;
+    await page.getByText(/^The use of 1 entry is unknown.*usage\.enabled/).waitFor();
+    expect(await page.getByRole("row").count()).toBe(0);
+    await page.goto(silent.urlOf("kv/a/?tab=usage"));
+    await page.getByText(/It is unknown whether it was used.*usage\.enabled/).waitFor();
+    expect(await faultsOfLooks(opened, "usage-switched-off")).toEqual([]);
+  });
+});

@@ -8,8 +8,6 @@ import { observeCutCells } from "./column-widths.ts";
 import { connection, observeConnection } from "./connection.ts";
 import { keepDrafts } from "./drafts.ts";
 import { hrefOf, observeLocation, page } from "./location.ts";
-import { CreateKeyPage } from "./pages/create-key.tsx";
-import { KvPage } from "./pages/kv.tsx";
 import { LookupPage } from "./pages/lookup.tsx";
 import { NodesPage } from "./pages/nodes.tsx";
 import { ServicePage } from "./pages/service.tsx";
@@ -45,6 +43,11 @@ const ConfigEntryPage = lazy(
   "Config entry",
   async () => (await import("./pages/config-entry.tsx")).ConfigEntryPage,
 );
+const CreateKeyPage = lazy(
+  "Create a key",
+  async () => (await import("./pages/create-key.tsx")).CreateKeyPage,
+);
+const KvPage = lazy("Keys", async () => (await import("./pages/kv.tsx")).KvPage);
 const NodePage = lazy("Node", async () => (await import("./pages/node.tsx")).NodePage);
 const PeeringsPage = lazy(
   "Peerings",

@@ -12,6 +12,7 @@ import { lazy } from "../parts/lazy.tsx";
 import { Rows } from "../parts/rows.tsx";
 import { Command, Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../parts/unused-filter.tsx";
+import { UsedBy } from "../parts/used-by.tsx";
 import { useUsage } from "../read-usage.ts";
 import type { Page } from "../routes.ts";
 import { token } from "../token.ts";
@@ -20,10 +21,6 @@ import { keyVerdicts, unknown } from "../usage.ts";
 type KvPageType = Extract<Page, { name: "kv" }>;
 
 const LastDelete = lazy("Undo", async () => (await import("../parts/last-delete.tsx")).LastDelete, {
-  isTab: true,
-});
-
-const UsedBy = lazy("Used by", async () => (await import("../parts/used-by.tsx")).UsedBy, {
   isTab: true,
 });
 

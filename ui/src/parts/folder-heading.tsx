@@ -8,12 +8,8 @@ import { useUsage } from "../read-usage.ts";
 import { DEFAULT_PERIOD } from "../usage.ts";
 import { NameField } from "./confirm-button.tsx";
 import { Dialog } from "./dialog.tsx";
-import { lazy } from "./lazy.tsx";
 import { copy, say, sayChanged } from "./messages.tsx";
-
-const RecentUsers = lazy("Recent users", async () => (await import("./used-by.tsx")).RecentUsers, {
-  isTab: true,
-});
+import { RecentUsers } from "./used-by.tsx";
 
 export function FolderHeading({
   dc,

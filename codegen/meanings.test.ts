@@ -1,11 +1,16 @@
 /** Each field, parameter, configuration key, flag, metric and limit has a meaning that says more than its name. */
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { METRIC_DESCRIPTIONS } from "../src/agent/telemetry/metric-descriptions.ts";
 import { COMMANDS } from "../src/cli/registry.ts";
 import { SUBJECTS } from "../src/config/keys/table.ts";
+import { openApiDocument } from "../src/http/openapi.ts";
 import { pathParameterMeaning } from "../src/http/path-parameters.ts";
 import { ROUTES } from "../src/http/routes/routes.ts";
 import { LIMITS, type Limit } from "../src/limits/index.ts";
+import { jwt } from "../src/server/login/jwt.ts";
+import { kubernetes } from "../src/server/login/kubernetes.ts";
+import { oidc } from "../src/server/login/oidc.ts";
 import { ApiRecords } from "./api-records.ts";
 import { CONFIG_BLOCKS } from "./config-blocks.ts";
 
@@ -100,4 +105,18 @@ test("the fields of each block in the configuration are listed", () => {
   expect(blocks.map(({ key }) => key).filter((key) => !listed.includes(key))).toEqual([
     "config_entries.bootstrap",
   ]);
+});
+
+test.each(Object.entries({ jwt, kubernetes, oidc }))(
+  "the reference lists the settings of auth methods of the type %s",
+  (type, { settingNames }) => {
+    const path = new URL("../docs/reference/auth-method-settings.md", import.meta.url);
+    const sections = readFileSync(path, "utf8").split("\n## ");
+    const section = sections.find((one) => one.startsWith(`The type \`${type}\``));
+    expect(new Set(section?.match(/(?<=^\| `)\w+/gm))).toEqual(settingNames);
+  },
+);
+
+test("the OpenAPI document has no links that work only in docs/", () => {
+  expect(JSON.stringify(openApiDocument(ROUTES)).match(/\]\(\.\.[^)]*\)/g)).toBeNull();
 });

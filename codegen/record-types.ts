@@ -2,6 +2,7 @@
  * Converts the schemas of the API's records to TypeScript. In responses, only fields with `omitempty` are optional. In
  * requests, all fields are optional, and durations can be text.
  */
+import { withoutLinks } from "../src/http/openapi.ts";
 import { fieldKind, valuesOf, type FieldSchema, type TSchema } from "../src/model/index.ts";
 
 export type Direction = "response" | "input";
@@ -92,7 +93,7 @@ const DURATION_TYPES: Readonly<Record<string, string>> = { "": "number", string:
 
 /** Returns the line of a field's doc comment, or "" without a text. A text such as `a/*` must not end the comment. */
 export const docComment = (text = ""): string =>
-  text === "" ? "" : `  /** ${text.replaceAll("*/", String.raw`*\/`)} */\n`;
+  text === "" ? "" : `  /** ${withoutLinks(text).replaceAll("*/", String.raw`*\/`)} */\n`;
 export const indented = (text: string, by = "  "): string => text.replaceAll("\n", `\n${by}`);
 const capital = (name: string): string => name.charAt(0).toUpperCase() + name.slice(1);
 const parenthesized = (type: string): string => (type.includes(" | ") ? `(${type})` : type);

@@ -47,7 +47,7 @@ function typeOf(shape: Shape, path: string | undefined): string {
         const isGroup = key !== undefined && !EFFECTIVE.has(key);
         const defaultValue = key === undefined ? undefined : EFFECTIVE.get(key);
         const notes = [
-          key === undefined ? meaningInBlock(shape, name) : withoutLinks(keyRow(key)?.meaning),
+          key === undefined ? meaningInBlock(shape, name) : keyRow(key)?.meaning,
           ...(isScalar(defaultValue) ? [`Default: ${JSON.stringify(defaultValue)}.`] : []),
         ].filter((text) => text !== undefined && text !== "");
         const note = docComment(notes.join(" "));
@@ -58,10 +58,6 @@ function typeOf(shape: Shape, path: string | undefined): string {
     }
   }
 }
-
-/** Links are relative to the page of the keys. */
-const withoutLinks = (text: string | undefined): string | undefined =>
-  text?.replace(/\[([^\]]*)\]\([^)]*\)/g, "$1");
 
 const isWithin = (key: string, parent: string): boolean =>
   key === parent || key.startsWith(`${parent}.`);

@@ -953,9 +953,9 @@ export interface Endpoints {
     readonly query: DcQuery & {
       /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
       readonly since?: string;
-      /** Comma-separated: token, service, key; default: all */
+      /** The kinds of records to list, separated by commas: `token`, `service` and `key`. Default: all three. */
       readonly kind?: string;
-      /** Lists only the keys with this prefix */
+      /** Lists only the keys that start with this text, of which only the first two segments count. It does not affect tokens and services. Default: all keys. */
       readonly prefix?: string;
     };
     readonly body: undefined;
@@ -1674,7 +1674,7 @@ export interface ACLAuthMethod {
   readonly Description?: string;
   /** With `local` (the default), the tokens that logins create are valid only in this datacenter. With `global`, they are valid in all datacenters. */
   readonly TokenLocality?: string;
-  /** The settings of the auth method, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`. */
+  /** The settings of the auth method, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`. The reference of auth methods explains each key. */
   readonly Config: Readonly<Record<string, unknown>> | null;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -1695,7 +1695,7 @@ export interface ACLAuthMethodInput {
   readonly Description?: string;
   /** With `local` (the default), the tokens that logins create are valid only in this datacenter. With `global`, they are valid in all datacenters. */
   readonly TokenLocality?: string;
-  /** The settings of the auth method, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`. */
+  /** The settings of the auth method, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`. The reference of auth methods explains each key. */
   readonly Config?: Readonly<Record<string, unknown>>;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex?: number;
@@ -2282,7 +2282,7 @@ export interface APIGatewayConfigEntry {
   readonly Status: Status;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -2488,7 +2488,7 @@ export interface AgentServiceConnectProxyConfig {
   readonly LocalServiceAddress?: string;
   /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
   readonly LocalServicePort?: number;
-  /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
+  /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
   readonly Config?: Readonly<Record<string, unknown>> | null;
   /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
   readonly Upstreams?: readonly AgentUpstream[] | null;
@@ -2580,7 +2580,7 @@ export interface AgentUpstream {
   readonly LocalBindAddress?: string;
   /** The local port to which the service connects to reach this upstream. Either this field or `LocalBindSocketPath` is required. */
   readonly LocalBindPort?: number;
-  /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
+  /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
   readonly Config?: Readonly<Record<string, unknown>> | null;
   /** Says whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
@@ -2754,7 +2754,7 @@ export interface BoundAPIGatewayConfigEntry {
   readonly Services: Readonly<Record<string, readonly ResourceReference[] | null>> | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -3047,7 +3047,7 @@ export interface Condition {
   readonly Reason: string;
   /** The cause of the status as a text for people. */
   readonly Message: string;
-  /** The gateway, listener or certificate that the condition is about. */
+  /** The listener of this gateway, or the parent of this route, that the condition is about. Its fields are empty if the condition is about the whole entry. */
   readonly Resource: ResourceReference | null;
   /** The time at which the condition last changed. */
   readonly LastTransitionTime: string | null;
@@ -3078,7 +3078,7 @@ export interface ConnectProxyConfig {
   readonly LocalServiceAddress?: string;
   /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
   readonly LocalServicePort?: number;
-  /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
+  /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
   readonly Config?: Readonly<Record<string, unknown>> | null;
   /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
   readonly Upstreams?: readonly Upstream[] | null;
@@ -3114,7 +3114,7 @@ export interface ConnectProxyConfigInput {
   readonly LocalServiceAddress?: string;
   /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
   readonly LocalServicePort?: number;
-  /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
+  /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
   readonly Config?: Readonly<Record<string, unknown>>;
   /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
   readonly Upstreams?: readonly UpstreamInput[];
@@ -3391,7 +3391,7 @@ export interface ExportedServicesConfigEntry {
   readonly Services?: readonly ExportedService[] | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -3494,7 +3494,7 @@ export interface FileSystemCertificateConfigEntry {
   readonly PrivateKey: string;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -3729,7 +3729,7 @@ export interface HTTPRouteConfigEntry {
   readonly Status: Status;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -4033,7 +4033,7 @@ export interface IngressGatewayConfigEntry {
   readonly Defaults?: IngressServiceConfig | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -4097,7 +4097,7 @@ export interface InlineCertificateConfigEntry {
   readonly PrivateKey: string;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -4159,7 +4159,7 @@ export interface Intention {
   readonly Meta?: Readonly<Record<string, string>> | null;
   /** The rank of the intention, which the servers compute: exact names rank higher than `*`. If several intentions apply to a connection, the one with the highest number decides. */
   readonly Precedence: number;
-  /** A hash of the intention's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the intention's content, which the servers compute. */
   readonly Hash?: string | null;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -4281,7 +4281,7 @@ export interface IntentionInput {
   readonly Meta?: Readonly<Record<string, string>>;
   /** The rank of the intention, which the servers compute: exact names rank higher than `*`. If several intentions apply to a connection, the one with the highest number decides. */
   readonly Precedence?: number;
-  /** A hash of the intention's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the intention's content, which the servers compute. */
   readonly Hash?: string;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex?: number;
@@ -4490,7 +4490,7 @@ export interface JWTProviderConfigEntry {
   readonly CacheConfig?: JWTCacheConfig | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -4667,7 +4667,7 @@ export interface MeshConfigEntry {
   readonly Peering?: PeeringMeshConfig | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -5156,7 +5156,7 @@ export interface ProxyConfigEntry {
   readonly Kind: string;
   /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** Settings that all proxies get in their `Config`, such as `protocol`. The registration of a proxy can override each of them. */
+  /** Settings that all proxies get in their `Config`, such as `protocol`. The registration of a proxy can override each of them. The reference of proxy settings explains each key. */
   readonly Config: Readonly<Record<string, unknown>> | null;
   /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
   readonly Mode?: string;
@@ -5183,7 +5183,7 @@ export interface ProxyConfigEntry {
   readonly PrioritizeByLocality?: ServiceResolverPrioritizeByLocality | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -5560,7 +5560,7 @@ export interface ServiceConfigEntry {
   readonly MaxRequestHeadersKB?: number | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -5641,7 +5641,7 @@ export interface ServiceIntentionsConfigEntry {
   readonly JWT?: IntentionJWTRequirement | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -5794,7 +5794,7 @@ export interface ServiceResolverConfigEntry {
   readonly LoadBalancer?: LoadBalancer | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -5965,7 +5965,7 @@ export interface ServiceRouterConfigEntry {
   readonly Routes: readonly ServiceRoute[] | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -5999,7 +5999,7 @@ export interface ServiceSplitterConfigEntry {
   readonly Splits: readonly ServiceSplit[] | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -6283,7 +6283,7 @@ export interface TCPRouteConfigEntry {
   readonly Status: Status;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -6318,7 +6318,7 @@ export interface TerminatingGatewayConfigEntry {
   readonly Services: readonly LinkedService[] | null;
   /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
   readonly Hash?: number;
   /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
   readonly CreateIndex: number;
@@ -6495,7 +6495,7 @@ export interface Upstream {
   readonly LocalBindAddress?: string;
   /** The local port to which the service connects to reach this upstream. Either this field or `LocalBindSocketPath` is required. */
   readonly LocalBindPort?: number;
-  /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
+  /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
   readonly Config?: Readonly<Record<string, unknown>> | null;
   /** Says whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
@@ -6556,7 +6556,7 @@ export interface UpstreamInput {
   readonly LocalBindAddress?: string;
   /** The local port to which the service connects to reach this upstream. Either this field or `LocalBindSocketPath` is required. */
   readonly LocalBindPort?: number;
-  /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
+  /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
   readonly Config?: Readonly<Record<string, unknown>>;
   /** Says whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway?: MeshGatewayConfigInput;
@@ -6603,78 +6603,78 @@ export interface Usage {
 }
 
 export interface UsageEdge {
-  /** `service` if the token has the identity of one service, or the node runs one service. Otherwise `node` */
+  /** `service` if the servers can tell which service made the lookups, because their token has the identity of exactly one service, or their node runs exactly one service. It is `node` if the servers cannot tell, or if your token may not read these records. */
   readonly FromKind: string;
-  /** The service or node that has made the lookups, as `Node` of a use */
+  /** The name of the service or node that made the lookups. A node has the form of the field `Node` of a use, so it can also be an IP address or `(hidden)`. */
   readonly From: string;
-  /** The service that was looked up */
+  /** The name of the service that was looked up. */
   readonly To: string;
-  /** The time of the last lookup, to the minute */
+  /** The time of the last lookup, to the minute. */
   readonly LastUse: string;
-  /** Whether a blocking query or a subscription waits right now */
+  /** True if the caller waits for changes right now, with a blocking query or a subscription. */
   readonly IsWatching: boolean;
-  /** The number of days (UTC) with a lookup, at most `PeriodDays` */
+  /** On how many days (UTC) of the period there was at least one lookup. It is at most `PeriodDays`. */
   readonly DaysUsed: number;
 }
 
 export interface UsageReport {
-  /** One for the record in the path, one for each record of a list, none for the graph */
+  /** Says whether records are in use. A report on one service, key, token or policy has one verdict, `/v1/usage/list` has a verdict for each record, and `/v1/usage/graph` has none. */
   readonly Verdicts: readonly UsageVerdict[] | null;
-  /** The uses of the record in the path during the period, latest first */
+  /** Who has used the service, key, token or policy during the period, with the latest use first. One item sums up the calls with the same node, token and name. It is empty for `/v1/usage/list` and `/v1/usage/graph`. */
   readonly Uses: readonly Use[] | null;
-  /** The edges of the graph during the period */
+  /** For `/v1/usage/graph`, one item for each pair of a caller and a service that it has looked up during the period. It is empty for the other endpoints. */
   readonly Edges: readonly UsageEdge[] | null;
-  /** The end of the period, by the clock of the server */
+  /** The time of the report, by the clock of the server. The period that `since` selects ends at this time. */
   readonly Now: string;
-  /** The length of the period in days, rounded up */
+  /** The length of the period that `since` selects, in days, rounded up. */
   readonly PeriodDays: number;
-  /** The time at which the first server has begun to record */
+  /** The time at which the first server began to record uses. Earlier uses are not known. */
   readonly RecordedSince: string;
-  /** The servers whose records are in this report */
+  /** The names of the servers that have contributed their records to this report. A name is `(hidden)` if your token lacks `node:read` for it. */
   readonly Servers: readonly string[] | null;
-  /** The number of servers in the datacenter */
+  /** The number of servers in the datacenter. If `Servers` has fewer names, the records of the other servers are missing. */
   readonly ServerCount: number;
-  /** The reasons why uses in the period may be missing. With one, nothing is `unused` */
+  /** Sentences that say why uses during the period may be missing, for example because a server did not answer. Unless this list is empty, no verdict is `unused`. */
   readonly Gaps: readonly string[] | null;
 }
 
 export interface UsageVerdict {
-  /** `service`, `key`, `token` or `policy` */
+  /** The kind of record that the verdict is about: `service`, `key`, `token` or `policy`. */
   readonly Kind: string;
-  /** The name of a service, the accessor ID of a token, the ID of a policy, or the first two segments of keys, such as `app/config/` */
+  /** The name of a service, the accessor ID of a token, the ID of a policy, or the first two segments of keys, such as `app/config/`. The servers record the uses of all keys with the same first two segments together. */
   readonly Name: string;
-  /** The description of a token, or the name of a policy */
+  /** The description of the token, or the name of the policy. It is empty for services and keys. */
   readonly Description: string;
-  /** `used` or `unused` in the period, or `unknown` if a use may be missing */
+  /** `used` if the servers have recorded a use during the period. Without such a use, it is `unused` if the servers cannot have missed one, and otherwise `unknown`. */
   readonly Verdict: string;
-  /** Why the verdict is `unknown`; otherwise empty */
+  /** A sentence that says why the verdict is `unknown`. It is empty for the other verdicts. */
   readonly Reason: string;
-  /** The last recorded use, to the minute. It can be before the period. Null if there is none */
+  /** The time of the last recorded use, to the minute. It can be before the period. It is null if the servers have recorded no use. */
   readonly LastUse: string | null;
-  /** The `Node` of the last use */
+  /** The node from which the last use came, in the form of the field `Node` of a use. It is empty if the servers have recorded no use. */
   readonly LastNode: string;
 }
 
 export interface Use {
-  /** `service`, `key` or `query`; empty for the calls that concern none of these */
+  /** What the calls were about: a `service`, a `key` or a prepared `query`. It is empty for all other calls, and if `Name` is hidden. */
   readonly Kind: string;
-  /** The service, the prepared query, or the first two segments of the keys. `(others)` if rows were merged, `(hidden)` without read permission */
+  /** The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. It is `(others)` if a server has merged several names to save memory, and `(hidden)` if your token may not read the record. */
   readonly Name: string;
-  /** Whether the call has read all keys that start with `Name` */
+  /** True if the calls were about all keys that start with `Name`, as a read with `?recurse` is. */
   readonly IsPrefix: boolean;
-  /** The node that has made the call, or its IP address if no single agent has that address. `(many)` if rows were merged, `(unknown)` if no server has noted it, `(hidden)` without `node:read` */
+  /** The node whose agent sent the calls, or the IP address of the sender if no single agent has that address. It is `(many)` if a server has merged several nodes to save memory, `(unknown)` if no server has recorded the node, and `(hidden)` if your token lacks `node:read` for it. */
   readonly Node: string;
-  /** The token of the call. Empty if ACLs are disabled, `(many)` if deleted tokens were merged, `(hidden)` without `acl:read` */
+  /** The accessor ID of the token with which the calls were made. It is empty if ACLs are disabled, `(many)` if a server has merged the uses of several deleted tokens, and `(hidden)` if your token lacks `acl:read`. */
   readonly AccessorID: string;
-  /** The description of that token, or `(deleted)` */
+  /** The description of the token in `AccessorID`, or `(deleted)` if that token no longer exists. It is empty if `AccessorID` names no single token. */
   readonly TokenDescription: string;
-  /** `DNS` if the server has recognized the last call as a DNS query, otherwise `API` */
+  /** `DNS` if the server has recognized the last call as a DNS query, and otherwise `API`. */
   readonly Via: string;
-  /** The time of the last call, to the minute */
+  /** The time of the last of these calls, to the minute. */
   readonly LastUse: string;
-  /** Whether a blocking query or a subscription waits right now */
+  /** True if the caller waits for changes right now, with a blocking query or a subscription. */
   readonly IsWatching: boolean;
-  /** The number of days (UTC) with a call, at most `PeriodDays` */
+  /** On how many days (UTC) of the period there was at least one such call. It is at most `PeriodDays`. */
   readonly DaysUsed: number;
 }
 

@@ -106,17 +106,17 @@ export interface Settings {
       /** Makes the server send settings to client agents that use `auto_config` and have a valid intro token. The server needs a certificate. Set it on all servers. Default: false. */
       readonly enabled?: boolean;
       readonly static?: {
-        /** The claim `aud` of an intro token must contain one of these values. */
+        /** The claim `aud` of an intro token must contain one of these values. If the list is empty, the server accepts only intro tokens that name no audience, but with `oidc_discovery_url` it accepts any audience. */
         readonly bound_audiences?: readonly string[];
-        /** The value that the claim `iss` of an intro token must have. */
+        /** The value that the claim `iss` of an intro token must have. It has no effect with `oidc_discovery_url`, because `iss` must then equal that URL. Default: any issuer. */
         readonly bound_issuer?: string;
         /** Filter expressions that the claims of an intro token must all match. `${node}` stands for the name of the requesting node, as in `value.node == "${node}"`. */
         readonly claim_assertions?: readonly string[];
         /** Gives names to the claims of an intro token, so that `claim_assertions` can use each as `value.<name>`. The key is the claim, and the value is the name. */
         readonly claim_mappings?: Readonly<Record<string, string>>;
-        /** The difference between clocks that the server tolerates when it checks the times in an intro token. `0s` stands for 60 seconds. Default: "0s". */
+        /** The difference between clocks that the server tolerates when it checks the times in an intro token. With `oidc_discovery_url`, it does not apply to the expiration time. `0s` stands for 60 seconds. Default: "0s". */
         readonly clock_skew_leeway?: string;
-        /** How long an intro token without an expiration time is valid. `0s` stands for 150 seconds. Default: "0s". */
+        /** How long an intro token without an expiration time is valid. With `oidc_discovery_url`, the server refuses such a token. `0s` stands for 150 seconds. Default: "0s". */
         readonly expiration_leeway?: string;
         /** The certificate authority, as PEM text, with which the server verifies the host of `jwks_url`. */
         readonly jwks_ca_cert?: string;
@@ -128,7 +128,7 @@ export interface Settings {
         readonly jwt_validation_pub_keys?: readonly string[];
         /** Gives names to those claims of an intro token that are lists, so that `claim_assertions` can use each as `list.<name>`. The key is the claim, and the value is the name. */
         readonly list_claim_mappings?: Readonly<Record<string, string>>;
-        /** How long before its expiration an intro token without a start time becomes valid. `0s` stands for 150 seconds. Default: "0s". */
+        /** How long before its expiration an intro token without a start time and without a time of issue becomes valid. `0s` stands for 150 seconds. Default: "0s". */
         readonly not_before_leeway?: string;
         /** The certificate authority, as PEM text, with which the server verifies the host of `oidc_discovery_url`. */
         readonly oidc_discovery_ca_cert?: string;
@@ -921,7 +921,7 @@ export interface Settings {
       };
       /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-      /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
+      /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
       readonly config?: Readonly<Record<string, unknown>>;
       /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
       readonly upstreams?: readonly {
@@ -937,7 +937,7 @@ export interface Settings {
         readonly local_bind_address?: string;
         /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
         readonly local_bind_port?: number;
-        /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
+        /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
         readonly config?: Readonly<Record<string, unknown>>;
         /** Says whether connections to other datacenters and peers pass through mesh gateways. */
         readonly mesh_gateway?: {
@@ -1225,7 +1225,7 @@ export interface Settings {
           };
           /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-          /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
+          /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
           readonly config?: Readonly<Record<string, unknown>>;
           /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
           readonly upstreams?: readonly {
@@ -1241,7 +1241,7 @@ export interface Settings {
             readonly local_bind_address?: string;
             /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
             readonly local_bind_port?: number;
-            /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
+            /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
             readonly config?: Readonly<Record<string, unknown>>;
             /** Says whether connections to other datacenters and peers pass through mesh gateways. */
             readonly mesh_gateway?: {
@@ -1535,7 +1535,7 @@ export interface Settings {
       };
       /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-      /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
+      /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
       readonly config?: Readonly<Record<string, unknown>>;
       /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
       readonly upstreams?: readonly {
@@ -1551,7 +1551,7 @@ export interface Settings {
         readonly local_bind_address?: string;
         /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
         readonly local_bind_port?: number;
-        /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
+        /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
         readonly config?: Readonly<Record<string, unknown>>;
         /** Says whether connections to other datacenters and peers pass through mesh gateways. */
         readonly mesh_gateway?: {
@@ -1839,7 +1839,7 @@ export interface Settings {
           };
           /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-          /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. */
+          /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
           readonly config?: Readonly<Record<string, unknown>>;
           /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
           readonly upstreams?: readonly {
@@ -1855,7 +1855,7 @@ export interface Settings {
             readonly local_bind_address?: string;
             /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
             readonly local_bind_port?: number;
-            /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. */
+            /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
             readonly config?: Readonly<Record<string, unknown>>;
             /** Says whether connections to other datacenters and peers pass through mesh gateways. */
             readonly mesh_gateway?: {

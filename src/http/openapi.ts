@@ -220,11 +220,15 @@ export function openApiRoute(routes: readonly Route[]): Route {
 
 const inline: AddComponent = (_, schema) => schema;
 
+/** Replaces each Markdown link of a meaning with its text, because the link is relative to a page in docs/. */
+export const withoutLinks = (meaning: string): string =>
+  meaning.replaceAll(/\[([^\]]*)\]\([^)]*\)/g, "$1");
+
 /** Returns a model schema as JSON Schema (2020-12), without the keywords that control Go's encoding. */
 function plainSchema(schema: TSchema, addComponent: AddComponent = inline): JsonSchema {
   const field = schema as FieldSchema;
   const { description } = field;
-  const note = description === undefined ? {} : { description };
+  const note = description === undefined ? {} : { description: withoutLinks(description) };
   switch (fieldKind(field)) {
     case "struct":
       return structSchema(field, note, addComponent);

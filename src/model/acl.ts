@@ -330,7 +330,7 @@ export const AclAuthMethod = struct("ACLAuthMethod", {
   TokenLocality: omitEmpty(text({ description: ACL_MEANINGS.TokenLocality })),
   Config: map(any(), {
     description:
-      "The settings of the auth method, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`.",
+      "The settings of the auth method, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`. The [reference of auth methods](../reference/auth-method-settings.md) explains each key.",
   }),
   ...RAFT_INDEXES,
 });

@@ -62,7 +62,7 @@ const Status = struct("Status", {
       }),
       Message: text({ description: "The cause of the status as a text for people." }),
       Resource: described(
-        "The gateway, listener or certificate that the condition is about.",
+        "The listener of this gateway, or the parent of this route, that the condition is about. Its fields are empty if the condition is about the whole entry.",
         pointer(Reference),
       ),
       LastTransitionTime: nullableTime({

@@ -143,7 +143,7 @@ export const Upstream = struct(
     Config: omitEmpty(
       map(any(), {
         description:
-          "Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`.",
+          "Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The [reference of proxy settings](../reference/proxy-config.md#upstreams) explains each key.",
       }),
     ),
     MeshGateway: described(MESH_MEANINGS.MeshGateway, alias(MeshGatewayConfig, "mesh_gateway")),
@@ -254,7 +254,7 @@ export const ConnectProxyConfig = struct("ConnectProxyConfig", {
   Config: omitEmpty(
     map(any(), {
       description:
-        "Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries.",
+        "Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The [reference of proxy settings](../reference/proxy-config.md) explains each key.",
     }),
   ),
   Upstreams: omitEmpty(list(Upstream, { description: SERVICE_MEANINGS.Upstreams })),

@@ -211,7 +211,7 @@ export const ProxyDefaults = struct(
     ...ENTRY_HEAD,
     Config: map(any(), {
       description:
-        "Settings that all proxies get in their `Config`, such as `protocol`. The registration of a proxy can override each of them.",
+        "Settings that all proxies get in their `Config`, such as `protocol`. The registration of a proxy can override each of them. The [reference of proxy settings](../reference/proxy-config.md) explains each key.",
     }),
     ...PROXY_MODE,
     MeshGateway: described(MESH_MEANINGS.MeshGateway, MeshGatewayConfig),

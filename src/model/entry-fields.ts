@@ -47,7 +47,7 @@ export const ENTRY_TAIL = {
   Hash: later(
     uint64({
       description:
-        "A hash of the entry's content, by which other datacenters detect changes. The servers compute it.",
+        "A hash of the entry's content. The servers compute it at each write, and ignore a given value.",
     }),
   ),
   ...RAFT_INDEXES,

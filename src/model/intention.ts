@@ -252,8 +252,7 @@ export const Intention = struct("Intention", {
   Precedence: PRECEDENCE,
   Hash: omitEmpty(
     bytes({
-      description:
-        "A hash of the intention's content, by which other datacenters detect changes. The servers compute it.",
+      description: "A hash of the intention's content, which the servers compute.",
     }),
   ),
   ...RAFT_INDEXES,

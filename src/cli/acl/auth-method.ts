@@ -178,7 +178,7 @@ Usage: rollcall acl auth-method create -name NAME -type TYPE [options]
     ...requestFlags,
     ...outputFlags,
     nameFlag,
-    flag("text", "type", "Type of the auth method: jwt or kubernetes.", { value: "type" }),
+    flag("text", "type", "Type of the auth method: jwt, kubernetes or oidc.", { value: "type" }),
     ...contentFlags,
   ],
   async run(context) {

@@ -206,6 +206,8 @@ export const aclTokenRoutes = [
     scope: "cluster",
     GET: aclQuery({
       summary: "Get the token of the request",
+      description:
+        "The request must carry a token of its own. The agent's `acl.tokens.default` does not apply here, because the response contains the secret.",
       permission: "by-server",
       responses: TOKEN_RESPONSE,
       handle: getOwnToken,

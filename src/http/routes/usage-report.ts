@@ -55,7 +55,7 @@ function usageRoute(path: string, summary: string, needs: string, more: Paramete
   return defineRoute(`/v1/usage/${path}`, "Usage", {
     GET: {
       summary,
-      description: `${needs} The token of a use is shown with \`acl:read\`, and its node with \`node:read\`. Consul does not have this endpoint.`,
+      description: `${needs} The report names other tokens only if your token has \`acl:read\`, and a node only if your token has \`node:read\` for it. Consul does not have this endpoint.`,
       permission: "by-server",
       query: {
         ...DC_PARAMETERS,
@@ -66,37 +66,58 @@ function usageRoute(path: string, summary: string, needs: string, more: Paramete
         },
         ...more,
       },
-      responses: { 200: { description: "The records of all servers", schema: UsageReport } },
+      responses: {
+        200: {
+          description: "The report, from the records of all servers that have answered",
+          schema: UsageReport,
+        },
+      },
       handle: (request) => report(question, request),
     },
   });
 }
 
 export const usageReportRoutes = [
-  usageRoute("service/:name", "List who has looked up a service", "Needs `service:read`."),
+  usageRoute(
+    "service/:name",
+    "List who has looked up a service",
+    "Your token needs `service:read` for the service.",
+  ),
   usageRoute(
     "key/:name",
     "List who has read or written the keys with a prefix",
-    "Needs `key:read` for all keys that share the first two segments of the prefix.",
+    "The servers record keys by the first two segments of their names, so a report on `app/config/db/` covers all of `app/config/`. Your token needs `key:read` for all those keys.",
   ),
-  usageRoute("token/:id", "List the uses of the token with an accessor ID", "Needs `acl:read`."),
+  usageRoute(
+    "token/:id",
+    "List the uses of the token with an accessor ID",
+    "Your token needs `acl:read`.",
+  ),
   usageRoute(
     "policy/:id",
     "List the uses of the tokens that have a policy, directly or through a role",
-    "Needs `acl:read`.",
+    "Your token needs `acl:read`.",
   ),
   usageRoute(
     "list",
     "List tokens, services and keys with their last use, and say which are unused",
-    "The list has only the records that the caller may read.",
+    "The list has only the records that your token may read.",
     {
-      kind: { description: "Comma-separated: token, service, key; default: all", type: "text" },
-      prefix: { description: "Lists only the keys with this prefix", type: "text" },
+      kind: {
+        description:
+          "The kinds of records to list, separated by commas: `token`, `service` and `key`. Default: all three.",
+        type: "text",
+      },
+      prefix: {
+        description:
+          "Lists only the keys that start with this text, of which only the first two segments count. It does not affect tokens and services. Default: all keys.",
+        type: "text",
+      },
     },
   ),
   usageRoute(
     "graph",
     "List which services and nodes look up which services",
-    "The graph has only the services that the caller may read.",
+    "The graph has only the services that your token may read.",
   ),
 ];

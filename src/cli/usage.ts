@@ -1,5 +1,5 @@
 /** `rollcall usage`: prints who uses a service, a key or a token, and what nobody uses. */
-import { wallMsOf } from "../go/index.ts";
+import { formatTime, timeAt, wallMsOf } from "../go/index.ts";
 import { jsonDecoder, UsageReport, type Use, type UsageVerdict } from "../model/index.ts";
 import { createApiClient, type ApiClient } from "./api-client.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
@@ -18,7 +18,9 @@ const UNITS = [
 ] as const;
 
 const dateOf = (time: Time): string =>
-  `${new Date(wallMsOf(time)).toISOString().slice(0, 16).replace("T", " ")} UTC`;
+  `${formatTime(timeAt(wallMsOf(time)))
+    .slice(0, 16)
+    .replace("T", " ")} UTC`;
 
 function ago(time: Time, { Now }: UsageReport): string {
   const minutes = (wallMsOf(Now) - wallMsOf(time)) / 60_000;

@@ -1,7 +1,7 @@
 /** Answers a question from the merged rows of all servers. A record is "unused" only if no use of it can be missing. */
 import type { Authorizer } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
-import { timeAt } from "../../go/index.ts";
+import { formatTime, timeAt } from "../../go/index.ts";
 import { CONNECT_NATIVE, CONSUL_SERVICE, DAY_MS, foldCase, keyGroupOf } from "../../model/index.ts";
 import type {
   AclToken,
@@ -63,7 +63,7 @@ export const buildReport = (
 ): Generator<void, UsageReport> => new ReportBuilder(query, sources, authorizer).build();
 
 const minuteOf = (wallMs: number): string =>
-  `${new Date(wallMs).toISOString().slice(0, 16).replace("T", " ")} UTC`;
+  `${formatTime(timeAt(wallMs)).slice(0, 16).replace("T", " ")} UTC`;
 
 const later = (a: Row | undefined, b: Row | undefined): Row | undefined =>
   a === undefined || (b !== undefined && b.lastMs > a.lastMs) ? b : a;

@@ -341,7 +341,7 @@ export const OPERATOR = {
     isIdempotent: true,
     args: requestArgs(ReportsRequest),
     reply: unconvertedReply(msgpackCodec(ServerReports)),
-    fallback: () => Promise.reject(refused("The server runs Consul. Use another")),
+    fallback: () => Promise.reject(refused("The server runs Consul or Rollcall 1.1.0")),
   }),
   "Operator.RaftGetConfiguration": method<QueryOptions, RaftMembers>({
     ...READ,

@@ -118,6 +118,10 @@ describe("usage in the web UI", () => {
     expect(await faultsOfLooks(opened, "usage-service")).toEqual([]);
     await page.getByRole("searchbox").fill(CALLERS[279] ?? "");
     await expect.poll(() => rowsOf(page, "Uses").count()).toBe(2);
+    await page.goto(cluster.urlOf(`services/${SERVICES.at(-1)}/usage`));
+    await page
+      .getByText("All recorded uses in the last 30 days are those of your own token.")
+      .waitFor();
   });
 
   test("draws the lookups of a service outside of the mesh, with a limit of cards", async () => {
@@ -125,8 +129,8 @@ describe("usage in the web UI", () => {
     const { page } = opened;
     const [callers, targets] = [cardsOf(page, "Looked up by"), cardsOf(page, "Looks up")];
     await callers.first().getByText(BIG).waitFor();
-    expect([await callers.count(), await targets.count()]).toEqual([9, 5]);
-    await expect.poll(() => page.locator(".lookups .lines g").count()).toBe(13);
+    expect([await callers.count(), await targets.count()]).toEqual([7, 5]);
+    await expect.poll(() => page.locator(".lookups .lines g").count()).toBe(11);
     expect(await faultsOfLooks(opened, "usage-graph")).toEqual([]);
     await page.getByRole("searchbox").fill("search-cache-us-east-2");
     await expect.poll(() => callers.count()).toBe(4);

@@ -15,7 +15,7 @@ import { StatusIcon } from "./status-icon.tsx";
 import { Coverage, NodeName, PeriodSelect, selectedPeriod } from "./used-by.tsx";
 
 /** This many cards fit on a screen. A column shows more after a click. */
-const CARDS_MAX = 8;
+const CARDS_MAX = 6;
 const SELF = "self";
 
 type Side = "callers" | "targets";
@@ -153,7 +153,7 @@ type CardProps = Readonly<{ side: Side; edge: UsageEdge; report: UsageReport; dc
 
 function Card({ side, edge, report, dc }: CardProps) {
   const name = nameAt(side, edge);
-  const when = edge.IsWatching ? "watches now" : agoText(edge.LastUse, report);
+  const when = edge.IsWatching ? "watches now" : `lookup ${agoText(edge.LastUse, report)}`;
   if (isNodeAt(side, edge)) {
     return (
       <>

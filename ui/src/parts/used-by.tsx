@@ -69,6 +69,7 @@ export function UsedBy(record: UsedRecord) {
       </div>
       {report !== undefined && (
         <>
+          <Coverage report={report} except={report.Verdicts?.[0]?.Reason ?? ""} />
           <UseTable record={record} report={report} uses={uses.slice(0, shownMax)} />
           {uses.length === 0 && all.length > 0 && <p>No use matches the filter.</p>}
           {uses.length > shownMax && (
@@ -76,7 +77,6 @@ export function UsedBy(record: UsedRecord) {
               Show all {uses.length.toLocaleString("en")}
             </button>
           )}
-          <Coverage report={report} except={report.Verdicts?.[0]?.Reason ?? ""} />
         </>
       )}
     </section>
@@ -113,6 +113,14 @@ export const LoadedRecentUsers = (record: UsedRecord) => (
   <RecentUsers {...record} usage={useUsage({ ...record, period: DEFAULT_PERIOD })} />
 );
 
+/** Returns the accessor ID of the user's token, if there is one. The servers also record the requests of this UI, and a reader must not take these for a program. */
+const useOwnAccessor = (): string | undefined =>
+  useLoaded(
+    async () =>
+      token.peek() === "" ? undefined : (await client.peek().acl.token.self()).AccessorID,
+    token.value,
+  ).value;
+
 interface SummaryProps {
   readonly record: UsedRecord;
   readonly usage: Usage | undefined;
@@ -120,6 +128,7 @@ interface SummaryProps {
 }
 
 function Summary({ record: { question, name }, usage, period }: SummaryProps) {
+  const ownId = useOwnAccessor();
   if (usage === undefined)
     return (
       <p class="detail" aria-busy="true">
@@ -133,8 +142,16 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
   const last = ago && `The last recorded use was ${ago}.`;
   const when = `in the last ${periodText(period)}`;
   const state = stateOf(verdict);
+  const uses = report?.Uses ?? [];
+  const isOnlyOwn =
+    question !== "token" && uses.length > 0 && uses.every(({ AccessorID }) => AccessorID === ownId);
+  // The page of a service or of a folder within a group of keys reads that service or folder.
+  const isVisitUse = question === "service" || (question === "key" && name.split("/").length > 2);
   const [title, text] = {
-    used: [`Used ${when}.`, last],
+    used: [
+      isOnlyOwn ? `All recorded uses ${when} are those of your own token.` : `Used ${when}.`,
+      isVisitUse ? "Opening this page also counts as a use." : last,
+    ],
     unused: [`Not used ${when}.`, last],
     unknown: [`It is unknown whether it was used ${when}.`, `${verdict.Reason} ${last}`],
   }[state];
@@ -188,15 +205,12 @@ interface UseTableProps {
   readonly uses: readonly Use[];
 }
 
-function UseTable({ record: { question }, report, uses }: UseTableProps) {
-  // The servers also record the requests of this UI, and a reader must not take these for a program.
-  const { value: ownId } = useLoaded(
-    async () => (token.peek() === "" ? "" : (await client.peek().acl.token.self()).AccessorID),
-    token.value,
-  );
+function UseTable({ record: { question, name }, report, uses }: UseTableProps) {
+  const ownId = useOwnAccessor();
   if (uses.length === 0) return null;
   const hasToken = agentSettings.hasAcls && question !== "token";
-  const hasSubject = question !== "service";
+  const hasSubject =
+    question !== "service" && uses.some((use) => question !== "key" || use.Name !== name);
   return (
     <div class="panel">
       <table aria-label="Uses">

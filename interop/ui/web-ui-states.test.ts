@@ -304,7 +304,7 @@ describe("web UI", () => {
       await using opened = await openPage(browser, `http://${at}:8500`);
       const { page, faults } = opened;
       await page.goto(`http://${at}:8500/ui/dc1/changes`);
-      await page.getByText(/^Observed since .* servers of Consul .* have no history/).waitFor();
+      await page.getByText(/^Observed since .* servers of Consul have no history/).waitFor();
       await page.getByRole("link", { name: /^Services/ }).click();
       await heading(page, "All 2 services are healthy");
       await send(at, "agent/check/fail/web", "PUT");

@@ -149,6 +149,9 @@ function Neighbors({ service, dc, report, period }: NeighborsProps) {
   );
 }
 
+/** A line may break between two facts, but not within one. */
+const unbroken = (fact: string): string => fact.replaceAll(" ", "\u00a0");
+
 type CardProps = Readonly<{ side: Side; edge: UsageEdge; report: UsageReport; dc: string }>;
 
 function Card({ side, edge, report, dc }: CardProps) {
@@ -179,7 +182,7 @@ function Card({ side, edge, report, dc }: CardProps) {
       <strong>
         <a href={hrefOf(page, period === "" ? {} : { period })}>{name}</a>
       </strong>
-      <p class="detail">{[text, when, ...further].join(" · ")}</p>
+      <p class="detail">{[text, when, ...further].map(unbroken).join(" · ")}</p>
     </>
   );
 }

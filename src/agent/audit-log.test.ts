@@ -164,6 +164,7 @@ const OBJECTS: readonly (readonly [request: string, body: unknown, objects: stri
   [`PUT /v1/acl/token/${ID}/clone`, {}, `token ${ID}, token NEW`],
   ["PUT /v1/acl/policy", { Name: "p", Rules: `key "${HIDDEN}" { policy = "read" }` }, "policy NEW p"],
   ["PUT /v1/acl/role", { Name: "r" }, "role NEW r"],
+  ["PUT /v1/acl/restore", { Role: { ID, Name: "misleading" }, Delete: true }, `role ${ID} delete`],
   ["PUT /v1/acl/auth-method", { Name: "m", Type: "none", Config: Meta }, "auth-method m"],
   ["PUT /v1/acl/binding-rule", { AuthMethod: "m" }, "binding-rule, auth-method m"],
   ["POST /v1/acl/login", { AuthMethod: "m", BearerToken: HIDDEN }, "token, auth-method m"],

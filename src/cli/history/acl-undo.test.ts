@@ -267,6 +267,29 @@ test("a built-in policy gets its name back, but keeps its rules", async () => {
   expect(await lab.call(`GET ${path}`)).toMatchObject({ Name: "global-management" });
 });
 
+test("a restored role can link only to valid IDs, and to each of them once", async () => {
+  await using lab = await startLab();
+  const { ID, ModifyIndex: Index } = lab.role;
+  const restore = (...ids: readonly string[]) => {
+    const Role = { ID, Name: "shop", Policies: ids.map((id) => ({ ID: id, Name: "shop" })) };
+    return lab.send("PUT acl/restore", { Role, Index });
+  };
+  for (const id of ["x", ""]) expect((await restore(id)).body).toContain("is not a UUID");
+  await restore(lab.policy.ID.toUpperCase(), lab.policy.ID);
+  expect(await lab.call(`GET acl/role/${ID}`)).toMatchObject({
+    ModifyIndex: expect.toSatisfy((index: number) => index > Index),
+    Policies: [{ ID: lab.policy.ID }],
+  });
+});
+
+test("a policy that is restored with its ID in upper case gets the ID that its tokens have", async () => {
+  await using lab = await startLab();
+  const { ID } = lab.policy;
+  await lab.call(`DELETE acl/policy/${ID}`);
+  await lab.call("PUT acl/restore", { Policy: { ...lab.policy, ID: ID.toUpperCase() } });
+  expect(await lab.call("GET acl/policy/name/shop")).toMatchObject({ ID });
+});
+
 test("an agent that blocks the endpoints of policies also blocks their restore", async () => {
   await using lab = await startLab();
   const blocked = `${HCL} http_config { block_endpoints = ["/v1/acl/policy"] }`;

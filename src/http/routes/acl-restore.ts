@@ -23,10 +23,13 @@ async function restore(request: HttpRequest): Promise<HttpResponse> {
 
 const audit: Audit<AclRestore> = ({ body: { Policy, Role, BindingRule, Delete, DryRun } }) => {
   const verb = DryRun ? "dry-run" : Delete ? "delete" : "restore";
+  // A deletion ignores the name in the request, so a caller could use that name to disguise which record it deletes.
+  const name = Delete ? undefined : (Policy ?? Role)?.Name;
   return [
-    Policy && { kind: "policy", id: Policy.ID, name: Policy.Name, verb },
-    Role && { kind: "role", id: Role.ID, name: Role.Name, verb },
+    Policy && { kind: "policy", id: Policy.ID, name, verb },
+    Role && { kind: "role", id: Role.ID, name, verb },
     BindingRule && { kind: "binding-rule", id: BindingRule.ID, verb },
+    !Policy && !Role && !BindingRule && { kind: "acl", verb },
   ];
 };
 

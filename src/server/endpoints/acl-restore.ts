@@ -12,13 +12,14 @@ import {
   RESERVED_ID_PREFIX,
   roleHash,
   validateUuid,
+  type AclLink,
   type AclRestore,
   type Command,
 } from "../../model/index.ts";
-import { aclCommand } from "../state/index.ts";
+import { aclCommand, type AclView } from "../state/index.ts";
 import { checkedBindingRule } from "./acl-auth-method.ts";
 import { findUpdated, type NamedRecord, type RecordLookup } from "./acl-id.ts";
-import { checkedIdentities, policyLookup, roleLookup } from "./acl-links.ts";
+import { checkedIdentities, listOrNull, policyLookup, roleLookup } from "./acl-links.ts";
 import { checkPolicy } from "./acl-policy.ts";
 import { aclOf, valueOf, type EndpointContext, type Handler } from "./handler.ts";
 
@@ -27,7 +28,8 @@ export const restoredIdOf = ({ Policy, Role, BindingRule }: AclRestore): string 
 
 export const restoreAclRecord: Handler<"ACL.Restore"> = async (context, { Restore: request }) => {
   const { Policy, Role, BindingRule, Index, Delete, DryRun } = request;
-  const id = restoredIdOf(request);
+  // Lookups ignore the case of an ID, but filters and the links of tokens compare its spelling, which servers create in lower case.
+  const id = restoredIdOf(request).toLowerCase();
   if ([Policy, Role, BindingRule].filter(Boolean).length !== 1 || validateUuid(id) !== undefined)
     throw refused("Invalid restore: set one of Policy, Role and BindingRule, with its ID");
   const { acl } = context.store.view();
@@ -55,14 +57,32 @@ async function buildWrite(
     return aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) });
   }
   if (Role) {
-    const role = { ...Role, ...checkedIdentities(context, Role, "role"), ID };
+    const Policies = checkedLinks(Role.Policies, acl);
+    const role = { ...Role, ...checkedIdentities(context, Role, "role"), ID, Policies };
     findUpdated(role, "Role", lookupWith(role, "role", roleLookup(acl)));
-    // The role keeps its links to deleted policies, so that a role and its policy can be restored in any order.
     return aclCommand.replicateRoles([{ ...role, Hash: roleHash(role) }]);
   }
   const rule = { ...(BindingRule as NonNullable<typeof BindingRule>), ID };
   const logins = await aclOf(context).logins();
   return aclCommand.setBindingRule(checkedBindingRule(context, rule, logins, rule));
+}
+
+/**
+ * Returns each link of a role once. The links to deleted policies stay, so that a role and its policy can be restored in any order.
+ *
+ * The state store of Consul refuses a role with a link that is not a UUID, while ours accepts it. Such a role would exist on only some
+ * servers of a mixed cluster, so the leader refuses it.
+ * @throws {RollcallError} `request/refused`
+ */
+function checkedLinks(links: readonly AclLink[] | null, acl: AclView): readonly AclLink[] | null {
+  const byId = new Map<string, AclLink>();
+  for (const link of links ?? []) {
+    if (validateUuid(link.ID) !== undefined)
+      throw refused(`Invalid restore: the policy ID ${goQuote(link.ID)} of the role is not a UUID`);
+    const { ID, Name } = acl.policy(link.ID) ?? { ...link, ID: link.ID.toLowerCase() };
+    byId.set(ID, { ID, Name });
+  }
+  return listOrNull([...byId.values()]);
 }
 
 /** Returns a lookup in which `record` exists. @throws {RollcallError} `request/refused` if another record has its name */

@@ -28,7 +28,7 @@ const start = {
 };
 const pages = [start, ...sections.flatMap((section) => section.pages)];
 
-const unlisted = readdirSync(join(root, "docs"), { recursive: true })
+const unlisted = readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" })
   .map((name) => `docs/${name}`)
   .filter((path) => path.endsWith(".md") && !pages.some(({ source }) => source === path));
 if (unlisted.length > 0) throw new Error(`add these pages to ${CONTENTS}: ${unlisted.join(", ")}`);

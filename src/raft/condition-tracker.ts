@@ -36,7 +36,10 @@ export class ConditionTracker {
    * timeout.
    */
   #hasCampaigned = false;
-  /** The last value of the core's `ledUntil` (when a majority last accepted this server as leader) that was passed to `#catchUp`. */
+  /**
+   * The time until which a majority accepted this server as leader, as of the last time that it stopped leading. `onRole`
+   * compares it with the core's `ledUntil` to notice that another period of leadership has ended.
+   */
   #ledUntil = Number.NEGATIVE_INFINITY;
 
   constructor(options: RaftOptions<unknown>, parts: TrackedParts) {
@@ -68,7 +71,7 @@ export class ConditionTracker {
     return applier.hasState && !repair.isStateWrong && !core.state.hasFailedRestore;
   }
 
-  /** See `Raft.lastContactMs`. */
+  /** The time since this server last had contact with a leader; 0 on the leader, and undefined if it is unknown. */
   get lastContactMs(): number | undefined {
     const { role, lastContactAt } = this.#parts.core;
     if (role === "leader") return 0;
@@ -76,7 +79,7 @@ export class ConditionTracker {
     return this.#msSinceEarlierContact();
   }
 
-  /** See `Raft.stateAgeMs`. */
+  /** The time since this server's state was last known to have all acknowledged writes; undefined if it is unknown. */
   get stateAgeMs(): number | undefined {
     const { clock, heartbeatTimeoutMs } = this.#options;
     const { core, applier } = this.#parts;
@@ -95,7 +98,10 @@ export class ConditionTracker {
     return isLate ? now - Math.max(state.acceptedAt, state.leadership.since) : 0;
   }
 
-  /** Notes how far the leader has committed, from one of its requests. The request counts even if the core refuses its entries. */
+  /**
+   * Reads the leader's commit index from one of its requests, to learn how far this server is behind. The index is valid even if
+   * the Raft core refuses the entries of the request.
+   */
   onRequest(request: Request): void {
     if (request.kind !== "appendEntries" && request.kind !== "installSnapshot") return;
     if (request.term < this.#parts.core.term) return;
@@ -117,9 +123,11 @@ export class ConditionTracker {
     const { ledUntil, commitIndex, log } = core.state;
     if (ledUntil > this.#ledUntil) {
       this.#ledUntil = ledUntil;
-      // This server has stopped leading. It acknowledged writes only after applying them, so its applied state was current until
-      // then. If that state has reached the term of the commit index, the remaining committed entries are not awaited, because
-      // they may never be applied.
+      // This server has stopped leading. It acknowledged writes only after applying them, so its state had all acknowledged
+      // writes until `ledUntil`, even if some committed entries are not applied yet. Those entries may never be applied, so the
+      // state counts as current at that time without them. The exception is a leader that has applied no entry of the commit
+      // index's term: it can lack writes that its predecessor acknowledged, so it must first apply the log up to the commit
+      // index.
       const { index, term } = applier.applied;
       this.#catchUp.confirm(
         term === log.termAt(commitIndex) ? index : commitIndex,
@@ -171,8 +179,9 @@ export class ConditionTracker {
   }
 
   /**
-   * Returns the time since the last contact with a leader before the restart. Returns undefined while a leader may still respond,
-   * or until the server has applied the log as far as it was committed at that contact.
+   * Returns the time since the last contact with a leader before the restart, as stored on disk. Returns undefined until this
+   * server has given up waiting for a leader and tried to start an election, and until it has applied all entries that were
+   * committed at that contact.
    */
   #msSinceEarlierContact(): number | undefined {
     const { earlierContact: contact, applier } = this.#parts;

@@ -3,9 +3,10 @@ import type { QueuedEntry, Usage } from "./journal-format.ts";
 import { dropValues, mergeEntries } from "./reduce-entries.ts";
 
 /**
- * A heavy writer first loses the previous values of its changes. Once the values are only this share of its data, its changes are
- * merged into summaries instead. If the values always went first, the names of a busy writer's changes would fill the journal,
- * and even its latest request could not be undone.
+ * When a journal is full, the writer with the most data first loses the previous values of the records that it changed. Once
+ * those values make up only this fraction of its data, its changes are merged into summaries (name prefixes with counts) instead.
+ * If all values were dropped before any name, the names would fill the journal, and even the writer's latest request would have
+ * no values with which to undo it.
  */
 const VALUE_SHARE_MIN = 1 / 4;
 
@@ -23,8 +24,8 @@ interface Reduction {
 }
 
 /**
- * Returns the next reduction. Returns undefined if no reduction helps, because most of the data is already summarized or belongs
- * to many light writers.
+ * Returns which data of which writers to drop next. Returns undefined if that would not help, because at least half of the data
+ * is already summarized or belongs to many writers with little data each.
  */
 export function chooseReduction(segments: readonly Measured[]): Reduction | undefined {
   const totals = new Map<string, number>();

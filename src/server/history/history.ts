@@ -69,7 +69,10 @@ interface HistoryOptions {
 export class History implements StoreObserver, AsyncDisposable {
   readonly journals: readonly Journal[];
   readonly options: HistoryOptions;
-  /** Counts how often the history was deleted. If the count changes during a read, the reader must discard its results. */
+  /**
+   * Counts how often the history was deleted. If the count changes during a read, the reader must discard its results, because
+   * they may contain purged values.
+   */
   clearCount = 0;
   readonly #files: JournalFiles | undefined;
   readonly #trimTimer: Disposable | undefined;
@@ -87,7 +90,10 @@ export class History implements StoreObserver, AsyncDisposable {
   #appliedIndex = 0;
   #purgedIndex = 0;
   #leader: string | undefined;
-  /** A change of leader that is not recorded yet. An election is no command, so it gets the next Raft index that has no command. */
+  /**
+   * A change of leader that is not recorded yet. Each entry of a journal needs a Raft index of its own, but an election is not a
+   * command. So it is recorded at a later index at which no command was applied.
+   */
   #election: { readonly wallMs: number; readonly changes: readonly RecordedChange[] } | undefined;
 
   constructor(options: HistoryOptions) {
@@ -151,9 +157,9 @@ export class History implements StoreObserver, AsyncDisposable {
       });
       if (described.length === 0) return isElected;
       const wallMs = stamp?.wallMs ?? (log.isLive() ? Math.floor(platform.clock.wallMs()) : 0);
-      // Cached authors contain a token's description and a node's name, which this command can change. An outdated author would
-      // reveal that the same caller made an earlier change, which a reader may have no permission to see. So the cache is
-      // cleared.
+      // A cached author contains the description of a token and the name of a node, and this command can change both. If a later
+      // change still showed the old texts, a reader could tell that its author also made an earlier change, which that reader may
+      // have no permission to see. So the cache is cleared.
       if (described.some(({ Kind }) => Kind === "node" || Kind === "acl")) this.#authors.clear();
       const author = stamp && this.#authorOf(stamp, tables, changes);
       const creator = this.#trackSessions(tables, changes, stamp);
@@ -223,8 +229,8 @@ export class History implements StoreObserver, AsyncDisposable {
   }
 
   /**
-   * Schedules encoding and writing the queued changes. The delay collects more changes into one write. If the disk is full, the
-   * flush deletes the files of the history instead.
+   * Writes the queued changes to disk after `FLUSH_DELAY_MS`, so that one write covers many changes. If the disk is nearly full
+   * at that time, the files of the history are deleted instead, to leave the space to the Raft log.
    */
   flushSoon(): void {
     if (this.#isClosed) return;
@@ -284,7 +290,10 @@ export class History implements StoreObserver, AsyncDisposable {
     return this.#isOpen && this.#files.sync();
   }
 
-  /** Shrinks a full journal. Flushes do not wait for this, because it reads files, which can take long. */
+  /**
+   * Drops data from a journal that exceeds its limits. A flush does not await the result, because shrinking reads files, which
+   * can take long.
+   */
   #shrink(journal: Journal): Promise<void> {
     const { clock, scheduler } = this.options.platform;
     const sync = async (): Promise<void> => void (await this.#files?.sync());

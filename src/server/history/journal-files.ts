@@ -50,7 +50,10 @@ export class JournalFiles implements Disposable {
     this.#directory = join(options.dataDir, "history");
   }
 
-  /** Returns the segments of a journal, and its last readable index; undefined if it has no entries. */
+  /**
+   * Finds the files of a journal, and returns them as segments, with the Raft index of the last readable entry. Returns undefined
+   * if no file has a readable entry.
+   */
   async load(journal: string) {
     const segments: Segment[] = [];
     for (const name of await this.#list().catch((error: unknown) => this.#fail(error) ?? [])) {
@@ -58,8 +61,8 @@ export class JournalFiles implements Disposable {
       const [offset = 0, afterIndex = 0, startMs = 0] = numbers.map(Number);
       if (of !== journal) continue;
       const previous = segments.at(-1);
-      // The difference of the offsets overestimates the size of a segment that was reduced. That is harmless, because the journal
-      // measures its files before it deletes anything to fit its size.
+      // A segment's size is estimated from the offsets in the file names, without reading its file. The estimate is too high if
+      // `shrink` has rewritten the segment. That is harmless, because `shrink` reads the real sizes before it deletes anything.
       if (previous !== undefined) previous.sizeBytes = offset - previous.offset;
       segments.push({
         offset,

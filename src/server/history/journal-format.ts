@@ -17,7 +17,7 @@ export interface ChangeAuthor {
   readonly address: string;
   /** The name of the node that had this address at the time of the change; "" if no node or several nodes had it. */
   readonly node: string;
-  /** See `CommandStamp`. */
+  /** Set if an agent made the change with a token that it had stored, so that the token may not be the caller's. */
   readonly isCallerUnknown?: boolean;
 }
 
@@ -45,7 +45,10 @@ const FORMAT = 1;
 const FORMAT_WITH_COUNTS = 2;
 /** The number of writers whose usage a segment tracks. This bounds the memory for `Usage`. */
 const WRITERS_MAX = 16;
-/** Follows the address of an author with `isCallerUnknown`. With a field of its own, version 1.1.0 could not read the block. */
+/**
+ * A mark that is appended to the stored address of an author with `isCallerUnknown`. The flag has no field of its own, because
+ * version 1.1.0 could not read a block with an additional field.
+ */
 const UNKNOWN_CALLER = "?";
 const HEADER_BYTES = 8;
 const FIELD_COUNT = 5;
@@ -54,12 +57,16 @@ const DETAILS = ["Node", "Service", "ServiceID", "CheckID", "Before", "Status", 
 export type QueuedEntry = JournalEntry & { readonly changes: readonly RecordedChange[] };
 
 /**
- * The bytes that each of the heaviest writers uses in a segment. Gaps, and summaries that cannot be merged further, are not
- * counted. `sizeBytes` includes `valueBytes`.
+ * The bytes that each writer (see `writerOf`) uses in a segment, for the `WRITERS_MAX` writers with the most bytes. Only data
+ * that can still be made smaller counts, so gaps do not, nor do summaries that cannot be merged further. `valueBytes` is the part
+ * of `sizeBytes` that holds previous values of records.
  */
 export type Usage = Map<string, { sizeBytes: number; valueBytes: number }>;
 
-/** Returns the name under which the data of an author is counted: its token, or its agent in a cluster without ACLs. */
+/**
+ * Returns the writer of a change, which is the name under which its size is counted: the accessor ID of the author's token, or
+ * the address of the author's agent if there is no token.
+ */
 export const writerOf = (author: ChangeAuthor | undefined): string =>
   author === undefined ? "" : author.accessorId || author.address;
 
@@ -95,8 +102,9 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
     if (isSummary) format = FORMAT_WITH_COUNTS;
     if (entries[count - 1]?.index !== afterIndex || (gap !== "" && !isSummary))
       neighbor = undefined;
-    // A writer that exceeds its budget gets a summary for each request. If these summaries did not count as its data, they would
-    // displace the data of all other writers. So a summary counts if it can be merged with its neighbor.
+    // If a writer exceeds its write budget, each of its requests is stored as a summary (name prefixes with counts). If these
+    // summaries did not count as that writer's data, they would fill the journal and displace the data of all other writers. So a
+    // summary counts if merging it with the previous entry can still save space.
     const canMerge = isSummary && (neighbor?.isSummary || neighbor?.writer === writerOf(author));
     const hasRows = gap === "" && changes.length > 0;
     if (hasRows || isSummary) neighbor = { isSummary, writer: writerOf(author) };

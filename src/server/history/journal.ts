@@ -24,21 +24,31 @@ import { WriteBudget } from "./write-budget.ts";
 /** The size at which a segment is closed. It is small, because a reader decodes a whole segment without yielding. */
 const SEGMENT_BYTES = 256 * 1024;
 /**
- * The write budget, as shares of a journal's size. `BURST_SHARE` may arrive at once, and must fit into memory until it is
- * written. `MINUTE_SHARE` may arrive per minute.
+ * The limits on how fast a journal accepts data, as fractions of its maximum size. `BURST_SHARE` may arrive at once, and must fit
+ * into memory until it is written. `MINUTE_SHARE` may arrive per minute.
  */
 const BURST_SHARE = 1 / 4;
 const MINUTE_SHARE = 1 / 2;
-/** A segment gets no further entries once its age exceeds this share of the retention. */
+/**
+ * A segment gets no further entries once its age exceeds this fraction of `history.retention`. Segments are deleted as a whole,
+ * so the entries of one segment must have about the same age.
+ */
 export const SEGMENT_AGE_SHARE = 1 / 16;
-/** While `shrink` is behind, for example on a slow disk, a journal can exceed its limits by this factor. */
+/**
+ * If changes arrive faster than `shrink` frees space, for example on a slow disk, a journal can exceed its limits of size and of
+ * memory by this factor. Beyond that, `trim` deletes the oldest segments.
+ */
 const OVERRUN_FACTOR = 2;
 const WARNING_INTERVAL_MS = 3_600_000;
 
 const LOST = "a file of the history is damaged, or could not be written or read";
 
+/** A run of successive entries of a journal, which is stored as one file. */
 export interface Segment {
-  /** Orders the files. It is about the sum of the original sizes of all earlier segments, including deleted segments. */
+  /**
+   * A number in the name of the segment's file, by which the files sort from oldest to newest. It is about the sum of the
+   * original sizes of all earlier segments, including deleted segments.
+   */
   readonly offset: number;
   /** The Raft index after which this segment starts. */
   readonly afterIndex: number;
@@ -47,7 +57,10 @@ export interface Segment {
   /** The encoded entries. Undefined if they are only in the segment's file. */
   bytes: Uint8Array | undefined;
   writtenBytes: number;
-  /** The bytes of each heavy writer. Undefined for a segment that was loaded at the start, until `shrink` has measured it. */
+  /**
+   * How many bytes of this segment each writer (a token, or an agent without ACLs) has caused, for the writers with the most
+   * bytes. The files do not store these numbers, so after a restart they are undefined until `shrink` has read the segment.
+   */
   usage: Usage | undefined;
 }
 
@@ -68,8 +81,8 @@ interface ReadRange {
   readonly afterIndex: number;
   readonly throughIndex: number;
   /**
-   * If set, segments without a change of this name are skipped. The reported gaps are then meaningless, because skipped segments
-   * look lost.
+   * The name of a record, such as a key. If it is set, segments without a change of that record are skipped. The caller must then
+   * ignore the reported gaps, because a skipped segment is reported as lost.
    */
   readonly name?: string;
 }
@@ -105,7 +118,7 @@ export class Journal {
     return this.segments[0] ?? (first && { afterIndex: first.afterIndex, startMs: this.#queuedMs });
   }
 
-  /** Continues after the last entry of existing files. */
+  /** Takes over the segments that were found on disk at the start, and continues to record after their last entry. */
   resume(segments: Segment[], lastIndex: number): void {
     this.segments = segments;
     this.lastIndex = lastIndex;
@@ -165,7 +178,8 @@ export class Journal {
     const [first] = this.#queue;
     if (first === undefined) return false;
     let segment = this.segments.at(-1);
-    // A file from before the restart can end with a torn write, which would hide all later blocks. So it is never extended.
+    // A crash can leave half a block at the end of a file, and a reader stops at such a block. Entries appended after it would be
+    // unreadable, so a segment from before the restart is never extended.
     if (
       segment?.bytes === undefined ||
       segment.sizeBytes >= SEGMENT_BYTES ||
@@ -220,7 +234,8 @@ export class Journal {
       for (let segments; (segments = this.#findExcess()).length > 0; await pause()) {
         const unmeasured = segments.find(({ usage }) => usage === undefined);
         await (unmeasured === undefined ? this.#reduce(segments) : this.#measure(unmeasured));
-        // If the segments are only in memory, the disk is behind or unused, and waiting for it would free nothing.
+        // `save` is awaited only if some of these segments are on disk. If all are only in memory, the disk is slow or not used
+        // at all, and waiting for it would free no memory.
         if (unmeasured === undefined && segments.some((one) => !isUnwritten(one))) {
           await save();
           this.trim();
@@ -236,8 +251,9 @@ export class Journal {
   retain(segments: Segment[]): void {
     this.segments = segments;
     const last = segments.at(-1);
-    // A journal without a recent segment gets an empty entry, for two reasons. A restart can read the last index only from an
-    // entry. And when the old segments of an idle journal expire, its start would otherwise jump to the present.
+    // If nothing changes for a long time, all segments expire. A restart could then not tell up to which index the journal is
+    // complete, because only entries store that index. The journal would also appear to begin with its next change, although it
+    // has recorded the quiet time before that. So a journal without a recent segment gets an entry without changes.
     const needsEntry = last === undefined || this.#isOld(last, this.#options.clock.wallMs());
     if (needsEntry && this.#queue.length === 0 && this.lastIndex !== undefined)
       this.#push(this.lastIndex, "");
@@ -323,8 +339,8 @@ export class Journal {
   }
 
   /**
-   * Rewrites the oldest of these segments that has data of the heaviest writers. If no writer is heavy, deletes the oldest
-   * segment.
+   * Finds the oldest of these segments that has data of the writers who use the most space, and rewrites it with less of their
+   * data. If that cannot help, because no writer stands out, deletes the oldest segment.
    */
   async #reduce(segments: readonly Segment[]): Promise<void> {
     const reduction = chooseReduction(segments);
@@ -335,7 +351,8 @@ export class Journal {
     const target = segments.find((one) => reduction.savedBytesOf(one) > 0) as Segment;
     const at = this.segments.indexOf(target);
     const [previous, next] = [this.segments[at - 1], this.segments[at + 1] as Segment];
-    // The remaining data joins the previous segment if it fits. Without this, each dropped large value would leave a tiny file.
+    // Dropping a large value can leave a nearly empty segment, and many such segments would make many tiny files. So the
+    // remaining data is merged into the previous segment if it fits there.
     const isJoined =
       previous !== undefined &&
       segments.includes(previous) &&
@@ -364,7 +381,7 @@ export class Journal {
     return segment.bytes ?? (await this.#options.readFile(segment));
   }
 
-  /** Counts a loss of data, and logs it once an hour. */
+  /** Counts in a metric that the journal has dropped data, and logs each kind of loss at most once an hour. */
   #warn(message: string, lost: string, writer: string): void {
     const { clock, logger, meter } = this.#options;
     meter.count("history.reductions", 1, [["journal", this.name]]);

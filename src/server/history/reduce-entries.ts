@@ -2,7 +2,10 @@
 import { commonLengthOf, eventOf, type RecordedChange } from "../state/index.ts";
 import { writerOf, type QueuedEntry } from "./journal-format.ts";
 
-/** The reason of a gap that is a summary. Only changes of names that start with one of its prefixes are missing. */
+/**
+ * The text in the field `gap` of a summary, which is an entry that has only prefixes of the changed names. A summary counts as a
+ * gap, but only for the names that start with one of its prefixes.
+ */
 export const SUMMARIZED = "a heavy writer's changes are known only by prefixes";
 /**
  * The most prefixes in a summary, for each kind of record. With a single prefix, a writer of `a/` and `z/` would get the empty
@@ -20,7 +23,8 @@ export function summarize(changes: readonly RecordedChange[]): RecordedChange[] 
     const sorted = changes
       .filter(({ Kind }) => Kind === kind)
       .sort((a, b) => (a.Name < b.Name ? -1 : Number(a.Name > b.Name)));
-    // A new prefix starts at the names that have the least in common with the name before them.
+    // The sorted names are split into at most `PREFIXES_MAX` groups, at the places where two neighboring names have the shortest
+    // common prefix. Each group is then replaced by the prefix that its names share.
     const lengths = sorted.map(({ Name }, at) =>
       Math.min(commonLengthOf(Name, sorted[at - 1]?.Name ?? ""), PREFIX_MAX_CHARS),
     );

@@ -11,7 +11,7 @@ import type { RecordedChange } from "../state/index.ts";
 import { valueBytesOf, writerOf, type QueuedEntry } from "./journal-format.ts";
 import { summarize, SUMMARIZED, withoutValue } from "./reduce-entries.ts";
 
-/** Estimated size of a change besides its texts and value. */
+/** The estimated size of one change, without its name, its check output and its previous value. */
 const CHANGE_BYTES = 64;
 /** A request of this size is always recorded completely, since a summary would not be much smaller. */
 const SMALL_REQUEST_BYTES = 2048;

@@ -14,14 +14,21 @@ export interface IncomingCall {
    */
   readonly leader: "ready" | "unready" | "remote" | "none";
   readonly condition: Pick<Condition, "kind" | "hasState">;
-  /** Whether this server knows how old its state is. After a restart, it does not know as long as a leader may still respond. */
+  /**
+   * Whether this server knows how old its state is. After a restart, the age is unknown until the server has caught up with a
+   * leader, or has given up waiting for a leader and uses the time that it stored on disk.
+   */
   readonly knowsStateAge: boolean;
   readonly appliedIndex: number;
-  /** The highest index that this server has returned for a stale query that it forwarded to the leader. */
+  /**
+   * The highest index that this server has returned for a stale query that it forwarded to the leader. While `appliedIndex` is
+   * lower, a client may already have newer data than this server's store.
+   */
   readonly forwardedIndex: number;
 }
 
 /**
+ * Returns which server must answer a call:
  * - `local`: this server answers from its own store.
  * - `leader`: the call needs the leader, or its read index. This server can be that leader.
  * - `wait`: nobody can answer until a leader is known, or until this server has caught up.

@@ -15,8 +15,9 @@ import {
 import type { Consensus } from "../consensus.ts";
 
 /**
- * An ordinary election ends within this time, multiplied by `raft_multiplier`. A server that falls behind wakes its blocking
- * queries only once its state is that old, so that an election does not wake them all.
+ * An ordinary election ends within this time, multiplied by `raft_multiplier`. During an election, servers can get the condition
+ * `behind`, which would wake all their blocking queries for nothing. So a server that becomes `behind` wakes them only once its
+ * state is older than this time.
  */
 const ELECTION_MS = 3000;
 
@@ -43,7 +44,10 @@ interface ConditionGuardOptions {
 export class ConditionGuard implements Disposable {
   readonly #options: ConditionGuardOptions;
   readonly #subscription: Disposable;
-  /** The condition under which the reads in progress are valid. */
+  /**
+   * The server's condition when blocking queries were last woken. A read's result is discarded if this is replaced during the
+   * read.
+   */
   #condition: Consensus["condition"];
   #timer: Disposable | undefined;
 

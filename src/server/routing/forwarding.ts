@@ -140,7 +140,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       ) ?? callPrepared(method, args, options)
     );
   };
-  /** See `IncomingCall.forwardedIndex`. */
+  /** The highest index that this server has returned for a stale query that it forwarded to the leader. */
   let forwardedIndex = 0;
   const noteIndex = (reply: unknown): void => {
     const { meta } = reply as { readonly meta?: { readonly Index: number } };

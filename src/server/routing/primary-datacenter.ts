@@ -67,7 +67,8 @@ const ACL_RULES: Rules = {
   "ACL.PolicyDelete": forwardAlways,
   "ACL.RoleSet": forwardAlways,
   "ACL.RoleDelete": forwardAlways,
-  // The indexes in the history of this datacenter mean nothing in the primary one. Binding rules are not replicated.
+  // An undo of a policy or role is refused instead of forwarded, because it refers to Raft indexes of this datacenter, which mean
+  // nothing in the primary datacenter. Each datacenter has its own binding rules, so their undo is handled here.
   "ACL.Restore": ({ Restore }) => {
     if (Restore.BindingRule !== null) return undefined;
     throw refused(
@@ -98,13 +99,16 @@ export interface SecondaryOptions {
   readonly primaryDatacenter: string;
   readonly config: Pick<AclConfig, "enableTokenReplication">;
   readonly store: Store;
-  /** Undefined if access control is disabled. */
+  /** Tells whether this datacenter's store has the ACL tokens. Undefined if ACLs are disabled. */
   readonly tokens: Pick<TokenResolver, "hasTokens"> | undefined;
   /** Calls the primary datacenter. */
   readonly primary: Delegate;
 }
 
-/** @param local handles calls with this server's own state */
+/**
+ * Returns the handler of calls in a secondary datacenter. It forwards the calls that only the primary datacenter may handle.
+ * @param local handles all other calls, with this server's own state
+ */
 export function secondaryDelegate(options: SecondaryOptions, local: Delegate): Delegate {
   const { primaryDatacenter: Datacenter, config, store, tokens, primary } = options;
   const rules = tokens === undefined ? MESH_RULES : { ...MESH_RULES, ...ACL_RULES };

@@ -1,7 +1,8 @@
 /**
- * Limits how many calls a server accepts in a second (`limits.request_limits`), reads and writes separately. As in Consul, a call counts
- * on each server that it enters, also if that server only forwards it. The leader's own duties do not count. The heaviest callers
- * are refused first. A forwarded call keeps its source, so that the leader can tell the callers behind a follower apart.
+ * Limits how many calls a server accepts in a second (`limits.request_limits`), reads and writes separately. As in Consul, a call
+ * counts on each server that it enters, even if that server only forwards it. The leader's own background work does not count.
+ * The callers that send the most calls are refused first. A forwarded call keeps the address of its original caller, so that the
+ * leader does not count all calls that a follower forwards as one caller.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { RollcallError } from "../../errors/index.ts";

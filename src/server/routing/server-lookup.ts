@@ -78,7 +78,8 @@ export class ServerLookup {
     if (previous !== undefined) this.#remove(previous);
     const server = knownServer(member);
     if (server === undefined || server.tags.Datacenter !== this.#datacenter) return;
-    // A server can be back under a new name while its old name is still known as failed.
+    // A renamed server keeps its ID, and the pool can still report its old name as failed. Such a report must not replace the
+    // entry of the running server, so it does not change what is stored by ID.
     const isSuperseded = server.status !== "alive" && this.#byId.get(server.id)?.status === "alive";
     if (!isSuperseded) {
       if (server.status === "reaped") this.#addresses.delete(server.id);

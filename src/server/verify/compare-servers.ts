@@ -57,8 +57,8 @@ export interface ComparedServer {
   /** The first record in which this server differs from the first compared server; undefined if their states are equal. */
   readonly difference: Difference | undefined;
   /**
-   * A fingerprint that is the same for servers with equal states. Undefined if the server's difference does not show which side
-   * is wrong.
+   * A fingerprint that is the same for servers with equal states, by which the majority is counted. Undefined for a Consul server
+   * whose difference cannot be judged, for example because its snapshots leave out auth methods.
    */
   readonly group: string | undefined;
   /** The hashes of the server's tables. Undefined for a Consul server, because it is compared at another index. */
@@ -81,7 +81,7 @@ export const CALL_TIMEOUT = { timeoutMs: 10_000 } as const;
 const SNAPSHOT_ATTEMPTS = 3;
 const SNAPSHOT_DELAY_MS = 300;
 
-/** A server that records its changes. */
+/** A Rollcall server that has started to record its changes, and so can hash its state at any index from `firstIndex` on. */
 interface Replica {
   readonly server: VerifiedServer;
   readonly firstIndex: number;
@@ -127,8 +127,8 @@ export async function compareServers(
   const compared = await forAll(hashed, async ({ server, state }): Promise<ComparedServer> => {
     const base = hashed[0]?.state ?? state;
     const { tables } = state;
-    // Without Consul servers, all states have the same index, so the hashes of their pages identify them. That saves one call for
-    // each page that differs.
+    // Without Consul servers, all states were hashed at the same Raft index, so two states are equal exactly if their hashes are
+    // equal. The fingerprint then needs no records, which saves one call for each page of records that differs.
     const group =
       consuls.length === 0
         ? hashOf(tables.map(({ Name, Pages }) => `${Name} ${(Pages ?? []).join()}`).join())
@@ -136,7 +136,7 @@ export async function compareServers(
     return { server, index, difference: await firstDifference(base, state), group, tables };
   });
   for (const server of rollcalls) {
-    // A failure is ignored, because a session that stays open expires.
+    // A failure of this call is ignored, because the server also frees the data of the verification after a timeout.
     options.call(server, "Replica.Close", request, CALL_TIMEOUT).catch(() => {});
   }
   // Consul servers are compared one at a time, because each comparison needs memory for a whole state.
@@ -201,7 +201,8 @@ async function compareSnapshot(
       const state = await hashState(content.tables, scheduler, hashing);
       const difference = await firstDifference(own, state);
       const differences = await hashDifferences(own, state, scheduler);
-      // The other Rollcall servers do not report the indexes of their nodes, so these indexes cannot count toward a majority.
+      // Only the coordinator compares the `CreateIndex` and `ModifyIndex` of node records with Consul's. The other Rollcall
+      // servers do not report them, so a difference in these fields is left out when the majority is counted.
       differences.delete(NODE_INDEXES);
       const isUnclear =
         (difference !== undefined && differences.size === 0) ||

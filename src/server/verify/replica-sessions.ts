@@ -15,6 +15,7 @@ interface ReplicaSessionsOptions extends RecordingOptions {
   readonly confirm: (request: ReplicaRequest) => Promise<void>;
 }
 
+/** The data that this server keeps for one verification that another server runs. */
 interface Session {
   readonly recording: StateRecording;
   expiry: Disposable;
@@ -22,10 +23,15 @@ interface Session {
 }
 
 /**
- * Sessions expire, in case their coordinator fails. A recording expires sooner, because it keeps every change in memory, while a
- * hashed state keeps only the records that were replaced since it was hashed.
+ * A server keeps data in memory for each verification until the coordinator (the server that runs the verification) closes it. If
+ * the coordinator fails, that data would never be freed, so it expires. The limit is short until the coordinator asks for the
+ * hashes, because until then the server keeps a list of all changes that it applies.
  */
 const RECORDING_TTL_MS = 30_000;
+/**
+ * How long a server keeps the copy of its state after the coordinator has asked for the hashes. This limit can be longer, because
+ * the copy needs memory only for the records that have been replaced in the live state since.
+ */
 export const STATE_TTL_MS = 600_000;
 
 export class ReplicaSessions implements Disposable {
@@ -37,7 +43,11 @@ export class ReplicaSessions implements Disposable {
     this.#options = options;
   }
 
-  /** Starts to record this server's changes. @returns the lowest index that `hashes` accepts */
+  /**
+   * Starts to record this server's changes, so that `hashes` can later reconstruct the state at the index that the coordinator
+   * chooses.
+   * @returns the lowest index that `hashes` accepts
+   */
   async open(request: ReplicaRequest): Promise<number> {
     await this.#options.confirm(request);
     this.close(request);

@@ -19,7 +19,7 @@ import { indexRow, type Tables } from "../state/index.ts";
 /** The state of a server at one index. */
 export interface HashedState {
   readonly tables: readonly TableHashes[];
-  /** Returns the records of a page; none if the table has no such page. */
+  /** Returns the hash of each record in one page (a group of successive records) of a table; none if there is no such page. */
   records(table: string, page: number): Promise<readonly RecordHash[]>;
 }
 
@@ -33,7 +33,10 @@ interface ComparedTable {
   readonly nameOf?: (row: Row) => string;
 }
 
-/** The only rows of the index table that are compared. They are counters that decide the result of later commands. */
+/**
+ * Most rows of the table `indexes` serve only blocking queries, and are not compared. These two rows are compared, because the
+ * results of later commands depend on them: the index of the ACL bootstrap, and the serial number of the CA.
+ */
 const COUNTERS: ReadonlySet<string> = new Set([indexRow.aclBootstrap, indexRow.caSerial]);
 const NO_INDEXES = { CreateIndex: 0, ModifyIndex: 0 };
 const SHOWN_ID_CHARS = 8;
@@ -103,7 +106,10 @@ const nodeIndexesOf = ({ nodes }: Tables): ComparedTable => ({
   },
 });
 
-/** A page ends when it has this many records, or `PAGE_CHARS` characters. Hashing one page takes about a millisecond. */
+/**
+ * Records are hashed in groups, called pages. A page ends when it has this many records, or `PAGE_CHARS` characters. Hashing one
+ * page takes about a millisecond.
+ */
 const PAGE_RECORDS = 256;
 const PAGE_CHARS = 256 * 1024;
 

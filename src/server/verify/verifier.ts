@@ -55,12 +55,15 @@ export class Verifier implements Disposable {
   #running: Promise<Verification> | undefined;
   /** The IDs of this server's running comparisons and repairs. Other servers ask it to confirm an ID before they act on a request. */
   readonly #openIds = new Set<string>();
-  /** The verdict of each server that differed in its last comparison, by server ID. */
+  /** For each server whose state differed in its last comparison, what was done about it, such as `repairing`. By server ID. */
   readonly #verdicts = new Map<string, string>();
-  /** The differing records that have already made this server repair itself since its start. */
+  /**
+   * The records, as table and name, whose difference has already made this server repair itself since its start. A repair
+   * evidently does not help if the same record differs again, so it is not repeated.
+   */
   readonly #repairedRecords = new Set<string>();
   #unverifiedCount = 0;
-  /** Handles the calls of other servers. */
+  /** The handlers of the RPC methods `Replica.*`, which other servers call during a verification. */
   readonly hooks: ReplicaHooks;
 
   constructor(options: VerifierOptions) {
@@ -199,7 +202,7 @@ export class Verifier implements Disposable {
     const record = `${Table} ${Record}`;
     if (this.#repairedRecords.has(record)) return false;
     this.#repairedRecords.add(record);
-    // The mark is not awaited, because writing it never ends if the disk hangs.
+    // Marking the server as damaged starts the repair. `markDamaged` is not awaited, because it never resolves if the disk hangs.
     markDamaged(DAMAGE_REASON).catch((error: unknown) =>
       logger.error("Cannot mark this server as damaged", { error: messageOf(error) }),
     );

@@ -102,9 +102,10 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
     if (isSummary) format = FORMAT_WITH_COUNTS;
     if (entries[count - 1]?.index !== afterIndex || (gap !== "" && !isSummary))
       neighbor = undefined;
-    // If a writer exceeds its write budget, each of its requests is stored as a summary (name prefixes with counts). If these
-    // summaries did not count as that writer's data, they would fill the journal and displace the data of all other writers. So a
-    // summary counts if merging it with the previous entry can still save space.
+    // If a writer exceeds its write budget, each of its requests is stored as a summary (name prefixes with counts). A full
+    // journal reduces the data of the writers with the most bytes in `usage`. If summaries were left out of `usage`, they could
+    // fill the journal and displace the data of all other writers. So the size of a summary is added to its writer's `usage`, but
+    // only if the summary can be merged with the previous entry, because merging is the only way to make a summary smaller.
     const canMerge = isSummary && (neighbor?.isSummary || neighbor?.writer === writerOf(author));
     const hasRows = gap === "" && changes.length > 0;
     if (hasRows || isSummary) neighbor = { isSummary, writer: writerOf(author) };

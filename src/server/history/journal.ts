@@ -2,7 +2,7 @@
  * A journal holds the changes of some kinds of records, ordered by Raft index. `JournalFiles` copies its segments to the disk;
  * adding a change never waits for that.
  *
- *     add ─► write budget ─► queue of references ─► encodeNext ─► segments in memory ─► files
+ *     add ─► write budget ─► queue of entries that are not yet encoded ─► encodeNext ─► segments in memory ─► files
  *
  * All writers share a journal. When the journal is full, `shrink` rewrites its oldest segments with less data of the heaviest
  * writers.
@@ -96,12 +96,15 @@ export class Journal {
   lastIndex: number | undefined;
   readonly #options: JournalOptions;
   #queue: QueuedEntry[] = [];
-  /** Time at which the first entry of the queue was added. */
+  /** The wall-clock time at which an entry was last added to an empty queue. A new segment takes this time as its `startMs`. */
   #queuedMs = 0;
   #offset = 0;
   readonly #budget: WriteBudget;
   #isShrinking = false;
-  /** The time of the last warning about each kind of loss. */
+  /**
+   * The time at which each warning about discarded history was last logged, so that it is logged at most once per
+   * `WARNING_INTERVAL_MS`. The key is the message followed by what was discarded, such as "previous values".
+   */
   readonly #warnedAt = new Map<string, number>();
 
   constructor(options: JournalOptions) {

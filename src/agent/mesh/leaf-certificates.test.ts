@@ -13,8 +13,8 @@ import { LeafCertificates, type LeafAnswer, type LeafRequest } from "./leaf-cert
 const HOUR_MS = 3_600_000;
 const NO_SIGNAL = new AbortController().signal;
 
-/** An agent with servers that can fail. */
-async function agentUnderTest() {
+/** An agent with servers that can fail, and whose clocks can be ahead of the agent's. */
+async function agentUnderTest({ serversAheadMs = 0 } = {}) {
   let authority: CertificateAuthority | undefined;
   const servers = endpointsUnderTest(1, undefined, undefined, ({ platform, store }) => {
     const tested = authorityUnderTest(store, { platform });
@@ -36,7 +36,18 @@ async function agentUnderTest() {
     },
   };
   const roots = new CaRootsCache({ clock: platform.clock, delegate });
-  const leaves = new LeafCertificates({ platform, delegate, datacenter: "dc1", roots });
+  const clock = {
+    now: () => platform.clock.now(),
+    wallMs: () => platform.clock.wallMs() - serversAheadMs,
+    after: platform.clock.after.bind(platform.clock),
+    stopDuring: platform.clock.stopDuring.bind(platform.clock),
+  } as typeof platform.clock;
+  const leaves = new LeafCertificates({
+    platform: { ...platform, clock },
+    delegate,
+    datacenter: "dc1",
+    roots,
+  });
   const get = (request: Partial<LeafRequest> = {}, signal = NO_SIGNAL): Promise<LeafAnswer> =>
     leaves.get(
       { service: "web", token: "", minIndex: 0, waitMs: 200 * HOUR_MS, ...request },
@@ -134,6 +145,17 @@ test("a certificate that is not valid yet is replaced, at most every 30 seconds"
   const { ValidAfter } = (await agent.clock.until(waiting, 31_000)).certificate;
   expect(wallMsOf(ValidAfter)).toBeLessThan(agent.clock.wallMs());
   expect(agent.signed).toHaveLength(2);
+});
+
+test("while the leader's clock stays ahead, the first certificate is kept, so that it becomes valid", async () => {
+  using agent = await agentUnderTest({ serversAheadMs: 150_000 });
+  const { certificate } = await agent.get();
+  for (let count = 0; count < 6; count += 1) {
+    await agent.clock.run(31_000);
+    expect((await agent.get()).certificate.SerialNumber).toBe(certificate.SerialNumber);
+  }
+  // It is valid after 90 seconds, and then the requests end.
+  expect(agent.signed).toHaveLength(3);
 });
 
 test("a request without permission to renew fails at once", async () => {

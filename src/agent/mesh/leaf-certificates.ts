@@ -3,7 +3,8 @@
  *
  * The agent creates the private key, and a server signs the certificate. Both are kept in memory for the token that requested
  * them, until the certificate is renewed: after 60 to 90 % of its lifetime, or within 30 seconds after a rotation of the root.
- * A certificate that is not valid yet comes from a server with a wrong clock, and is replaced after 30 seconds.
+ * A certificate that is not valid yet comes from a server with a wrong clock, and is replaced as soon as a server issues one that
+ * begins earlier.
  */
 import { generateKeyPair } from "node:crypto";
 import { promisify } from "node:util";
@@ -157,7 +158,9 @@ export class LeafCertificates implements Disposable {
   /** Concurrent requests share one renewal. */
   async #renew(entry: Entry, request: LeafRequest): Promise<Leaf> {
     const { clock, random } = this.#options.platform;
-    entry.issuing ??= this.#issueWithinLimits(request).finally(() => (entry.issuing = undefined));
+    entry.issuing ??= this.#issueWithinLimits(request)
+      .then((issued) => chooseLeaf(entry.leaf, issued))
+      .finally(() => (entry.issuing = undefined));
     try {
       return (entry.leaf = await entry.issuing);
     } catch (error) {
@@ -246,4 +249,16 @@ export class LeafCertificates implements Disposable {
       for (const wake of waiters) wake();
     }
   }
+}
+
+/**
+ * While a clock stays wrong, each new certificate begins later than the previous one. If the agent always took the new one, its
+ * certificate would never become valid. So it keeps the previous one until that is due for renewal.
+ */
+function chooseLeaf(previous: Leaf | undefined, issued: Leaf): Leaf {
+  if (previous === undefined || previous.renewal.leftMs === 0) return issued;
+  const beginOf = ({ certificate }: Leaf): number => wallMsOf(certificate.ValidAfter);
+  if (beginOf(issued) < beginOf(previous)) return issued;
+  previous.requestedAt = issued.requestedAt;
+  return previous;
 }

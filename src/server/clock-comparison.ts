@@ -26,6 +26,8 @@ export interface ClockComparisonOptions {
 export class ClockComparison implements Disposable {
   readonly #options: ClockComparisonOptions;
   readonly #timer: Disposable;
+  /** The wall clock of each server at its last response, minus the monotonic clock of this server, by server ID. */
+  #lastClocks = new Map<string, number>();
   #offsetMs = 0;
 
   constructor(options: ClockComparisonOptions) {
@@ -43,10 +45,8 @@ export class ClockComparison implements Disposable {
   }
 
   async #compare(): Promise<void> {
-    const { logger, otherServers } = this.#options;
-    const asked = otherServers().filter((one) => one.status === "alive" && !isConsul(one));
-    const measured = await Promise.all(asked.map((server) => this.#measure(server)));
-    const offsetMs = offsetFromMajority(measured.filter((one) => one !== undefined));
+    const { logger } = this.#options;
+    const offsetMs = offsetFromMajority(await this.#collectOffsets());
     if (Math.abs(offsetMs - this.#offsetMs) < CHANGE_MIN_MS) return;
     this.#offsetMs = offsetMs;
     if (offsetMs === 0) return logger.info("No difference from the other servers' clocks is known");
@@ -56,8 +56,34 @@ export class ClockComparison implements Disposable {
     );
   }
 
-  /** Returns how far this server's clock is ahead of another one; undefined if that is unknown. */
+  /**
+   * Returns how far this server's clock is ahead of each other one.
+   *
+   * If one of three servers has a wrong clock and another one does not respond, the third would have no majority, and report its
+   * own clock. So a silent server still counts while its last known clock agrees with this server's.
+   */
+  async #collectOffsets(): Promise<number[]> {
+    const { clock, otherServers } = this.#options;
+    const servers = otherServers().filter((one) => !isConsul(one));
+    const measured = await Promise.all(servers.map((server) => this.#measure(server)));
+    const ownClockMs = clock.wallMs() - clock.now();
+    const lastClocks = new Map<string, number>();
+    const offsetsMs: number[] = [];
+    for (const [at, { id }] of servers.entries()) {
+      const clockMs = measured[at] ?? this.#lastClocks.get(id);
+      if (clockMs === undefined) continue;
+      lastClocks.set(id, clockMs);
+      const offsetMs = ownClockMs - clockMs;
+      if (measured[at] !== undefined || Math.abs(offsetMs) <= TOLERANCE_MS)
+        offsetsMs.push(offsetMs);
+    }
+    this.#lastClocks = lastClocks;
+    return offsetsMs;
+  }
+
+  /** Returns the wall clock of a server minus the monotonic clock of this server; undefined if that is unknown. */
   async #measure(server: KnownServer): Promise<number | undefined> {
+    if (server.status !== "alive") return undefined;
     const { clock, wallMsOf } = this.#options;
     const sentAt = clock.now();
     // Autopilot and gossip report a server that does not respond.
@@ -65,7 +91,7 @@ export class ClockComparison implements Disposable {
     const roundTripMs = clock.now() - sentAt;
     // After a pause of this process, a response can be older than the timeout.
     if (wallMs === 0 || roundTripMs > TIMEOUT_MS) return undefined;
-    return clock.wallMs() - roundTripMs / 2 - wallMs;
+    return wallMs - (sentAt + roundTripMs / 2);
   }
 }
 

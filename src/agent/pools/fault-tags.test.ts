@@ -382,6 +382,12 @@ test(
     expect(await dc.gauges("s1")).toEqual(["wrong_clock  1"]);
     expect(dc.log("s2").match(/The clock of this server differs/g)).toHaveLength(1);
     expect(dc.updates("c1")).toHaveLength(1);
+    {
+      // Only s2 still responds to s1, which must not conclude that its own clock is wrong.
+      using _ = dc.links.partition([hostOf("s1")], [hostOf("s3")], 8300);
+      await dc.clock.run(2 * MINUTE_MS);
+      expect(await dc.tagged("clock", { at: "c1" })).toEqual(["s2 +1h"]);
+    }
     dc.links.jumpWall(hostOf("s2"), -60 * MINUTE_MS);
     await dc.clock.run(45_000);
     expect(await dc.tagged("clock")).toEqual([]);

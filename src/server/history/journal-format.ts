@@ -9,7 +9,7 @@
 import { crc32 } from "node:zlib";
 import type { ChangeKind } from "../../model/index.ts";
 import { dataViewOf, MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
-import { NO_DETAILS, type RecordedChange } from "../state/index.ts";
+import { addressOfMarked, markAddress, NO_DETAILS, type RecordedChange } from "../state/index.ts";
 
 export interface ChangeAuthor {
   readonly accessorId: string;
@@ -45,11 +45,6 @@ const FORMAT = 1;
 const FORMAT_WITH_COUNTS = 2;
 /** The number of writers whose usage a segment tracks. This bounds the memory for `Usage`. */
 const WRITERS_MAX = 16;
-/**
- * A mark that is appended to the stored address of an author with `isCallerUnknown`. The flag has no field of its own, because
- * version 1.1.0 could not read a block with an additional field.
- */
-const UNKNOWN_CALLER = "?";
 const HEADER_BYTES = 8;
 const FIELD_COUNT = 5;
 const DETAILS = ["Node", "Service", "ServiceID", "CheckID", "Before", "Status", "Output"] as const;
@@ -93,7 +88,8 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
     if (author !== undefined && !authors.has(author)) {
       authors.set(author, authors.size);
       const { accessorId, description, address, node } = author;
-      const marked = author.isCallerUnknown ? address + UNKNOWN_CALLER : address;
+      // With a field of its own for the mark, version 1.1.0 could not read the block.
+      const marked = markAddress(address, author.isCallerUnknown);
       for (const text of [accessorId, description, marked, node]) writer.text(text);
     }
     writer.listHeader(changes.length);
@@ -188,8 +184,8 @@ function readEntries(block: Uint8Array, into: JournalEntry[]): void {
 
 function readAuthor(text: () => string): ChangeAuthor {
   const author = { accessorId: text(), description: text(), address: text(), node: text() };
-  if (!author.address.endsWith(UNKNOWN_CALLER)) return author;
-  return { ...author, address: author.address.slice(0, -1), isCallerUnknown: true };
+  const address = addressOfMarked(author.address);
+  return address === undefined ? author : { ...author, address, isCallerUnknown: true };
 }
 
 function* readChanges(block: Uint8Array, offset: number): Generator<RecordedChange, void> {

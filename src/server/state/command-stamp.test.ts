@@ -73,6 +73,10 @@ test.each<[Partial<CommandStamp>, Partial<CommandStamp>]>([
   [{ accessorId: STAMP.accessorId.toUpperCase() }, {}],
   [{ source: "\u001b[2J" }, { source: "" }],
   [{ source: "1".repeat(46) }, { source: "" }],
+  [
+    { source: "fe80::1%eth0", isCallerUnknown: true },
+    { source: "", isCallerUnknown: true },
+  ],
   [{ wallMs: -1 }, { wallMs: 0 }],
   [{ wallMs: 1.5 }, { wallMs: 1 }],
   [{ wallMs: 2 ** 60 }, { wallMs: 253_402_300_799_999 }],
@@ -90,23 +94,30 @@ test("successive stamps that differ in one part keep their own", () => {
     { source: "10.0.0.2" },
     {},
     { accessorId: "" },
+    {},
+    { isCallerUnknown: true },
+    { isCallerUnknown: true, source: "" },
+    {},
   ];
   const stamps = changes.map((change) => ({ ...STAMP, ...change }));
   const commands = stamps.map((stamp) => encodeStamped(kvs("set", "k"), stamp).encoded);
   expect(commands.map((command) => stampOf(command))).toEqual(stamps);
 });
 
+test("a stamp with an unknown caller has a form that Rollcall 1.1 reads", () => {
+  const bytes = Buffer.from(encodeStamp({ ...STAMP, isCallerUnknown: true }));
+  expect(bytes).toEqual(Buffer.concat([BYTES, Buffer.from(".")]));
+});
+
 test("ignores a stamp that is short, long or of another version", () => {
   const command = encodeCommand(kvs("set", "k"));
   expect(stampOf(command, BYTES)).toEqual(STAMP);
-  const ofSync = { ...STAMP, isCallerUnknown: true };
-  expect(stampOf(command, Buffer.from(BYTES).fill(2, 1, 2))).toEqual(ofSync);
   const invalid = [
     BYTES.subarray(0, 23),
     Buffer.concat([BYTES, Buffer.alloc(38, "1")]),
     Buffer.concat([BYTES, Buffer.from("\n")]),
     Buffer.from(BYTES).fill(0xc0, 0, 1),
-    Buffer.from(BYTES).fill(3, 1, 2),
+    Buffer.from(BYTES).fill(2, 1, 2),
     Buffer.from(BYTES).fill(0xff, 2, 8),
   ];
   expect(invalid.map((bytes) => stampOf(command, bytes))).toEqual(invalid.map(() => undefined));

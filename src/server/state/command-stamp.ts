@@ -27,8 +27,8 @@ export interface CommandStamp {
 
 const MARK = 0xc1;
 const VERSION = 1;
-/** The same layout, with `isCallerUnknown`. Rollcall 1.1 ignores such a stamp, and so names no author. */
-const VERSION_UNKNOWN_CALLER = 2;
+/** Follows the address if `isCallerUnknown` is set. With a field or a version of its own, Rollcall 1.1 would ignore the whole stamp. */
+const UNKNOWN_CALLER = ".";
 const TIME_AT = 2;
 const ACCESSOR_AT = 8;
 const SOURCE_AT = 24;
@@ -45,18 +45,20 @@ let decoded = encoded;
 
 /** Omits an accessor that is no UUID, and a source that is no address. The result is valid until the next call. */
 export function encodeStamp(stamp: CommandStamp): Uint8Array {
-  const { wallMs, accessorId, source, isCallerUnknown } = stamp;
+  const { wallMs, accessorId } = stamp;
+  const source = markAddress(stamp.source, stamp.isCallerUnknown);
   if (accessorId !== encoded.accessorId || source !== encoded.source)
     encoded = { accessorId, source, bytes: encodeAuthor(accessorId, source) };
-  encoded.bytes[1] = isCallerUnknown ? VERSION_UNKNOWN_CALLER : VERSION;
   encoded.bytes.writeUIntBE(Math.max(0, Math.min(Math.floor(wallMs), WALL_MS_MAX)), TIME_AT, 6);
   return encoded.bytes;
 }
 
 function encodeAuthor(accessorId: string, source: string): Buffer {
-  const address = source.length <= SOURCE_CHARS_MAX && SOURCE.test(source) ? source : "";
+  const isValid = source.length <= SOURCE_CHARS_MAX && SOURCE.test(source);
+  const address = isValid ? source : markAddress("", source.endsWith(UNKNOWN_CALLER));
   const bytes = Buffer.allocUnsafe(SOURCE_AT + address.length);
   bytes[0] = MARK;
+  bytes[1] = VERSION;
   const digits = accessorId.replaceAll("-", "");
   if (digits.length !== 32 || bytes.write(digits, ACCESSOR_AT, "hex") !== 16)
     bytes.fill(0, ACCESSOR_AT, SOURCE_AT);
@@ -71,9 +73,7 @@ function encodeAuthor(accessorId: string, source: string): Buffer {
 export function decodeStamp(command: Uint8Array, start: number): CommandStamp | undefined {
   const length = command.length - start;
   if (length < SOURCE_AT || length > BYTES_MAX) return undefined;
-  const isCallerUnknown = command[start + 1] === VERSION_UNKNOWN_CALLER;
-  if (command[start] !== MARK || (command[start + 1] !== VERSION && !isCallerUnknown))
-    return undefined;
+  if (command[start] !== MARK || command[start + 1] !== VERSION) return undefined;
   let [wallMs, at] = [0, TIME_AT];
   for (; at < ACCESSOR_AT; at += 1) wallMs = wallMs * 256 + (command[start + at] ?? 0);
   if (wallMs > WALL_MS_MAX) return undefined;
@@ -88,9 +88,20 @@ export function decodeStamp(command: Uint8Array, start: number): CommandStamp | 
       bytes,
     };
   }
-  const stamp = { wallMs, accessorId: decoded.accessorId, source: decoded.source };
-  return isCallerUnknown ? { ...stamp, isCallerUnknown } : stamp;
+  const { accessorId, source } = decoded;
+  const address = addressOfMarked(source);
+  return address === undefined
+    ? { wallMs, accessorId, source }
+    : { wallMs, accessorId, source: address, isCallerUnknown: true };
 }
+
+/** The history stores an address with the same mark. So the mark also survives in a history that Rollcall 1.1 has written. */
+export const markAddress = (address: string, isCallerUnknown = false): string =>
+  isCallerUnknown ? address + UNKNOWN_CALLER : address;
+
+/** Returns undefined if the text does not have the mark of `markAddress`. */
+export const addressOfMarked = (text: string): string | undefined =>
+  text.endsWith(UNKNOWN_CALLER) ? text.slice(0, -1) : undefined;
 
 const accessorOf = (hex: string): string =>
   hex === NO_ACCESSOR

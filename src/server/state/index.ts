@@ -11,7 +11,7 @@ export { nodeOf } from "./catalog-write.ts";
 export { respellCheckCommands } from "./check-spelling.ts";
 export { ChunkCollector, faultOfChunk, isChunk, splitCommand } from "./command-chunks.ts";
 export type { CommandChunk } from "./command-chunks.ts";
-export type { CommandStamp } from "./command-stamp.ts";
+export { addressOfMarked, markAddress, type CommandStamp } from "./command-stamp.ts";
 export {
   describeChanges,
   eventOf,

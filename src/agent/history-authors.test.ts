@@ -132,3 +132,26 @@ test("a change at an agent has its caller as the author, or says that the caller
     "service created Initial Management Token",
   ]);
 });
+
+test("a write that combines the changes of two callers names neither as its author", async () => {
+  await using agent = await startTestAgent(HCL);
+  await agent.platform.clock.run(1000);
+  const body = JSON.stringify({ ServiceIdentities: [{ ServiceName: "orders" }] });
+  const other = JSON.parse(await send(agent, "PUT acl/token", body)) as { SecretID: string };
+  const Check = { TTL: "1h", Status: "passing" };
+  const definition = (Port: number): string => JSON.stringify({ Name: "orders", Port, Check });
+  await send(agent, "PUT agent/service/register", definition(1));
+  const start = (path: string, body: string, token: string) =>
+    agent.send({ method: "PUT", path, headers: { "X-Consul-Token": token }, body });
+  // The first request occupies the sync, so the next sync writes both other changes.
+  await agent.platform.clock.until(
+    Promise.all([
+      start("/v1/agent/service/register", '{"Name":"first"}', ROOT),
+      start("/v1/agent/service/register", definition(2), ROOT),
+      start("/v1/agent/check/update/service:orders", '{"Status":"critical"}', other.SecretID),
+    ]),
+  );
+  expect(JSON.parse(await send(agent, "GET history?service=orders&kind=check"))).toMatchObject({
+    Changes: [{ Status: "critical", Author: { IsCallerUnknown: true } }],
+  });
+});

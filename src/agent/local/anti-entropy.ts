@@ -508,10 +508,13 @@ export class AntiEntropy implements Disposable {
   ): Promise<unknown> {
     const { service, checks, token } = registration;
     const { callerTokens } = this.#options.state;
-    const IsFromCaller =
-      service === null
-        ? checks?.every(({ check }) => callerTokens.check.get(check.CheckID) === token) === true
-        : callerTokens.service.get(service.ID) === token;
+    const ofService = service === null ? undefined : callerTokens.service.get(service.ID);
+    const ofChecks = (checks ?? []).map(
+      ({ check }) => callerTokens.check.get(check.CheckID) ?? ofService,
+    );
+    // One write can combine the changes of several callers, and has only one author.
+    const callers = service === null ? ofChecks : [ofService, ...ofChecks];
+    const IsFromCaller = callers.length > 0 && callers.every((caller) => caller === token);
     const call = this.#options.delegate.call("Catalog.Register", {
       Datacenter: info.datacenter,
       ID: info.id,

@@ -11,7 +11,10 @@ import { saveLastContact, type LastContact } from "./last-contact.ts";
 import type { Request } from "./messages.ts";
 import type { Repair } from "./repair.ts";
 
-/** A server counts as behind if its state is older than this many election timeouts. */
+/**
+ * A server reports the condition `behind` if it was last known to have all acknowledged writes more than this many election
+ * timeouts ago.
+ */
 const OLD_TIMEOUTS = 2;
 const STALL_TEXTS = { full: "its disk is full", failed: "its disk fails or hangs" } as const;
 
@@ -24,9 +27,12 @@ export interface TrackedParts {
 }
 
 export class ConditionTracker {
-  /** The reason why the server is stalled, if the cause is outside of Raft, such as a full heap. */
+  /**
+   * The reason why the server temporarily cannot keep up with the log, if the cause is outside of Raft, such as a full heap.
+   * Undefined otherwise.
+   */
   stall: string | undefined;
-  /** Whether the server has stopped Raft for a repair, which resets its state. */
+  /** Whether the server has stopped Raft in order to repair itself, for example after it has found a corrupt file. */
   isRestarting = false;
   readonly #options: RaftOptions<unknown>;
   readonly #parts: TrackedParts;
@@ -59,7 +65,11 @@ export class ConditionTracker {
     });
   }
 
-  /** The fault that the Raft core must be told about. Lost log entries are not reported here, because the core tracks them itself. */
+  /**
+   * The fault of this server that the Raft algorithm must be told about: `damaged` if its state is wrong or it failed to apply an
+   * entry, `stalled` if its disk or memory keeps it from working, and otherwise undefined. Lost log entries are not reported
+   * here, because the core tracks them itself.
+   */
   get impairment(): Impairment | undefined {
     const { applier, repair } = this.#parts;
     if (repair.isStateWrong || applier.failure !== undefined) return "damaged";
@@ -71,7 +81,7 @@ export class ConditionTracker {
     return applier.hasState && !repair.isStateWrong && !core.state.hasFailedRestore;
   }
 
-  /** The time since this server last had contact with a leader; 0 on the leader, and undefined if it is unknown. */
+  /** The milliseconds since this server last had contact with a leader; 0 on the leader, and undefined if it is unknown. */
   get lastContactMs(): number | undefined {
     const { role, lastContactAt } = this.#parts.core;
     if (role === "leader") return 0;
@@ -79,7 +89,7 @@ export class ConditionTracker {
     return this.#msSinceEarlierContact();
   }
 
-  /** The time since this server's state was last known to have all acknowledged writes; undefined if it is unknown. */
+  /** The milliseconds since this server's state was last known to have all acknowledged writes; undefined if it is unknown. */
   get stateAgeMs(): number | undefined {
     const { clock, heartbeatTimeoutMs } = this.#options;
     const { core, applier } = this.#parts;
@@ -123,11 +133,10 @@ export class ConditionTracker {
     const { ledUntil, commitIndex, log } = core.state;
     if (ledUntil > this.#ledUntil) {
       this.#ledUntil = ledUntil;
-      // This server has stopped leading. It acknowledged writes only after applying them, so its state had all acknowledged
-      // writes until `ledUntil`, even if some committed entries are not applied yet. Those entries may never be applied, so the
-      // state counts as current at that time without them. The exception is a leader that has applied no entry of the commit
-      // index's term: it can lack writes that its predecessor acknowledged, so it must first apply the log up to the commit
-      // index.
+      // This server has just stopped leading, and records that its state had all acknowledged writes at the time `ledUntil`. That
+      // is true of the applied index, because a leader applies a write before it acknowledges it. The exception is a new leader
+      // that has applied no entry of the commit index's term. It can lack writes that its predecessor acknowledged, so the record
+      // takes effect only once it has applied the log up to the commit index.
       const { index, term } = applier.applied;
       this.#catchUp.confirm(
         term === log.termAt(commitIndex) ? index : commitIndex,
@@ -141,8 +150,9 @@ export class ConditionTracker {
   }
 
   /**
-   * Stores when this server's state was last current, so that it can report the age of its state after a restart. Keeps the
-   * existing file if the server has had no contact with a leader since its start, or has not caught up.
+   * Writes to `last-contact.json` when this server's state last had all acknowledged writes, so that it can report the age of its
+   * state after a restart. Keeps the existing file if the server has had no contact with a leader since its start, or has not
+   * caught up.
    */
   async saveLastContact(): Promise<void> {
     const { clock, logger } = this.#options;

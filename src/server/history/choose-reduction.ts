@@ -1,12 +1,15 @@
-/** Decides which data a full journal deletes next. The writers that use the most space lose their data first. */
+/**
+ * Decides which data a full journal deletes next. The writers (ACL tokens, or agents without a token) whose changes use the most
+ * space lose their data first.
+ */
 import type { QueuedEntry, Usage } from "./journal-format.ts";
 import { dropValues, mergeEntries } from "./reduce-entries.ts";
 
 /**
- * When a journal is full, the writer with the most data first loses the previous values of the records that it changed. Once
- * those values make up only this fraction of its data, its changes are merged into summaries (name prefixes with counts) instead.
- * If all values were dropped before any name, the names would fill the journal, and even the writer's latest request would have
- * no values with which to undo it.
+ * A full journal frees space from the token or agent with the most data, in one of two ways. While the previous values of the
+ * records that it changed exceed this fraction of its bytes, the oldest values are dropped. Otherwise its oldest changes are
+ * replaced by prefixes with counts, such as "500 keys under `app/`". If all values were dropped first, even its latest request
+ * could not be undone.
  */
 const VALUE_SHARE_MIN = 1 / 4;
 
@@ -19,13 +22,17 @@ interface Reduction {
   readonly lost: "previous values" | "names";
   readonly heaviestWriter: string;
   readonly apply: (entries: readonly QueuedEntry[]) => readonly QueuedEntry[];
-  /** Estimates how many bytes the reduction saves in a segment. Returns 0 if the segment has nothing to reduce. */
+  /**
+   * Estimates how many bytes `apply` frees in a segment (one file of the history). Returns 0 if the segment has none of the data
+   * to drop.
+   */
   readonly savedBytesOf: (segment: Measured) => number;
 }
 
 /**
- * Returns which data of which writers to drop next. Returns undefined if that would not help, because at least half of the data
- * is already summarized or belongs to many writers with little data each.
+ * Chooses how a full journal frees space: which writers (tokens or agents) lose data, and whether they lose the previous values
+ * or the names of the records that they changed. Returns undefined if that would not help, because at least half of the bytes
+ * cannot be made smaller, or belong to many writers with little data each.
  */
 export function chooseReduction(segments: readonly Measured[]): Reduction | undefined {
   const totals = new Map<string, number>();
@@ -36,8 +43,9 @@ export function chooseReduction(segments: readonly Measured[]): Reduction | unde
   const [heaviestWriter = "", heaviestBytes = 0] = ranking[0] ?? [];
   if (sum(ranking, ([, bytes]) => bytes) <= sum(segments, (one) => one.sizeBytes) / 2)
     return undefined;
-  // Only successive entries can be merged, so two writers that alternate could not be reduced one at a time. All writers with at
-  // least half the data of the heaviest writer are therefore reduced together.
+  // Space is freed by merging successive entries of the chosen writers (tokens or agents) into one. If two writers alternate (A,
+  // B, A, B) and only A were chosen, nothing could be merged. So every writer with at least half the bytes of the largest writer
+  // is chosen.
   const writers = new Set(
     ranking.flatMap(([one, bytes]) => (bytes >= heaviestBytes / 2 ? one : [])),
   );

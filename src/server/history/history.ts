@@ -28,8 +28,8 @@ import { Journal, SEGMENT_AGE_SHARE, type JournalOptions } from "./journal.ts";
 
 const MIB = 1024 * 1024;
 /**
- * Each group of kinds has its own journal, so that a key that is written all the time cannot displace the failure of a node or
- * the change of an intention.
+ * The history is split into three journals (logs of changes), each with its own size limit and kinds of records. That way a KV
+ * key that is written all the time cannot displace the record of a node's failure or of a changed intention.
  */
 const JOURNALS: readonly (readonly [name: string, maxBytes: number, readonly ChangeKind[]])[] = [
   ["keys", 128 * MIB, ["key", "session"]],
@@ -37,14 +37,17 @@ const JOURNALS: readonly (readonly [name: string, maxBytes: number, readonly Cha
   ["configuration", 32 * MIB, ["config-entry", "intention", "acl", "leader", "snapshot"]],
 ];
 const FLUSH_DELAY_MS = 1000;
-/** The longest time that a start, a purge or a stop waits for the files. */
+/**
+ * The longest time that the server waits for the disk when it loads the history at its start, deletes it on an operator's
+ * request, or writes it at shutdown.
+ */
 const DISK_WAIT_MS = 5000;
 const TRIM_INTERVAL_MAX_MS = 3_600_000;
 
 /** The progress of Raft on this server. */
 interface AppliedLog {
   appliedIndex(): number;
-  /** Index of the newest snapshot. */
+  /** Returns the Raft index of this server's newest snapshot. */
   snapshotIndex(): number;
   /** Whether the store has applied all entries that were committed a moment ago. If so, the next command is new and not a replay. */
   isLive(): boolean;
@@ -76,11 +79,20 @@ export class History implements StoreObserver, AsyncDisposable {
   clearCount = 0;
   readonly #files: JournalFiles | undefined;
   readonly #trimTimer: Disposable | undefined;
-  /** A cache of the authors since the last flush, by the accessor ID of their token and their address. */
+  /**
+   * A cache of who made recent changes (token description and node name), so that these are not looked up for each command. The
+   * key is the token's accessor ID and the sender's address. It is cleared whenever the history is written to disk.
+   */
   readonly #authors = new Map<string, ChangeAuthor>();
-  /** The time since which each failing check has its status, by node and check ID. */
+  /**
+   * For each check in the status warning or critical, the time at which it got that status, in milliseconds since 1970. By node
+   * name and check ID.
+   */
   readonly #failingSince = new Map<string, number>();
-  /** Who created each session with the behavior `delete`: the stamp of the creating command, by session ID. */
+  /**
+   * For each session that deletes its keys when it ends, the token and address that created it, by session ID. The history names
+   * this creator as the author of those deletions.
+   */
   readonly #sessionStamps = new Map<string, CommandStamp>();
   #flushTimer: Disposable | undefined;
   #isOpen = false;
@@ -112,14 +124,14 @@ export class History implements StoreObserver, AsyncDisposable {
       this.#trimTimer = every(clock, Math.max(FLUSH_DELAY_MS, trimMs), () => this.flushSoon());
   }
 
-  /** The highest index in any journal. */
+  /** The highest Raft index up to which any journal of the history has recorded; 0 if none has started. */
   get lastIndex(): number {
     return Math.max(...this.journals.map(({ lastIndex = 0 }) => lastIndex));
   }
 
   /**
    * Loads the journals from their files. Call it before the first command is applied. Files that are not loaded are deleted.
-   * @param minIndex a journal that ends before this index belongs to another Raft log, and is not loaded
+   * @param minIndex a journal that ends before this index (a Raft index) is left over from another Raft log, and is not loaded
    */
   async open(minIndex: number): Promise<void> {
     const { platform, retentionMs } = this.options;
@@ -157,8 +169,8 @@ export class History implements StoreObserver, AsyncDisposable {
       });
       if (described.length === 0) return isElected;
       const wallMs = stamp?.wallMs ?? (log.isLive() ? Math.floor(platform.clock.wallMs()) : 0);
-      // A cached author contains the description of a token and the name of a node, and this command can change both. If a later
-      // change still showed the old texts, a reader could tell that its author also made an earlier change, which that reader may
+      // `#authors` caches the token description and node name that are shown with each change, and this command may have changed
+      // them. An outdated text on a later change would reveal that its author also made an earlier change, which the reader may
       // have no permission to see. So the cache is cleared.
       if (described.some(({ Kind }) => Kind === "node" || Kind === "acl")) this.#authors.clear();
       const author = stamp && this.#authorOf(stamp, tables, changes);
@@ -240,7 +252,7 @@ export class History implements StoreObserver, AsyncDisposable {
     });
   }
 
-  /** Deletes all changes, and records none until the server has caught up again. */
+  /** Deletes the whole history, and records nothing until this server has caught up with the leader's log again. */
   reset(): void {
     this.#clear();
     this.#hasCaughtUp = false;
@@ -286,7 +298,8 @@ export class History implements StoreObserver, AsyncDisposable {
       while (journal.encodeNext()) await this.options.platform.scheduler.yield("bulk", "history");
     }
     if (this.#files === undefined) return true;
-    // Before `open`, the journals have no segments, so a sync would delete all existing files.
+    // `sync` deletes every file that the journals in memory do not list. Until `open` has loaded them they list none, so `sync`
+    // would delete the whole history.
     return this.#isOpen && this.#files.sync();
   }
 
@@ -349,7 +362,7 @@ export class History implements StoreObserver, AsyncDisposable {
   /**
    * Remembers who creates sessions with the behavior `delete`. When such a session expires, the leader deletes its keys with a
    * command that has no author. The history names the creator of the session instead, who chose this behavior.
-   * @returns the stamp of the creator, if all such sessions that the command ends have the same creator
+   * @returns the token and address of the creator, if all such sessions that the command ends have the same creator
    */
   #trackSessions(
     tables: Tables,

@@ -29,13 +29,19 @@ interface JournalFilesOptions {
   readonly meter: Meter;
   readonly dataDir: string;
   readonly journals: readonly Journal[];
-  /** If false, no files are written, and existing files are deleted. */
+  /**
+   * Whether the history is stored on disk. If false (`history.retention` is 0), no files are written, and existing files are
+   * deleted.
+   */
   readonly isDurable: boolean;
 }
 
 export class JournalFiles implements Disposable {
   readonly #options: JournalFilesOptions;
-  /** A disk whose calls never time out. A write that timed out could still finish after a purge, and bring back a purged value. */
+  /**
+   * A disk whose calls never time out. A write that timed out could still finish after an operator has purged (deleted) the
+   * history, and so put a deleted value back on the disk.
+   */
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #jobs = new KeyedQueue<boolean>();
@@ -61,8 +67,9 @@ export class JournalFiles implements Disposable {
       const [offset = 0, afterIndex = 0, startMs = 0] = numbers.map(Number);
       if (of !== journal) continue;
       const previous = segments.at(-1);
-      // A segment's size is estimated from the offsets in the file names, without reading its file. The estimate is too high if
-      // `shrink` has rewritten the segment. That is harmless, because `shrink` reads the real sizes before it deletes anything.
+      // Each file name contains an offset: about the number of bytes that the journal had written before that file. So the
+      // difference of two successive offsets estimates a file's size without reading it. The estimate is too high if the file was
+      // later rewritten with less data. That is harmless, because `shrink` reads the real sizes before it deletes anything.
       if (previous !== undefined) previous.sizeBytes = offset - previous.offset;
       segments.push({
         offset,
@@ -83,7 +90,7 @@ export class JournalFiles implements Disposable {
     return undefined;
   }
 
-  /** Returns no bytes for a missing or unreadable file. */
+  /** Reads the file of a segment. Returns an empty array if the file is missing or unreadable. */
   async read(journal: string, segment: Segment): Promise<Uint8Array> {
     const reading = this.#options.platform.disk.read(this.#pathOf(journal, segment));
     return (await reading.catch((error: unknown) => this.#fail(error))) ?? new Uint8Array();

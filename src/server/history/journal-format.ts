@@ -17,18 +17,22 @@ export interface ChangeAuthor {
   readonly address: string;
   /** The name of the node that had this address at the time of the change; "" if no node or several nodes had it. */
   readonly node: string;
-  /** Set if an agent made the change with a token that it had stored, so that the token may not be the caller's. */
+  /**
+   * True if an agent sent the change with a token that it had stored earlier, for example to sync a service to the catalog. The
+   * token then need not belong to the client that caused the change.
+   */
   readonly isCallerUnknown?: boolean;
 }
 
 /**
- * An entry of a journal. It covers the Raft indexes after `afterIndex`, up to and including `index`. Unless the entry is a gap,
- * all its changes happened at `index`. Each entry starts where the previous entry ends, so a reader detects every lost entry.
+ * An entry of a journal. It covers the Raft indexes after `afterIndex`, up to and including `index`. Unless the entry is a gap
+ * (it marks the changes at these indexes as missing), all its changes happened at `index`. Each entry starts where the previous
+ * entry ends, so a reader detects every lost entry.
  */
 export interface JournalEntry {
   readonly afterIndex: number;
   readonly index: number;
-  /** The wall-clock time of the changes; 0 if unknown. */
+  /** The time of the changes, in milliseconds since 1970; 0 if unknown. */
   readonly wallMs: number;
   /** The reason why the changes at these indexes are missing; "" if none are. */
   readonly gap: string;
@@ -39,11 +43,15 @@ export interface JournalEntry {
 /** The version of the format. It is the initial value of each checksum, so a block of an unknown format counts as damaged. */
 const FORMAT = 1;
 /**
- * The format of a block that contains a summary with a count. Version 1.1.0 would misread such a block, so it must see a wrong
- * checksum.
+ * The format version of a block in which an entry stores prefixes with counts, such as "500 keys under `app/`", instead of single
+ * changes. Rollcall 1.1.0 would misread the count. The version seeds the checksum, so after a downgrade that release treats the
+ * block as damaged instead.
  */
 const FORMAT_WITH_COUNTS = 2;
-/** The number of writers whose usage a segment tracks. This bounds the memory for `Usage`. */
+/**
+ * Each segment (file) counts how many of its bytes each ACL token or agent has caused. Only this many of the largest counts are
+ * kept, to bound the memory.
+ */
 const WRITERS_MAX = 16;
 const HEADER_BYTES = 8;
 const FIELD_COUNT = 5;
@@ -52,9 +60,10 @@ const DETAILS = ["Node", "Service", "ServiceID", "CheckID", "Before", "Status", 
 export type QueuedEntry = JournalEntry & { readonly changes: readonly RecordedChange[] };
 
 /**
- * The bytes that each writer (see `writerOf`) uses in a segment, for the `WRITERS_MAX` writers with the most bytes. Only data
- * that can still be made smaller counts, so gaps do not, nor do summaries that cannot be merged further. `valueBytes` is the part
- * of `sizeBytes` that holds previous values of records.
+ * How many bytes of a segment (file) each writer has caused, by the accessor ID of its token or the address of its agent. A full
+ * journal uses this to choose whose data to drop. Only the `WRITERS_MAX` largest writers are listed, and only entries that can
+ * still be made smaller count. `valueBytes` is the part of `sizeBytes` that holds the values that records had before they were
+ * changed.
  */
 export type Usage = Map<string, { sizeBytes: number; valueBytes: number }>;
 
@@ -68,15 +77,19 @@ export const writerOf = (author: ChangeAuthor | undefined): string =>
 export const valueBytesOf = ({ previous }: RecordedChange): number => previous?.Value?.length ?? 0;
 
 /**
- * Encodes entries from the start of the list until the block has `targetBytes`, and adds their sizes to `usage`. Returns the
- * block and the number of entries in it.
+ * Encodes entries from the start of the list until the block has `targetBytes`, and adds the size of each entry to the total of
+ * its author in `usage`. Returns the block and the number of entries in it.
  */
 export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number, usage: Usage) {
   const writer = new MsgpackWriter();
   writer.bytes(new Uint8Array(HEADER_BYTES));
   const authors = new Map<ChangeAuthor | undefined, number>([[undefined, 0]]);
   let [count, format] = [0, FORMAT];
-  /** The previous entry that has changes. Undefined if changes were lost between that entry and the current entry. */
+  /**
+   * Describes the closest earlier entry that has changes, to decide whether the current entry could be merged with it: its writer
+   * (token or agent), and whether it holds only name prefixes with counts. Undefined if there is none, or if changes were lost in
+   * between.
+   */
   let neighbor: { readonly isSummary: boolean; readonly writer: string } | undefined;
   for (const { afterIndex, index, wallMs, gap, author, changes } of entries) {
     const startBytes = writer.lengthBytes;
@@ -98,10 +111,10 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
     if (isSummary) format = FORMAT_WITH_COUNTS;
     if (entries[count - 1]?.index !== afterIndex || (gap !== "" && !isSummary))
       neighbor = undefined;
-    // If a writer exceeds its write budget, each of its requests is stored as a summary (name prefixes with counts). A full
-    // journal reduces the data of the writers with the most bytes in `usage`. If summaries were left out of `usage`, they could
-    // fill the journal and displace the data of all other writers. So the size of a summary is added to its writer's `usage`, but
-    // only if the summary can be merged with the previous entry, because merging is the only way to make a summary smaller.
+    // A summary is an entry with only prefixes and counts, such as "500 keys under `app/`". It replaces the changes of a writer
+    // (token or agent) that writes too much. `usage` counts the bytes that a full journal could free from each writer. A summary
+    // can only shrink by being merged with the previous entry, so it counts only if that is possible: the previous entry is a
+    // summary too, or has the same writer. If summaries never counted, they could displace the data of all other writers.
     const canMerge = isSummary && (neighbor?.isSummary || neighbor?.writer === writerOf(author));
     const hasRows = gap === "" && changes.length > 0;
     if (hasRows || isSummary) neighbor = { isSummary, writer: writerOf(author) };
@@ -143,7 +156,10 @@ function writeChange(writer: MsgpackWriter, change: RecordedChange): void {
   if (count !== undefined) writer.integer(count);
 }
 
-/** Returns a name as it is encoded in files. A file that lacks these bytes has no change of that name, and need not be decoded. */
+/**
+ * Returns the name of a record, such as a KV key, as it is encoded in files. A file that lacks these bytes has no change of that
+ * name, and need not be decoded.
+ */
 export function encodeName(name: string): Buffer {
   const writer = new MsgpackWriter();
   writer.text(name);

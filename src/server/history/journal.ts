@@ -2,10 +2,11 @@
  * A journal holds the changes of some kinds of records, ordered by Raft index. `JournalFiles` copies its segments to the disk;
  * adding a change never waits for that.
  *
- *     add ─► write budget ─► queue of entries that are not yet encoded ─► encodeNext ─► segments in memory ─► files
+ *     add ─► rate limit ─► queue of entries that are not yet encoded ─► encodeNext ─► segments in memory ─► files
  *
- * All writers share a journal. When the journal is full, `shrink` rewrites its oldest segments with less data of the heaviest
- * writers.
+ * A segment is a run of successive entries that is stored as one file. A writer is the ACL token that made a change, or the agent
+ * if there is no token. All writers share a journal. When it is full, `shrink` rewrites its oldest segments, and drops details
+ * from the changes of the writers that use the most bytes, such as the previous values of their keys.
  */
 import type { ChangeKind } from "../../model/index.ts";
 import type { Clock, Logger, Meter } from "../../platform/index.ts";
@@ -21,17 +22,21 @@ import {
 } from "./journal-format.ts";
 import { WriteBudget } from "./write-budget.ts";
 
-/** The size at which a segment is closed. It is small, because a reader decodes a whole segment without yielding. */
+/**
+ * The size at which a segment (one file of the history) gets no further entries. It is small, because a reader decodes a whole
+ * segment without yielding to the event loop.
+ */
 const SEGMENT_BYTES = 256 * 1024;
 /**
  * The limits on how fast a journal accepts data, as fractions of its maximum size. `BURST_SHARE` may arrive at once, and must fit
- * into memory until it is written. `MINUTE_SHARE` may arrive per minute.
+ * into memory until it is written. `MINUTE_SHARE` may arrive per minute. A journal of 128 MiB accepts 32 MiB at once, and 64 MiB
+ * per minute.
  */
 const BURST_SHARE = 1 / 4;
 const MINUTE_SHARE = 1 / 2;
 /**
- * A segment gets no further entries once its age exceeds this fraction of `history.retention`. Segments are deleted as a whole,
- * so the entries of one segment must have about the same age.
+ * A segment (one file of the history) gets no further entries once its age exceeds this fraction of `history.retention`. Segments
+ * are deleted as a whole, so the entries of one segment must have about the same age.
  */
 export const SEGMENT_AGE_SHARE = 1 / 16;
 /**
@@ -54,7 +59,7 @@ export interface Segment {
   readonly afterIndex: number;
   readonly startMs: number;
   sizeBytes: number;
-  /** The encoded entries. Undefined if they are only in the segment's file. */
+  /** The content of this segment's file, held in memory. Undefined if it is only on disk, and must be read from there. */
   bytes: Uint8Array | undefined;
   writtenBytes: number;
   /**
@@ -73,7 +78,7 @@ export interface JournalOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly meter: Meter;
-  /** Returns no bytes for an unreadable file. */
+  /** Reads the file of a segment from disk. Returns an empty array if the file is missing or unreadable. */
   readonly readFile: (segment: Segment) => Promise<Uint8Array>;
 }
 
@@ -82,7 +87,8 @@ interface ReadRange {
   readonly throughIndex: number;
   /**
    * The name of a record, such as a key. If it is set, segments without a change of that record are skipped. The caller must then
-   * ignore the reported gaps, because a skipped segment is reported as lost.
+   * ignore the reported gaps (ranges of Raft indexes whose changes are missing), because a skipped segment is reported as a gap
+   * too.
    */
   readonly name?: string;
 }
@@ -90,13 +96,19 @@ interface ReadRange {
 export class Journal {
   readonly name: string;
   readonly kinds: readonly ChangeKind[];
-  /** Oldest first. */
+  /** The parts of this journal, oldest first. Each holds a run of successive entries, and is stored as one file. */
   segments: Segment[] = [];
-  /** The Raft index of the last entry. Undefined while the journal is not recording. */
+  /**
+   * The Raft index of the last entry. Undefined while the journal is not recording, that is, until `begin` or `resume`, and after
+   * `clear`.
+   */
   lastIndex: number | undefined;
   readonly #options: JournalOptions;
   #queue: QueuedEntry[] = [];
-  /** The wall-clock time at which an entry was last added to an empty queue. A new segment takes this time as its `startMs`. */
+  /**
+   * New entries wait in `#queue` until they are encoded. This is the time, in milliseconds since 1970, at which that queue last
+   * went from empty to not empty. The next new segment (file) uses it as its start time.
+   */
   #queuedMs = 0;
   #offset = 0;
   readonly #budget: WriteBudget;
@@ -115,13 +127,16 @@ export class Journal {
     this.#budget = new WriteBudget(clock, maxBytes * BURST_SHARE, maxBytes * MINUTE_SHARE);
   }
 
-  /** The index and the time at which the journal starts. It has no earlier changes. */
+  /** The Raft index and the wall-clock time from which on this journal has recorded changes. Undefined if it has no entries. */
   get start(): Pick<Segment, "afterIndex" | "startMs"> | undefined {
     const [first] = this.#queue;
     return this.segments[0] ?? (first && { afterIndex: first.afterIndex, startMs: this.#queuedMs });
   }
 
-  /** Takes over the segments that were found on disk at the start, and continues to record after their last entry. */
+  /**
+   * Restores the journal after a restart from its files on disk (`segments`), and continues to record after the Raft index
+   * `lastIndex`.
+   */
   resume(segments: Segment[], lastIndex: number): void {
     this.segments = segments;
     this.lastIndex = lastIndex;
@@ -142,7 +157,10 @@ export class Journal {
     this.lastIndex = undefined;
   }
 
-  /** Adds the changes of a command. Like `advance` and `addGap`, it ignores an index that the journal already covers. */
+  /**
+   * Adds the changes that one Raft command made. Does nothing if the journal has already reached the command's index, as happens
+   * when the log is replayed after a restart.
+   */
   add({ index, wallMs, author, changes }: Omit<QueuedEntry, "afterIndex" | "gap">): void {
     const afterIndex = this.lastIndex ?? Infinity;
     if (index <= afterIndex) return;
@@ -156,14 +174,17 @@ export class Journal {
     this.#enqueue(admitted);
   }
 
-  /** Records that no further changes happened up to and including an index. */
+  /**
+   * Records that nothing changed between the last entry and the Raft index `index`, so that readers do not report these indexes
+   * as lost.
+   */
   advance(index: number): void {
     if (index > (this.lastIndex ?? Infinity)) this.#push(index, "");
   }
 
   /**
    * Records that the changes after `afterIndex`, up to and including `index`, are missing.
-   * @param changes the changes at `index` that are known despite the gap
+   * @param changes the changes at `index` that are known nevertheless, such as the event "snapshot restored"
    */
   addGap(
     afterIndex: number,
@@ -176,7 +197,11 @@ export class Journal {
     this.#push(index, reason, changes);
   }
 
-  /** Moves entries from the queue into the last segment, or into a new one. @returns whether the queue has more */
+  /**
+   * Encodes a batch of the entries that `add` has queued, and appends the bytes to the newest segment (file), or to a new
+   * segment.
+   * @returns whether more entries wait to be encoded
+   */
   encodeNext(): boolean {
     const [first] = this.#queue;
     if (first === undefined) return false;
@@ -202,8 +227,8 @@ export class Journal {
   }
 
   /**
-   * Deletes the segments that are older than the retention. While `shrink` is running, also deletes the oldest segments that
-   * exceed the limit of size or of memory by `OVERRUN_FACTOR`.
+   * Deletes the segments (files) that are older than `history.retention`. If `shrink` is running but frees space too slowly, also
+   * deletes the oldest segments, so that the journal stays within twice its limits (`OVERRUN_FACTOR`).
    */
   trim(): void {
     const { retentionMs, clock } = this.#options;
@@ -222,7 +247,8 @@ export class Journal {
   }
 
   /**
-   * Reduces or deletes segments until the journal fits its limits of size and of memory.
+   * Frees space until the journal fits its limits of size and of memory, by rewriting old segments (files) with less detail, or
+   * by deleting them.
    * @param pause called between the steps, to yield to other work
    * @param save writes the files. It is called after each step, because rewritten segments that piled up would exceed the memory,
    * and a crash would lose all of them.
@@ -237,8 +263,9 @@ export class Journal {
       for (let segments; (segments = this.#findExcess()).length > 0; await pause()) {
         const unmeasured = segments.find(({ usage }) => usage === undefined);
         await (unmeasured === undefined ? this.#reduce(segments) : this.#measure(unmeasured));
-        // `save` is awaited only if some of these segments are on disk. If all are only in memory, the disk is slow or not used
-        // at all, and waiting for it would free no memory.
+        // A segment was just rewritten or deleted. The loop waits until the files reflect that, but only if some of these
+        // segments are on disk. If all are only in memory, the disk is slow or not used at all, and waiting for it would free no
+        // memory.
         if (unmeasured === undefined && segments.some((one) => !isUnwritten(one))) {
           await save();
           this.trim();
@@ -254,17 +281,17 @@ export class Journal {
   retain(segments: Segment[]): void {
     this.segments = segments;
     const last = segments.at(-1);
-    // If nothing changes for a long time, all segments expire. A restart could then not tell up to which index the journal is
-    // complete, because only entries store that index. The journal would also appear to begin with its next change, although it
-    // has recorded the quiet time before that. So a journal without a recent segment gets an entry without changes.
+    // A journal stores how far it has recorded only in its entries, and old entries are deleted after `history.retention`. On an
+    // idle cluster no entry would be left, so the journal could not show that it was recording and that nothing changed. To
+    // prevent that, an entry without changes is added whenever the newest segment (file) is old or gone.
     const needsEntry = last === undefined || this.#isOld(last, this.#options.clock.wallMs());
     if (needsEntry && this.#queue.length === 0 && this.lastIndex !== undefined)
       this.#push(this.lastIndex, "");
   }
 
   /**
-   * Yields the entries that overlap a range in batches, newest first, with a gap in place of any lost entries. A gap can end
-   * after the range.
+   * Yields the entries for a range of Raft indexes in batches, newest first. Where entries are lost, for example in a damaged
+   * file, yields a placeholder whose `gap` gives the reason. Such an entry can end after the range.
    */
   async *read({ afterIndex, throughIndex, name }: ReadRange) {
     const wanted = name === undefined ? undefined : encodeName(name);
@@ -282,7 +309,8 @@ export class Journal {
       return entries;
     };
     yield { entries: chain(this.#queue), sizeBytes: 0 };
-    // `shrink` can replace segments meanwhile, so each one is looked up when it is needed.
+    // While this loop waits for a file, `shrink` can rewrite or delete segments to free space. So each round looks up the next
+    // older segment in the current list, instead of iterating over a copy that may be outdated.
     for (let belowIndex = Infinity; ;) {
       if (nextIndex <= lowestIndex) return;
       const endIndex = Math.min(belowIndex, nextIndex);
@@ -342,8 +370,9 @@ export class Journal {
   }
 
   /**
-   * Finds the oldest of these segments that has data of the writers who use the most space, and rewrites it with less of their
-   * data. If that cannot help, because no writer stands out, deletes the oldest segment.
+   * Frees space in a full journal. Picks the writers (ACL tokens, or agents without a token) whose changes use the most bytes,
+   * and rewrites the oldest segment that has their data with less detail, for example without the previous values of their keys.
+   * If no writers stand out, deletes the oldest segment instead.
    */
   async #reduce(segments: readonly Segment[]): Promise<void> {
     const reduction = chooseReduction(segments);
@@ -354,18 +383,19 @@ export class Journal {
     const target = segments.find((one) => reduction.savedBytesOf(one) > 0) as Segment;
     const at = this.segments.indexOf(target);
     const [previous, next] = [this.segments[at - 1], this.segments[at + 1] as Segment];
-    // Dropping a large value can leave a nearly empty segment, and many such segments would make many tiny files. So the
-    // remaining data is merged into the previous segment if it fits there.
+    // The segment `target` is about to be rewritten with less data. It can end up nearly empty, and many such segments would make
+    // many tiny files. So its remaining entries are appended to the previous segment if they fit there.
     const isJoined =
       previous !== undefined &&
       segments.includes(previous) &&
       sizeOf([previous, target]) - reduction.savedBytesOf(target) <= SEGMENT_BYTES &&
-      // A segment expires by the time of its start, so much newer entries must not join it: they would expire too early.
+      // A segment is deleted as a whole once its oldest entry exceeds `history.retention`. Much newer entries would be deleted
+      // too early with it, so two segments are merged only if they are close in time.
       !this.#isOld(previous, next.startMs);
     const group = isJoined ? [previous, target] : [target];
     const files = await Promise.all(group.map((one) => this.#contentOf(one)));
-    // A purge may have deleted the segments while they were read. A reduced copy would bring the purged data back, so none is
-    // made.
+    // An operator may have purged (deleted) the history while these files were read. Storing a rewritten copy would bring the
+    // purged data back, so the rewrite is abandoned.
     if (!group.every((one) => this.segments.includes(one))) return;
     const usage: Usage = new Map();
     const { block: bytes } = encodeBlock(
@@ -374,7 +404,8 @@ export class Journal {
       usage,
     );
     const [first = target] = group;
-    // The rewritten segment gets another offset, and so another file name. That way no file holds a mix of old and new bytes.
+    // The offset is part of a segment's file name. Adding 1 sends the rewritten segment to a new file, so that a crash cannot
+    // leave a file with a mix of old and new bytes.
     const changed = { offset: first.offset + 1, sizeBytes: bytes.length, writtenBytes: 0 };
     const reduced = { ...first, ...changed, bytes, usage };
     this.segments = this.segments.toSpliced(this.segments.indexOf(first), group.length, reduced);
@@ -384,7 +415,12 @@ export class Journal {
     return segment.bytes ?? (await this.#options.readFile(segment));
   }
 
-  /** Counts in a metric that the journal has dropped data, and logs each kind of loss at most once an hour. */
+  /**
+   * Reports that the journal has discarded data: increments the metric `history.reductions`, and logs a warning at most once an
+   * hour for each pair of `message` and `lost`.
+   * @param lost what was discarded: "previous values", "names" or "oldest changes"
+   * @param writer the token's accessor ID or the agent's address whose changes were affected; "" if there is none
+   */
   #warn(message: string, lost: string, writer: string): void {
     const { clock, logger, meter } = this.#options;
     meter.count("history.reductions", 1, [["journal", this.name]]);

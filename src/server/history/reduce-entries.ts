@@ -3,13 +3,14 @@ import { commonLengthOf, eventOf, type RecordedChange } from "../state/index.ts"
 import { writerOf, type QueuedEntry } from "./journal-format.ts";
 
 /**
- * The text in the field `gap` of a summary, which is an entry that has only prefixes of the changed names. A summary counts as a
- * gap, but only for the names that start with one of its prefixes.
+ * Marks an entry that stores only prefixes with counts, such as "500 keys under `app/`", because a token or agent wrote more than
+ * the history can hold. It is stored in the field `gap`, the reason why changes are missing. Only the history of names with one
+ * of these prefixes is incomplete.
  */
 export const SUMMARIZED = "a heavy writer's changes are known only by prefixes";
 /**
- * The most prefixes in a summary, for each kind of record. With a single prefix, a writer of `a/` and `z/` would get the empty
- * prefix, and so would seem to have changed everybody's keys.
+ * To save space, a list of changed names can be replaced by at most this many prefixes for each kind of record. With a single
+ * prefix, changes under `a/` and `z/` would give the empty prefix, and every key would seem to be affected.
  */
 const PREFIXES_MAX = 8;
 const PREFIX_MAX_CHARS = 128;
@@ -17,7 +18,10 @@ const PREFIX_MAX_CHARS = 128;
 export const withoutValue = (change: RecordedChange): RecordedChange =>
   change.previous === undefined ? change : { ...change, previous: undefined };
 
-/** Summarizes changes as a few prefixes, each with a `count`. Every name in `changes` starts with one of the prefixes. */
+/**
+ * Replaces changes by a few name prefixes, each with the `count` of changes that it stands for. For example, many keys from
+ * `app/1` to `app/500` can become `app/` with the count 500. Every name in `changes` starts with one of the prefixes.
+ */
 export function summarize(changes: readonly RecordedChange[]): RecordedChange[] {
   return [...new Set(changes.map(({ Kind }) => Kind))].flatMap((kind) => {
     const sorted = changes
@@ -56,8 +60,9 @@ export const dropValues = (entries: readonly QueuedEntry[], writers: ReadonlySet
   );
 
 /**
- * Replaces each run of successive entries of these writers, including earlier summaries in the run, by one summary with the time
- * of its last entry.
+ * Saves space by replacing each run of successive entries of `writers` (accessor IDs of tokens, or addresses of agents) by one
+ * entry that has only name prefixes with counts. Entries that already have that form join the run. The new entry has the time of
+ * the run's last entry.
  */
 export function mergeEntries(entries: readonly QueuedEntry[], writers: ReadonlySet<string>) {
   const isMerged = ({ gap, author, changes }: QueuedEntry): boolean =>
@@ -65,7 +70,8 @@ export function mergeEntries(entries: readonly QueuedEntry[], writers: ReadonlyS
   const runs: QueuedEntry[][] = [];
   for (const entry of entries) {
     const last = runs.at(-1)?.at(-1);
-    // Entries that do not follow each other must stay apart, so that readers detect the loss between them.
+    // If an entry does not start at the Raft index where the previous entry ends, entries between them were lost. Merging the two
+    // would hide that loss from readers, so a new run starts.
     if (last?.index === entry.afterIndex && isMerged(last) && isMerged(entry))
       runs.at(-1)?.push(entry);
     else runs.push([entry]);

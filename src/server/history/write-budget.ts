@@ -1,8 +1,9 @@
 /**
  * Limits the rate at which bytes enter a journal. This bounds the journal's queue in memory and its writes to the disk.
  *
- * The budget is a leaky bucket: the count of recent bytes decreases at a fixed rate. A writer's own bytes count twice, so heavy
- * writers reach their limit while the others can still write (Choudhury and Hahne, "Dynamic queue length thresholds", 1998):
+ * The budget is a leaky bucket: the count of recent bytes decreases at a fixed rate. A writer is an ACL token, or an agent
+ * without a token. Its own bytes count twice, so a writer that sends much reaches its limit while the others can still write
+ * (Choudhury and Hahne, "Dynamic queue length thresholds", 1998):
  *
  *     available = burst − (recent bytes of all writers + those of this writer) / 2
  */
@@ -13,7 +14,10 @@ import { summarize, SUMMARIZED, withoutValue } from "./reduce-entries.ts";
 
 /** The estimated size of one change, without its name, its check output and its previous value. */
 const CHANGE_BYTES = 64;
-/** A request of this size is always recorded completely, since a summary would not be much smaller. */
+/**
+ * The changes of a request up to this size are recorded in full even if its sender has exceeded the rate limit of the history.
+ * Replacing them by name prefixes with counts would save little.
+ */
 const SMALL_REQUEST_BYTES = 2048;
 const LEAK_INTERVAL_MS = 1000;
 
@@ -32,8 +36,9 @@ export class WriteBudget {
   }
 
   /**
-   * Returns the entry unchanged if it fits the budget. If not, drops its largest previous values, or summarizes it if even its
-   * names do not fit.
+   * Returns the entry unchanged if its author is within the history's limit of bytes per time. If not, returns a copy without the
+   * largest previous values of the changed records. If that is still too large, the copy has only prefixes with counts, such as
+   * "500 keys under `app/`".
    */
   admit(entry: QueuedEntry): QueuedEntry {
     this.#leak();
@@ -41,8 +46,8 @@ export class WriteBudget {
     const ownBytes = this.#recentBytes.get(writer) ?? 0;
     const availableBytes = this.#burstBytes - (this.#totalBytes + ownBytes) / 2;
     const admitted = fit(entry, Math.max(availableBytes, SMALL_REQUEST_BYTES));
-    // Small requests are recorded even if their writer has no budget left. Charging them would use up the budget of the other
-    // writers, so the charge is at most what was available.
+    // A request of up to 2 KiB is recorded even if its sender has used up its share of the rate limit. Counting those bytes would
+    // use up the shares of all other senders too, so no more bytes are counted than this sender had left.
     const chargedBytes = Math.min(sizeOf(admitted.changes), Math.max(availableBytes, 0));
     this.#recentBytes.set(writer, ownBytes + chargedBytes);
     this.#totalBytes += chargedBytes;

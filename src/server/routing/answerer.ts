@@ -38,8 +38,9 @@ export function answererOf(call: IncomingCall): "local" | "leader" | "wait" {
   const routing = routingOf(call.method);
   if (routing === "any-server") return "local";
   const isBehind = appliedIndex < call.forwardedIndex;
-  // A client may already have a newer result, which this server forwarded from the leader. An older local result would make that
-  // client miss changes, so this server does not answer it from its own store.
+  // The client's blocking query names an index that this server has not applied yet, and this server has passed on such newer
+  // results from the leader before. Answering from the local store would take the client back to older data, so that is ruled
+  // out.
   const wouldGoBack = isBehind && call.minQueryIndex > appliedIndex;
   const mayAnswerStale =
     consistency === "stale" && condition.hasState && call.knowsStateAge && !wouldGoBack;

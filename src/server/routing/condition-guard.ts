@@ -15,9 +15,9 @@ import {
 import type { Consensus } from "../consensus.ts";
 
 /**
- * An ordinary election ends within this time, multiplied by `raft_multiplier`. During an election, servers can get the condition
- * `behind`, which would wake all their blocking queries for nothing. So a server that becomes `behind` wakes them only once its
- * state is older than this time.
+ * An ordinary election ends within this time, multiplied by `raft_multiplier`. A server that loses contact with the leader wakes
+ * its blocking queries, so that they are routed again. It does so only once its state is older than this time, so that a short
+ * election does not wake them all for nothing.
  */
 const ELECTION_MS = 3000;
 
@@ -45,8 +45,8 @@ export class ConditionGuard implements Disposable {
   readonly #options: ConditionGuardOptions;
   readonly #subscription: Disposable;
   /**
-   * The server's condition when blocking queries were last woken. A read's result is discarded if this is replaced during the
-   * read.
+   * The server's health (`current`, `behind`, `stalled` or `damaged`) when blocking queries were last woken. If this object is
+   * replaced while a read runs, the read's result is discarded, because it may come from a wrong or outdated state.
    */
   #condition: Consensus["condition"];
   #timer: Disposable | undefined;
@@ -59,8 +59,8 @@ export class ConditionGuard implements Disposable {
 
   /**
    * Handles a call with this server's store.
-   * @param instead called in place of returning the result or error, if the condition changed during the call. By default, it
-   * throws `CONDITION_CHANGED`.
+   * @param instead called in place of returning the result or error, if the server's health changed during a read, for example
+   * from `current` to `damaged`. By default, it throws `CONDITION_CHANGED`.
    */
   call<M extends MethodName>(
     method: M,
@@ -73,7 +73,8 @@ export class ConditionGuard implements Disposable {
     const condition = this.#condition;
     return replying.then(
       (reply) => (condition === this.#condition ? reply : instead()),
-      // Errors are replaced too, because a store that has lost its state would wrongly report the caller's token as unknown.
+      // If the server's health changed during the read, an error is discarded like a result. For example, a store that was just
+      // emptied for a repair would wrongly report the caller's ACL token as unknown.
       (error: unknown) =>
         condition === this.#condition || options?.signal?.aborted === true
           ? Promise.reject(error)

@@ -61,7 +61,10 @@ export class DatacenterRouter implements Disposable {
     this.#subscription[Symbol.dispose]();
   }
 
-  /** This server's datacenter, then the others by the median distance of their servers, then by name. */
+  /**
+   * This server's datacenter, then the others by the median round-trip time to their servers (estimated from network
+   * coordinates), then by name.
+   */
   get names(): readonly string[] {
     const { own, coordinates } = this.#options;
     const known = coordinates();
@@ -169,7 +172,9 @@ function groupByDatacenter({
   return known;
 }
 
-/** Returns the coordinates of each datacenter's servers, without the datacenter in their names. */
+/**
+ * Returns the coordinates of each datacenter's servers, without the datacenter in their names: `server1.dc2` becomes `server1`.
+ */
 export function datacenterMaps(
   coordinates: ReadonlyMap<string, NetworkCoordinate>,
 ): readonly DatacenterMap[] {
@@ -278,7 +283,7 @@ export async function forwardToDatacenter<R>(
 }
 
 interface KeyringForwardingOptions extends ForwardingContext {
-  /** Applies the request to this datacenter's pools. */
+  /** Applies a keyring request, such as installing a gossip key, to the gossip pools that this server is a member of. */
   readonly callLocal: (request: KeyringRequest) => Promise<readonly KeyringResponse[]>;
   readonly callRemote: (
     server: RemoteServer,

@@ -86,8 +86,9 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     ...forwarding,
     faultOf: (error) => {
       if (isLeaderRateLimited(error)) return "not sent";
-      // A call to a silent leader is not retried here: a change of leader would have interrupted the call, so a retry would go to
-      // the same leader. The error is returned instead, and a client agent can try another server.
+      // If the leader has stopped responding, the call is not retried here. A change of leader would have failed the call with
+      // another error, so a retry would go to the same unresponsive leader. The error is returned instead, and a client agent can
+      // try another server.
       return isSilence(error) ? undefined : interruptionOf(error);
     },
     isOverloaded: isLeaderRateLimited,
@@ -115,7 +116,8 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     const preparing = localReads.prepare(method, Consistency);
     if (preparing === undefined) return callLeader.call(method, args, options);
     return preparing.then((isCurrent) => {
-      // A repair of this server can start while the read waits, so `hasState` is checked just before the call.
+      // While the read waits, this server can find its state damaged and discard it. So `hasState` is checked just before the
+      // call, and the read goes to the leader if the state is gone.
       const call = () =>
         (isCurrent && consensus.condition.hasState ? localReads : callLeader).call(
           method,
@@ -181,7 +183,10 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
         return local.call(method, args, options, routeAgain);
       const { signal } = options;
       const answersWithoutLeader = () => answererOf(describe(method, args, "none")) === "local";
-      /** Answers a stale query locally. Many queries can reach this point together when the leader fails. */
+      /**
+       * Answers a query that allows stale data from this server's own store, because the leader cannot answer. When the leader
+       * fails, many queries get here at once, so each first waits for the scheduler to keep the event loop responsive.
+       */
       const answerStale = async (current: typeof args) => {
         await waitForTurn(forwarding, method, current, signal);
         if (!answersWithoutLeader()) throw new RollcallError("raft/no-leader");

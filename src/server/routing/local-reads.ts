@@ -28,7 +28,10 @@ interface LocalReadsOptions {
   readonly clock: Clock;
   readonly consensus: Pick<Consensus, "isLeader" | "condition" | "followerRead" | "appliedIndex">;
   readonly store: Pick<Store, "view">;
-  /** Handles calls with this server's own store, and fails them after a change of its condition. */
+  /**
+   * Handles calls with this server's own store, and fails them if the server's health changes meanwhile, for example from
+   * `current` to `damaged`.
+   */
   readonly local: Delegate;
   readonly queryTimes: Readonly<{ defaultQueryTimeMs: number; maxQueryTimeMs: number }>;
   /** Whether the current leader supports requests for a read index. A Consul leader does not. */
@@ -45,8 +48,10 @@ export class LocalReads {
   #blockingCount = 0;
   #timer: Disposable | undefined;
   /**
-   * The result of the next periodic request for a read index: the applied index, and the time at which it was reached. Both are
-   * Infinity until then. Undefined unless the previous request succeeded.
+   * While blocking queries wait, this follower asks the leader for its commit index every second. This object receives the
+   * outcome of the next such request: the Raft index that this server has then applied, and the time. Both are Infinity until
+   * then. A query that keeps the object can later check that its result is not stale. Undefined unless the previous request
+   * succeeded.
    */
   #nextRequest: { index: number; appliedAt: number } | undefined;
 
@@ -67,10 +72,11 @@ export class LocalReads {
   }
 
   /**
-   * Lets a blocking query in the default mode wait without calling `prepare`, which saves a request to the leader. The next
-   * periodic request is sent after this call, so its read index covers all writes that were acknowledged before the call. The
-   * result is therefore current if its index is at least that read index, or if the query timed out after the store had applied
-   * that read index.
+   * Runs a blocking query in the default consistency mode on this follower, without first asking the leader for its commit index
+   * (the read index), as `prepare` does. The follower asks for that index every second anyway. Its next request is sent after
+   * this call, so that read index covers all writes that were acknowledged before the call. The result is therefore current if
+   * its index is at least that read index, or if the query timed out after the store had applied that read index.
+   *
    *
    * @param instead called in place of returning a result that may not be current, or an error that an old state may have caused
    * @returns undefined if the call needs `prepare`
@@ -112,7 +118,7 @@ export class LocalReads {
   }
 
   /**
-   * Answers a read for which `prepare` has resolved to true.
+   * Answers a read from this follower's own store, after `prepare` has confirmed that the store has all acknowledged writes.
    * @throws {CallFailure} like a lost connection to the leader, if the store stops being current while the query blocks
    */
   call<M extends MethodName>(
@@ -138,7 +144,10 @@ export class LocalReads {
     return consensus.condition.kind === "current" ? withoutAge(reply) : reply;
   }
 
-  /** Asks the leader for a read index periodically, until the returned value is disposed. Dispose it exactly once. */
+  /**
+   * Asks the leader for its commit index every second, which also makes the leader send new commits to this follower without
+   * delay, until the returned value is disposed. Dispose it exactly once.
+   */
   requestCommits(): Disposable {
     this.#blockingCount += 1;
     this.#timer ??= every(
@@ -162,8 +171,8 @@ export class LocalReads {
   async #requestPeriodically(): Promise<void> {
     const { clock, consensus } = this.#options;
     const request = this.#nextRequest;
-    // Until this request succeeds, new queries cannot use `blockUnprepared`. So if this server does not keep up with the log,
-    // they go to the leader instead of waiting here.
+    // While this field is undefined, each new blocking query must check with the leader itself that this follower is up to date.
+    // It is set again only after this follower has caught up, so queries do not wait on a follower that lags behind the log.
     this.#nextRequest = undefined;
     if (consensus.isLeader || !(await this.#isCurrent("lease"))) return;
     if (request !== undefined)

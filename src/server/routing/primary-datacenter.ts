@@ -10,7 +10,9 @@ import type { AclView, Store } from "../state/index.ts";
 
 interface SecondaryState {
   readonly acl: AclView;
-  /** Whether the state store has the datacenter's tokens. */
+  /**
+   * Whether this secondary datacenter has the ACL tokens in its own store. If not, reads of tokens go to the primary datacenter.
+   */
   readonly hasTokens: boolean;
   readonly allowsLocalTokens: boolean;
 }
@@ -67,8 +69,9 @@ const ACL_RULES: Rules = {
   "ACL.PolicyDelete": forwardAlways,
   "ACL.RoleSet": forwardAlways,
   "ACL.RoleDelete": forwardAlways,
-  // An undo of a policy or role is refused instead of forwarded, because it refers to Raft indexes of this datacenter, which mean
-  // nothing in the primary datacenter. Each datacenter has its own binding rules, so their undo is handled here.
+  // This call undoes a change from the history (`rollcall undo`). An undo of a policy or role is refused instead of forwarded,
+  // because it refers to Raft indexes of this datacenter, which mean nothing in the primary datacenter. Each datacenter has its
+  // own binding rules, so their undo is handled here.
   "ACL.Restore": ({ Restore }) => {
     if (Restore.BindingRule !== null) return undefined;
     throw refused(

@@ -20,8 +20,8 @@ export class ServerLookup {
   readonly #byId = new Map<string, ServerEntry>();
   readonly #aliveById = new Map<string, Set<ServerEntry>>();
   /**
-   * The address of each server, by ID. Servers that left stay here until they are reaped, because the leader must still send them
-   * the Raft configuration that removes them.
+   * The address of each server, by ID. Servers that left stay here until they are reaped (deleted from the gossip member list),
+   * because the leader must still send them the Raft configuration that removes them.
    */
   readonly #addresses = new Map<string, string>();
 
@@ -54,7 +54,10 @@ export class ServerLookup {
     return address;
   }
 
-  /** Whether the pool has a server with this ID. Servers that left count until they are reaped. */
+  /**
+   * Returns whether the LAN gossip pool has a server with this ID. A server that left counts until it is deleted from the member
+   * list.
+   */
   isKnown(id: string): boolean {
     return this.#addresses.has(id);
   }

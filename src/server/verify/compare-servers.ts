@@ -57,8 +57,9 @@ export interface ComparedServer {
   /** The first record in which this server differs from the first compared server; undefined if their states are equal. */
   readonly difference: Difference | undefined;
   /**
-   * A fingerprint that is the same for servers with equal states, by which the majority is counted. Undefined for a Consul server
-   * whose difference cannot be judged, for example because its snapshots leave out auth methods.
+   * A text that is the same for servers with equal states. The state whose text a majority of the voters shares counts as
+   * correct. Undefined for a Consul server whose difference cannot be judged, for example because its snapshots leave out auth
+   * methods.
    */
   readonly group: string | undefined;
   /** The hashes of the server's tables. Undefined for a Consul server, because it is compared at another index. */
@@ -68,15 +69,15 @@ export interface ComparedServer {
 export interface Comparison {
   /** The Raft index at which the Rollcall servers were compared. */
   readonly index: number;
-  /** The servers that could be compared. The coordinator is the first, unless it has no usable state. */
+  /** The servers that could be compared. The server that runs the comparison is the first, unless it has no usable state. */
   readonly compared: readonly ComparedServer[];
   readonly failures: readonly { readonly server: VerifiedServer; readonly error: string }[];
 }
 
 export const CALL_TIMEOUT = { timeoutMs: 10_000 } as const;
 /**
- * A Consul server can lag behind, so that its snapshot is older than the start of the recording. The snapshot is then requested
- * again.
+ * How many times a snapshot is requested from a Consul server. This server can reconstruct its own state only from the Raft index
+ * at which the comparison began. A snapshot of a lagging Consul server can be older than that, so it is requested again.
  */
 const SNAPSHOT_ATTEMPTS = 3;
 const SNAPSHOT_DELAY_MS = 300;
@@ -128,7 +129,8 @@ export async function compareServers(
     const base = hashed[0]?.state ?? state;
     const { tables } = state;
     // Without Consul servers, all states were hashed at the same Raft index, so two states are equal exactly if their hashes are
-    // equal. The fingerprint then needs no records, which saves one call for each page of records that differs.
+    // equal. `group`, which must be the same for servers with equal states, is then a hash of these hashes. With Consul servers,
+    // it describes how the records differ from the first server's, which takes extra RPC calls.
     const group =
       consuls.length === 0
         ? hashOf(tables.map(({ Name, Pages }) => `${Name} ${(Pages ?? []).join()}`).join())
@@ -201,8 +203,9 @@ async function compareSnapshot(
       const state = await hashState(content.tables, scheduler, hashing);
       const difference = await firstDifference(own, state);
       const differences = await hashDifferences(own, state, scheduler);
-      // Only the coordinator compares the `CreateIndex` and `ModifyIndex` of node records with Consul's. The other Rollcall
-      // servers do not report them, so a difference in these fields is left out when the majority is counted.
+      // A difference in the `CreateIndex` or `ModifyIndex` of nodes is visible only between this server and a Consul snapshot,
+      // because the other Rollcall servers do not hash these fields. They cannot confirm which side is right, so the difference
+      // is ignored when the servers with equal states are counted.
       differences.delete(NODE_INDEXES);
       const isUnclear =
         (difference !== undefined && differences.size === 0) ||

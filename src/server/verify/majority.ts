@@ -29,15 +29,19 @@ export function outvotedIn(comparison: Comparison): readonly string[] {
 const OPPOSITE = { missing: "extra", extra: "missing", changed: "changed" } as const;
 
 /**
- * Returns the result that operators see. Each server that differs gets the verdict `no-majority`, which the verifier replaces for
- * the servers that a majority contradicts.
+ * Converts a comparison into the result of `rollcall operator verify`. Each server that differs gets the verdict `no-majority`
+ * (it is unknown which side is right). If a majority of the voters contradicts the server, the caller replaces that verdict, for
+ * example by `repairing`.
  */
 export function verificationOf(comparison: Comparison): Verification {
   const { index, compared, failures } = comparison;
   const [base] = compared;
   const majority = majorityOf(comparison);
   const [correct] = majority;
-  /** The server to compare with if the coordinator itself is in the minority, or if there is no majority. */
+  /**
+   * Differences are measured against the first server, so that server has none of its own. If it is not in the majority, its
+   * report shows how it differs from this server: a member of the majority, or else the first server that differs.
+   */
   const opponent = correct ?? compared.find(({ difference }) => difference !== undefined);
   const contrast = (one: ComparedServer): [ComparedServer | undefined, Difference | undefined] => {
     if (majority.includes(one)) return [correct, undefined];

@@ -15,7 +15,10 @@ interface ReplicaSessionsOptions extends RecordingOptions {
   readonly confirm: (request: ReplicaRequest) => Promise<void>;
 }
 
-/** The data that this server keeps for one verification that another server runs. */
+/**
+ * The data that this server keeps while another server compares the states of all servers: the changes applied since that
+ * comparison began, and later the hashed copy of the state.
+ */
 interface Session {
   readonly recording: StateRecording;
   expiry: Disposable;
@@ -23,20 +26,21 @@ interface Session {
 }
 
 /**
- * A server keeps data in memory for each verification until the coordinator (the server that runs the verification) closes it. If
- * the coordinator fails, that data would never be freed, so it expires. The limit is short until the coordinator asks for the
- * hashes, because until then the server keeps a list of all changes that it applies.
+ * The first step of a verification makes this server keep every change that it applies in memory. If the server that runs the
+ * verification crashes, that list would grow forever. So it is discarded unless that server asks for the hashes of the state
+ * within this time.
  */
 const RECORDING_TTL_MS = 30_000;
 /**
- * How long a server keeps the copy of its state after the coordinator has asked for the hashes. This limit can be longer, because
- * the copy needs memory only for the records that have been replaced in the live state since.
+ * How long a server keeps the copy of its state after the server that runs a verification has asked for its hashes, in case that
+ * server never ends the verification. Ten minutes are affordable, because the copy needs memory only for the records that have
+ * been replaced in the live state since.
  */
 export const STATE_TTL_MS = 600_000;
 
 export class ReplicaSessions implements Disposable {
   readonly #options: ReplicaSessionsOptions;
-  /** The open sessions, by the ID of their verification. */
+  /** The data that this server keeps for each verification that another server is running, by the ID of the verification. */
   readonly #sessions = new Map<string, Session>();
 
   constructor(options: ReplicaSessionsOptions) {
@@ -44,8 +48,8 @@ export class ReplicaSessions implements Disposable {
   }
 
   /**
-   * Starts to record this server's changes, so that `hashes` can later reconstruct the state at the index that the coordinator
-   * chooses.
+   * Starts to record this server's changes, so that `hashes` can later reconstruct the state at the Raft index that the server
+   * that runs the verification chooses.
    * @returns the lowest index that `hashes` accepts
    */
   async open(request: ReplicaRequest): Promise<number> {

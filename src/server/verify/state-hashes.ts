@@ -29,7 +29,10 @@ interface ComparedTable {
   readonly rowsFrom: (key: string) => Iterable<Row>;
   /** Returns the part of a record that is compared; undefined if the record is not compared at all. */
   readonly contentOf?: (row: Row) => unknown;
-  /** Returns the name under which a record appears in reports. Tables whose keys are secrets need it. */
+  /**
+   * Returns the name under which a record appears in reports. The default is the record's key, so tables whose keys are secrets,
+   * such as session IDs, must set this.
+   */
   readonly nameOf?: (row: Row) => string;
 }
 
@@ -59,8 +62,8 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
 
 export interface HashOptions {
   /**
-   * Also hashes the Raft indexes of nodes, as the table `NODE_INDEXES`. Use it only if this server hashes both compared states
-   * itself, because other servers leave that table out.
+   * Also hashes the `CreateIndex` and `ModifyIndex` of catalog nodes, as the table `NODE_INDEXES`. Use it only if this server
+   * hashes both compared states itself, because other servers leave that table out.
    */
   readonly hasNodeIndexes?: boolean;
 }
@@ -240,7 +243,8 @@ export async function firstDifference(
   for (const Table of tablesOfBoth(expected, actual)) {
     const page = mismatchOf(pagesIn(expected, Table), pagesIn(actual, Table));
     if (page === undefined) continue;
-    // All earlier pages are equal, so both pages start at the same position.
+    // Records are hashed in groups (pages), and `page` is the first page whose hashes differ. All earlier pages are equal, so
+    // this page starts at the same position in both tables, and its records can be compared one by one.
     const [wanted, found] = [
       await expected.records(Table, page),
       await actual.records(Table, page),

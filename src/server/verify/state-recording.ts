@@ -40,7 +40,9 @@ function requireState({ condition }: RecordingOptions): void {
 }
 
 export class StateRecording implements Disposable {
-  /** The lowest index that `stateAt` accepts. */
+  /**
+   * The Raft index of the state when the recording started. `stateAt` can reconstruct the state at this index or any later index.
+   */
   readonly firstIndex: number;
   readonly #options: RecordingOptions;
   readonly #copy: Tables;
@@ -49,7 +51,10 @@ export class StateRecording implements Disposable {
   readonly #commands: Readonly<{ index: number; changes: readonly RecordChange[] }>[] = [];
   #liveTables: Tables | undefined;
 
-  /** @throws {RollcallError} `request/refused` if the server has no correct state */
+  /**
+   * @throws {RollcallError} `request/refused` if this server's state cannot be used, for example because it is damaged or has not
+   * caught up since its start
+   */
   constructor(options: RecordingOptions) {
     const { store } = options;
     requireState(options);

@@ -34,17 +34,20 @@ export interface VerifierOptions extends CompareOptions {
 }
 
 /**
- * A new leader verifies soon after its election. If it waited a day, a cluster whose leader changes more often would never be
- * verified.
+ * The time from a leader's election to its first comparison of all servers' states. If it waited the usual day, a cluster whose
+ * leader changes more often would never be verified.
  */
 const FIRST_DELAY_MS = 600_000;
 const INTERVAL_MS = 24 * 3_600_000;
-/** Callers without permissions can read why a server is damaged, so this text names no record. */
+/**
+ * The reason that a server reports after a verification has found its state to be wrong. Callers without ACL permissions can read
+ * it, so it does not name the key or record that differs.
+ */
 const DAMAGE_REASON = "its state differs from that of a majority of the voters";
 
 /**
- * Returns the ID that confirms an order to repair. All servers learn the ID of a comparison, so if that ID were enough, any of
- * them could order a repair.
+ * Before a server obeys a request to repair its state, it asks the sender to confirm the request's ID with this prefix. Without
+ * the prefix, any server could forge such a request with the ID of a running comparison, which all servers know.
  */
 const repairId = (id: string): string => `repair ${id}`;
 
@@ -116,8 +119,8 @@ export class Verifier implements Disposable {
   }
 
   /**
-   * Verifies daily until the returned value is disposed. Discards the results of earlier verifications, because servers may have
-   * been replaced while another server was the leader.
+   * Compares the states of all servers daily until the returned value is disposed. Discards the results of earlier verifications,
+   * because servers may have been replaced while another server was the leader.
    */
   startDaily(token: () => string): Disposable {
     const { clock, logger, otherServers } = this.#options;
@@ -178,7 +181,8 @@ export class Verifier implements Disposable {
   async #requestRepair(server: VerifiedServer, { Table, Record }: ReplicaResult): Promise<Verdict> {
     const { call, logger, self } = this.#options;
     if (server.runsConsul) return "replace";
-    // The repair gets a new ID, which only the server to be repaired receives.
+    // A server accepts a request to repair itself from anyone who knows the request's random ID. So each repair gets a new ID,
+    // which only that server receives.
     const request = { ...this.#newRequest(), Table, Record };
     this.#openIds.add(repairId(request.ID));
     try {

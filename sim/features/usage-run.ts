@@ -114,8 +114,12 @@ class UsageRun {
       { Node: { Verb: "set", Node: { Node: "x", Address: "10.0.8.1" } } },
       ...ops,
     ]);
+    // A token that may write a registered service or node is never reported as unused.
+    const Rules = 'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }';
+    await this.#manage("PUT /v1/acl/policy", { Name: "reader", Rules });
     for (const name of NAMES)
       await this.#manage("PUT /v1/acl/token", {
+        Policies: [{ Name: "reader" }],
         AccessorID: accessorOf(name),
         SecretID: secretOf(name),
       });

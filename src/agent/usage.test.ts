@@ -280,6 +280,76 @@ test("needs the permission for the record, and hides tokens and nodes", async ()
     expect((await send(server, `GET /v1/usage/${path}`, weak.SecretID)).status, path).toBe(403);
 });
 
+test("says unknown for a token that may write a registered service or node, and for its policy", async () => {
+  await using server = await startTestAgent(ACL);
+  const web = await createToken(server, "web", 'service "web" { policy = "write" }');
+  await createToken(server, "node", 'node "x" { policy = "write" }');
+  await createToken(server, "gone", 'service "gone" { policy = "write" }');
+  const auditor = await createToken(server, "auditor", 'acl = "read"');
+  await fill(server, ["web"]);
+  expect(verdictsOf(await ask(server, "list?kind=token"))).toMatchObject({
+    web: "unknown",
+    node: "unknown",
+    gone: "unused",
+  });
+  expect(verdictsOf(await ask(server, `policy/${web.policyId}`))).toEqual({ web: "unknown" });
+  // The verdict must not tell the auditor which services exist.
+  const hidden = await ask(server, "list?kind=token", auditor.SecretID);
+  expect(verdictsOf(hidden)).toMatchObject({ web: "unknown", gone: "unknown" });
+});
+
+test("says unknown for a policy if a token was used and then deleted, as after a login", async () => {
+  await using server = await startTestAgent(ACL);
+  const login = await createToken(server, "login", READ_ALL);
+  await fill(server, ["web"]);
+  await send(server, "GET /v1/health/service/web", login.SecretID);
+  await send(server, `DELETE /v1/acl/token/${login.AccessorID}`);
+  expect(verdictsOf(await ask(server, `policy/${login.policyId}`))).toEqual({ login: "unknown" });
+  server.platform.clock.jumpWall(31 * DAY_MS);
+  expect(verdictsOf(await ask(server, `policy/${login.policyId}`))).toEqual({ login: "unused" });
+});
+
+test("says unknown for keys with a lock that is held", async () => {
+  await using server = await startTestAgent("");
+  const session = await send(server, "PUT /v1/session/create", "", {});
+  const { ID } = JSON.parse(session.body) as { readonly ID: string };
+  await fill(server, [], [`a/b/c?acquire=${ID}`, `a/xy?acquire=${ID}`, "a/c/d", "a/x"]);
+  expect(verdictsOf(await ask(server, "list?kind=key"))).toEqual({
+    "a/b/": "unknown",
+    "a/c/": "unused",
+    "a/x": "unused",
+    "a/xy": "unknown",
+  });
+  expect(verdictsOf(await ask(server, "key/a/"))).toEqual({ "a/": "unknown" });
+});
+
+test("counts the token of a gRPC call for peerings, as Consul's client agents make it", async () => {
+  await using server = await startTestAgent(ACL);
+  const { SecretID, AccessorID } = await createToken(server, "peers", 'peering = "read"');
+  await fill(server, []);
+  const grpc = await connectGrpc(server.platform);
+  const outcome = grpc.callPeering("Peering.List", {}, { "x-consul-token": SecretID });
+  await soon(server.platform, () => outcome.end).not.toBe("");
+  expect(verdictsOf(await ask(server, `token/${AccessorID}`))).toEqual({ peers: "used" });
+});
+
+test("the reports of one token do not keep another token waiting", async () => {
+  await using cluster = await startAgentCluster(2, `${FAST} ${ACL}`);
+  const server = await cluster.leader();
+  await cluster.world.clock.run(2000);
+  cluster.world.network.links.everywhere({ latency: { kind: "uniform", minMs: 20, maxMs: 21 } });
+  const finished: string[] = [];
+  const request = async (token: string) => {
+    const headers = { "X-Consul-Token": token };
+    await server.send({ method: "GET", path: "/v1/usage/graph", headers }, server.host);
+    finished.push(token);
+  };
+  const flood = Array.from({ length: 20 }, () => request(""));
+  await cluster.world.clock.run(100);
+  await cluster.world.clock.until(Promise.all([...flood, request(ROOT)]));
+  expect(finished.indexOf(ROOT)).toBeLessThan(10);
+});
+
 test("usage.enabled = false records nothing, and deletes the file", async () => {
   await using cluster = await startAgentCluster(1, `${FAST} usage { enabled = false }`);
   const first = await cluster.leader();

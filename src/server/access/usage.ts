@@ -9,7 +9,8 @@ export function requireUsageAccess(
   { requiresKeyList }: AccessContext,
 ): undefined {
   if (Question === "service") requireAccess(caller, "service", Name, "read");
-  if (Question === "token" || Question === "policy" || Kinds?.includes("token"))
+  // Port 8300 accepts any text as the question, and the report treats an unknown one as that for a token.
+  if (!["service", "key", "list", "graph"].includes(Question) || Kinds?.includes("token"))
     requireAccess(caller, "acl", "", "read");
   if (Question !== "key") return;
   // One row stands for all keys of a group, so its time would also tell of the other keys.

@@ -4,7 +4,7 @@ import { GrpcServer, routeCalls, streamRoute, unaryRoute, type Route } from "../
 import { LimitLog, type MemoryBudget } from "../../limits/index.ts";
 import type { DisposableScope, Logger, Meter } from "../../platform/index.ts";
 import { TOKEN_METADATA, TRANSFER_LEADER } from "../../rpc/index.ts";
-import { subjectOf, type CallRecorder } from "../../top/index.ts";
+import { subjectOf, useOfToken, type CallRecorder } from "../../top/index.ts";
 import { peeringRoutes, type CounterpartOptions } from "./peering-routes.ts";
 import { SUBSCRIBE } from "./subscribe-proto.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
@@ -26,15 +26,12 @@ export interface GrpcServicesOptions extends SubscriptionsOptions {
 
 export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
   const { clock, scheduler, memory, logger, config, delegate } = options;
-  const routes = [
-    ...(config.enableStreaming ? [subscribeRoute(options)] : []),
-    // Exempt from the rate limits, like its RPC method.
-    unaryRoute(TRANSFER_LEADER, async ({ ID }, call, signal) => {
-      const args = { Datacenter: "", ID, Token: call.header(TOKEN_METADATA) };
-      await delegate.call("Operator.RaftTransferLeader", args, { signal });
-      return { Success: true };
-    }),
-  ];
+  // Exempt from the rate limits, like its RPC method.
+  const transferLeader = unaryRoute(TRANSFER_LEADER, async ({ ID }, call, signal) => {
+    const args = { Datacenter: "", ID, Token: call.header(TOKEN_METADATA) };
+    await delegate.call("Operator.RaftTransferLeader", args, { signal });
+    return { Success: true };
+  });
   return new GrpcServer({
     clock,
     scheduler,
@@ -43,13 +40,25 @@ export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
       scheduler,
       logger,
       limitLog: new LimitLog(options),
-      routes: [...routes, ...peeringRoutes(options)],
+      routes: [
+        ...(config.enableStreaming ? [subscribeRoute(options)] : []),
+        ...[transferLeader, ...peeringRoutes(options)].map((route) => withUsage(route, options)),
+      ],
       refusalOf,
     }),
     messageMaxBytes: REQUEST_MAX_BYTES,
     callsMax: ANY_NUMBER_OF_CALLS,
   });
 }
+
+/** Records the use of the token in the metadata of each call. */
+const withUsage = (route: Route, { recorder }: GrpcServicesOptions): Route => ({
+  ...route,
+  handle: (bytes, call, signal) => {
+    recorder.usage?.end({ ...useOfToken(call.header(TOKEN_METADATA)), source: call.from });
+    return route.handle(bytes, call, signal);
+  },
+});
 
 function refusalOf(path: string): string {
   if (path === SUBSCRIBE.path) {

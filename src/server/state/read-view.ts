@@ -186,6 +186,11 @@ export class ReadView extends IndexView {
     return this.table("nodes").rows.values();
   }
 
+  /** Returns whether a session holds a key with this prefix. Records no dependency. */
+  hasLockUnder(prefix: string): boolean {
+    return this.#tables.kv.index("locked").hasPrefix(prefix);
+  }
+
   /** Records no dependency. */
   keyCount(): number {
     return this.#tables.kv.size;

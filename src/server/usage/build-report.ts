@@ -12,30 +12,23 @@ import type {
   UsageRequest,
   UsageVerdict,
 } from "../../model/index.ts";
-import type { ReadView } from "../state/index.ts";
 import { HIDDEN, RowViewer } from "./row-viewer.ts";
 import type { Run } from "./server-runs.ts";
+import { UnseenUses, type UnseenUseSources } from "./unseen-uses.ts";
 import { dayOf, daysBefore, kindAndName, mergeUses, RESOLUTION_MS } from "./usage-table.ts";
 import type { LastUse, Row, UsageTable } from "./usage-table.ts";
 
 const LISTED_KEYS_MAX = 100_000;
 
-const NOT_FOUND = "It does not exist, and the servers record no calls for such names.";
 const MERGED = "A server has merged rows to save memory, and they may include it.";
-const OTHER_DATACENTERS = "Other datacenters accept the same token. Ask each of them too.";
-const NO_LOOKUPS =
-  "Proxies, gateways and the services for other clusters are reached without a lookup here.";
 
-interface ReportSources {
+interface ReportSources extends UnseenUseSources {
   readonly table: UsageTable;
   /** All servers of the datacenter. The problem is "" if the server has sent its rows. */
   readonly servers: readonly Readonly<{ name: string; problem: string }>[];
   readonly gaps: readonly (Run & { readonly endMs: number })[];
   readonly recordedSinceMs: number;
   readonly nowMs: number;
-  /** A view is valid only until the next step. */
-  readonly view: () => ReadView;
-  readonly hasOtherDatacenters: boolean;
   readonly requiresKeyList: boolean;
 }
 
@@ -83,6 +76,7 @@ class ReportBuilder {
   readonly #query: UsageRequest;
   readonly #sources: ReportSources;
   readonly #viewer: RowViewer;
+  readonly #unseen: UnseenUses;
   readonly #gaps: string[];
   /** The latest rows, by their subject and by `token ACCESSOR`. Services and accessors are in lowercase. */
   readonly #latest = new Map<string, Row>();
@@ -95,6 +89,7 @@ class ReportBuilder {
     this.#query = query;
     this.#sources = sources;
     this.#viewer = new RowViewer(sources, authorizer);
+    this.#unseen = new UnseenUses(sources, authorizer);
     const { servers, gaps, recordedSinceMs, nowMs } = sources;
     const server = (name: string): string => `The server ${this.#viewer.node(name)}`;
     const startMs = nowMs - query.PeriodMs;
@@ -195,17 +190,17 @@ class ReportBuilder {
     this.#shown.set(key, mergeUses(this.#shown.get(key) ?? row, row));
   }
 
-  /** @param doubt why a use of this record may be missing; "" if there is no such reason */
+  /** @param unseenUse a method of `UnseenUses`. It can be expensive, and is called only for a record without a use. */
   #verdict(
     Kind: UsageKind,
     Name: string,
     Description: string,
     last: Row | undefined,
-    doubt: string,
+    unseenUse: () => string,
   ): UsageVerdict {
     const isUsed = this.#isInPeriod(last);
     const isMerged = this.#isInPeriod(this.#latest.get(`other ${Kind}`));
-    const Reason = isUsed ? "" : doubt || (this.#gaps[0] ?? (isMerged ? MERGED : ""));
+    const Reason = isUsed ? "" : unseenUse() || (this.#gaps[0] ?? (isMerged ? MERGED : ""));
     const Verdict = isUsed ? "used" : Reason === "" ? "unused" : "unknown";
     const LastNode = last === undefined ? "" : this.#viewer.agent(last.agent);
     return {
@@ -225,39 +220,26 @@ class ReportBuilder {
     tokens: readonly AclToken[] = [],
   ): UsageVerdict {
     const { Name } = this.#query;
-    const view = this.#sources.view();
-    if (kind === "service") return this.#verdict(kind, Name, "", last, this.#doubtOfService(Name));
+    const { acl } = this.#sources.view();
+    const unseen = this.#unseen;
+    if (kind === "service")
+      return this.#verdict(kind, Name, "", last, () => unseen.ofService(Name));
     if (kind === "key") {
-      const exists = view.keysAfter(Name, "").next().done === false;
-      return this.#verdict(kind, keyGroupOf(Name), "", last, exists ? "" : NOT_FOUND);
+      const group = keyGroupOf(Name);
+      return this.#verdict(kind, group, "", last, () => unseen.ofPrefix(Name, group));
     }
     if (kind === "policy") {
-      const policy = view.acl.policy(Name);
-      const doubt = policy === undefined ? NOT_FOUND : this.#doubtOfTokens(tokens);
-      return this.#verdict(kind, Name, policy?.Name ?? "", last, doubt);
+      const ofPolicy = (): string => unseen.ofPolicy(Name, tokens, this.#isDeletedTokenUsed());
+      return this.#verdict(kind, Name, acl.policy(Name)?.Name ?? "", last, ofPolicy);
     }
-    const token = view.acl.token(Name);
-    const doubt = token === undefined ? NOT_FOUND : this.#doubtOfTokens([token]);
-    return this.#verdict(kind, Name, token?.Description ?? "", last, doubt);
+    const token = acl.token(Name);
+    return this.#verdict(kind, Name, token?.Description ?? "", last, () => unseen.ofToken(token));
   }
 
-  #doubtOfTokens(tokens: readonly AclToken[]): string {
-    return this.#sources.hasOtherDatacenters && tokens.some(({ Local }) => !Local)
-      ? OTHER_DATACENTERS
-      : "";
-  }
-
-  #doubtOfService(name: string): string {
-    const view = this.#sources.view();
-    const instances = view
-      .instances(name)
-      .filter(({ Service }) => this.#viewer.mayRead("service", Service.Service));
-    if (instances.length === 0) return NOT_FOUND;
-    const exported = view.configEntries.find("exported-services", "default")?.Services ?? [];
-    const isExported = exported.some(
-      ({ Name }) => Name === "*" || foldCase(Name) === foldCase(name),
-    );
-    return isExported || instances.some(({ Service }) => Service.Kind !== "") ? NO_LOOKUPS : "";
+  #isDeletedTokenUsed(): boolean {
+    const { table, view } = this.#sources;
+    const deleted = table.accessors().filter((accessor) => !view().acl.token(accessor));
+    return deleted.some((accessor) => table.rowsOf(accessor).some((row) => this.#isInPeriod(row)));
   }
 
   #tokensOfPolicy(): readonly AclToken[] {
@@ -275,25 +257,18 @@ class ReportBuilder {
     for (const token of tokens.toSorted(
       (a, b) => a.CreateIndex - b.CreateIndex || a.AccessorID.localeCompare(b.AccessorID),
     )) {
-      const last = this.#latest.get(`token ${foldCase(token.AccessorID)}`);
-      yield void verdicts.push(
-        this.#verdict(
-          "token",
-          token.AccessorID,
-          token.Description,
-          last,
-          this.#doubtOfTokens([token]),
-        ),
-      );
+      const { AccessorID, Description } = token;
+      const last = this.#latest.get(`token ${foldCase(AccessorID)}`);
+      const ofToken = (): string => this.#unseen.ofToken(token);
+      yield void verdicts.push(this.#verdict("token", AccessorID, Description, last, ofToken));
     }
     // The list omits proxies, gateways and the servers, because no lookup names them.
     const services = new Set([...view().serviceNames(""), ...view().serviceNames(CONNECT_NATIVE)]);
     for (const name of has("service") ? [...services].toSorted() : []) {
       if (name === CONSUL_SERVICE || !this.#viewer.mayRead("service", name)) continue;
       const last = this.#latest.get(`service ${foldCase(name)}`);
-      yield void verdicts.push(
-        this.#verdict("service", name, "", last, this.#doubtOfService(name)),
-      );
+      const ofService = (): string => this.#unseen.ofService(name);
+      yield void verdicts.push(this.#verdict("service", name, "", last, ofService));
     }
     if (has("key")) yield* this.#listKeys(verdicts);
     return verdicts;
@@ -317,7 +292,9 @@ class ReportBuilder {
       let last = this.#latest.get(`key ${group}`);
       for (const length of this.#prefixLengths)
         last = later(last, this.#latest.get(`prefix ${group.slice(0, length)}`));
-      if (verdicts.push(this.#verdict("key", group, "", last, "")) > countMax)
+      const ofKeys = (): string =>
+        group.endsWith("/") ? this.#unseen.ofPrefix(group) : this.#unseen.ofKey(group);
+      if (verdicts.push(this.#verdict("key", group, "", last, ofKeys)) > countMax)
         throw refused(`The list has more than ${LISTED_KEYS_MAX} groups of keys. Select a prefix`);
     }
   }

@@ -3,9 +3,21 @@
  * equal reports (noninterference: Goguen and Meseguer, 1982). `POLICIES` sets the number of policies.
  */
 import { expect, test } from "vitest";
-import { createAuthorizer, parsePolicy, type Authorizer } from "../../acl/index.ts";
+import {
+  createAuthorizer,
+  parsePolicy,
+  policiesOfToken,
+  type Authorizer,
+} from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { DAY_MS, ZERO_TOKEN, type UsageRequest } from "../../model/index.ts";
+import {
+  AclPolicy,
+  DAY_MS,
+  ZERO_TOKEN,
+  zeroValue,
+  type AclToken,
+  type UsageRequest,
+} from "../../model/index.ts";
 import { SimRandom } from "../../platform/sim/index.ts";
 import type { AccessContext } from "../access/index.ts";
 import { requireUsageAccess } from "../access/usage.ts";
@@ -137,6 +149,8 @@ function reportsOf(
       nowMs: NOW_MS,
       hasOtherDatacenters: false,
       requiresKeyList,
+      authorizerOf: (token: AclToken) =>
+        createAuthorizer(policiesOfToken(store.view().acl, token, "dc1"), "deny"),
     };
     const steps = buildReport(query, { ...sources, view: () => store.view() }, authorizer);
     for (let step = steps.next(); ; step = steps.next())
@@ -163,4 +177,29 @@ test(`for ${POLICIES} random policies, hidden records and uses change no report`
   }
   // Empty reports would pass the check.
   expect(useCount).toBeGreaterThan(3 * POLICIES);
+});
+
+test("an unknown question, which only port 8300 can carry, needs acl:read", () => {
+  const caller = { accessor: "caller", authorizer: createAuthorizer([], "deny") };
+  const query = { Datacenter: "", Question: "copy", Name: "", Kinds: null, PeriodMs: 1 };
+  expect(() => requireUsageAccess(caller, query as UsageRequest, {} as AccessContext)).toThrow(
+    "acl:read",
+  );
+});
+
+test("a policy without tokens is unknown if there are other datacenters", () => {
+  const store = new Store();
+  const ID = ACCESSORS[0] ?? "";
+  store.apply(1, aclCommand.setPolicy({ ...zeroValue(AclPolicy), ID, Name: "p" }));
+  const query = { Datacenter: "", Question: "policy", Name: ID, Kinds: null, PeriodMs: 1 } as const;
+  const verdicts = [false, true].map((hasOtherDatacenters) => {
+    const sources = { table: new UsageTable(), servers: [], gaps: [], hasOtherDatacenters };
+    const times = { recordedSinceMs: 0, nowMs: NOW_MS };
+    const access = { requiresKeyList: false, authorizerOf: () => undefined };
+    const view = () => store.view();
+    const steps = buildReport(query, { ...sources, ...times, ...access, view }, undefined);
+    for (let step = steps.next(); ; step = steps.next())
+      if (step.done === true) return step.value.Verdicts?.[0]?.Verdict;
+  });
+  expect(verdicts).toEqual(["unused", "unknown"]);
 });

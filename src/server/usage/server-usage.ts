@@ -9,7 +9,7 @@ import type { ResolvedToken } from "../../acl/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
-import type { UsageExchange, UsageReport, UsageRequest } from "../../model/index.ts";
+import type { AclToken, UsageExchange, UsageReport, UsageRequest } from "../../model/index.ts";
 import {
   backoffMs,
   every,
@@ -78,6 +78,8 @@ export class ServerUsage implements AsyncDisposable {
   readonly #withTable = sequence();
   /** Each report has a copy of the rows of all servers, so only one is built at a time. */
   readonly #withReport = sequence();
+  /** The last report that each caller has requested, by the accessor ID of its token, until that report is finished. */
+  readonly #lastReports = new Map<string, Promise<UsageReport>>();
   readonly #withDisk = sequence();
   /** The IDs of the other servers that have not left the pool. */
   readonly #present = new Set<string>();
@@ -158,7 +160,22 @@ export class ServerUsage implements AsyncDisposable {
     await this.#withTable(() => this.#read(Table, this.#table, this.#runs));
   }
 
+  /** Each token has at most one report in the common queue, so that the requests of one token cannot keep the others waiting. */
   report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport> {
+    const accessor = caller?.accessor ?? "";
+    const enqueue = (): Promise<UsageReport> => this.#enqueueReport(query, signal, caller);
+    const report = this.#lastReports.get(accessor)?.then(enqueue, enqueue) ?? enqueue();
+    this.#lastReports.set(accessor, report);
+    return report.finally(() => {
+      if (this.#lastReports.get(accessor) === report) this.#lastReports.delete(accessor);
+    });
+  }
+
+  #enqueueReport(
+    query: UsageRequest,
+    signal?: AbortSignal,
+    caller?: ResolvedToken,
+  ): Promise<UsageReport> {
     return this.#withReport(async () => {
       signal?.throwIfAborted();
       const { config, nodeId, raftIds, store, hasState, hasOtherDatacenters } = this.#options;
@@ -201,6 +218,7 @@ export class ServerUsage implements AsyncDisposable {
         nowMs: this.#nowMs,
         view: () => store.view(),
         hasOtherDatacenters: hasOtherDatacenters(),
+        authorizerOf: ({ SecretID }: AclToken) => this.#options.tokens?.peek(SecretID)?.authorizer,
         requiresKeyList: config.acl.enableKeyListPolicy,
       };
       return this.#pace(buildReport(query, sources, caller?.authorizer));

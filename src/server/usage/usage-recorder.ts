@@ -132,11 +132,10 @@ export class UsageRecorder implements UsageSink {
     return found !== undefined;
   }
 
-  /** Returns the name as the catalog spells it, because lookups ignore case, and the rules of policies do not. */
+  /** Returns the name as the catalog spells it, because lookups ignore case. */
   #findService({ authorizer }: Caller, asked: string): string | undefined {
     const name = this.#options.store.view().serviceName(asked);
-    if (name === undefined || authorizer === undefined) return name;
-    return [name, asked].find((one) => authorizer.allows("service", one, "read"));
+    return authorizer?.allows("service", asked, "read") === false ? undefined : name;
   }
 
   #findKeys({ authorizer }: Caller, kind: string, name: string): string | undefined {

@@ -1,0 +1,87 @@
+/** Finds the reasons why a record may be in use although no server has received a call for it. Each method returns "" if there is none. */
+import type { Authorizer } from "../../acl/index.ts";
+import { foldCase, type AclToken } from "../../model/index.ts";
+import type { ReadView } from "../state/index.ts";
+
+const NOT_FOUND = "It does not exist, and the servers record no calls for such names.";
+const NO_LOOKUPS =
+  "Proxies, gateways and the services for other clusters are reached without a lookup here.";
+const LOCKED = "A session holds the lock of a key, which needs no calls for that key.";
+const TOKEN_ELSEWHERE = "Other datacenters accept the same token. Ask each of them too.";
+const POLICY_ELSEWHERE = "Tokens of other datacenters can have this policy. Ask each of them too.";
+const MAY_REGISTER =
+  "A token may write a registered service or node, and an agent sends such a token only when the registration changes.";
+const DELETED_TOKEN =
+  "A token was used in the period and then deleted, as after a login, and it may have had this policy.";
+
+export interface UnseenUseSources {
+  /** A view is valid only until the next step of a report. */
+  readonly view: () => ReadView;
+  readonly hasOtherDatacenters: boolean;
+  /** Returns undefined for an expired token. */
+  readonly authorizerOf: (token: AclToken) => Authorizer | undefined;
+}
+
+export class UnseenUses {
+  readonly #sources: UnseenUseSources;
+  readonly #caller: Authorizer | undefined;
+  #registered: Readonly<Record<"service" | "node", readonly string[]>> | undefined;
+
+  /** @param caller undefined if access control is disabled */
+  constructor(sources: UnseenUseSources, caller: Authorizer | undefined) {
+    this.#sources = sources;
+    this.#caller = caller;
+  }
+
+  /** The caller must be allowed to read the service. */
+  ofService(name: string): string {
+    const view = this.#sources.view();
+    const instances = view.instances(name);
+    if (instances.length === 0) return NOT_FOUND;
+    const exported = view.configEntries.find("exported-services", "default");
+    const isExported = (exported?.Services ?? []).some(
+      ({ Name }) => Name === "*" || foldCase(Name) === foldCase(name),
+    );
+    return isExported || instances.some(({ Service }) => Service.Kind !== "") ? NO_LOOKUPS : "";
+  }
+
+  ofKey(key: string): string {
+    return this.#sources.view().key(key)?.Session ? LOCKED : "";
+  }
+
+  /** @param group the first two segments of the prefix, with which the servers record its keys */
+  ofPrefix(prefix: string, group = prefix): string {
+    const view = this.#sources.view();
+    if (view.keysAfter(prefix, "").next().done === true) return NOT_FOUND;
+    return view.hasLockUnder(group) ? LOCKED : "";
+  }
+
+  ofToken(token: AclToken | undefined): string {
+    if (token === undefined) return NOT_FOUND;
+    if (this.#mayRegister(token)) return MAY_REGISTER;
+    return this.#sources.hasOtherDatacenters && !token.Local ? TOKEN_ELSEWHERE : "";
+  }
+
+  /** @param isDeletedTokenUsed whether the period has a use by a deleted token. The rows do not tell which policies such a token had. */
+  ofPolicy(id: string, tokens: readonly AclToken[], isDeletedTokenUsed: boolean): string {
+    if (this.#sources.view().acl.policy(id) === undefined) return NOT_FOUND;
+    if (isDeletedTokenUsed) return DELETED_TOKEN;
+    if (tokens.some((token) => this.#mayRegister(token))) return MAY_REGISTER;
+    return this.#sources.hasOtherDatacenters ? POLICY_ELSEWHERE : "";
+  }
+
+  #mayRegister(token: AclToken): boolean {
+    const view = this.#sources.view();
+    const authorizer = this.#sources.authorizerOf(token);
+    const registered = (this.#registered ??= {
+      service: view.serviceNames(),
+      node: view.nodes().map(({ Node }) => Node),
+    });
+    return (["service", "node"] as const).some((resource) => {
+      if (authorizer?.allowsAny(resource, "write") !== true) return false;
+      // A more exact answer would tell the caller whether a hidden name exists.
+      if (this.#caller?.allowsAll(resource, "read") === false) return true;
+      return registered[resource].some((name) => authorizer.allows(resource, name, "write"));
+    });
+  }
+}

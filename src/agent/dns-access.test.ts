@@ -64,6 +64,7 @@ test("after the policy of DNS is deleted, the agent warns, and ?explain=dns name
   expect(await explain()).toEqual([0, lacksBoth]);
   await clock.run(60_000);
   expect(count(WARNING)).toBe(1);
+  expect(count("docs/runbooks/tokens.md#a-deleted-policy")).toBe(1);
   await clock.run(180_000);
   expect(count(WARNING)).toBe(1);
 

@@ -69,6 +69,10 @@ function faultOf({ accessor, authorizer }: ResolvedToken): Fault | undefined {
   if (missing.length === 0) return undefined;
   return [
     "DNS responses will contain no services: set acl.tokens.dns, or give their token the templated policy builtin/dns",
-    { accessor, missing: missing.map((resource) => `${resource}:read`).join(",") },
+    {
+      accessor,
+      missing: missing.map((resource) => `${resource}:read`).join(","),
+      hint: "if DNS has worked before, see docs/runbooks/tokens.md#a-deleted-policy",
+    },
   ];
 }

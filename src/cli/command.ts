@@ -154,6 +154,16 @@ export function checkArgumentCount(args: readonly string[], max: number): void {
   }
 }
 
+/**
+ * Flags end at the first argument, so a later flag would only count as an argument too many. Commands that Consul has keep Consul's message.
+ * @throws {Failure} if a flag follows an argument
+ */
+export function checkFlagOrder(args: readonly string[]): void {
+  const late = args.slice(1).find((arg) => arg.startsWith("-"));
+  if (late !== undefined)
+    throw new Failure(`Flags must come first: move ${late} before the argument`);
+}
+
 /** @throws {RollcallError} with Go's message: `open x: no such file or directory`, `read x: is a directory` */
 export async function readNamedFile(path: string, disk: Disk): Promise<Uint8Array> {
   const bytes = await disk.read(path);

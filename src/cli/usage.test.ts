@@ -87,3 +87,14 @@ test("acl token list adds one line with -last-use, and none without it", async (
   expect(plain.requests).toHaveLength(1);
   expect(stdout).toBe(plain.stdout.replace("UTC\n", "UTC\nLast Use:         6 days ago from n1\n"));
 });
+
+test.each(["usage service web -since=1m", "history app/ -diff", "undo 37 -yes"])(
+  "says that flags come before the argument: %s",
+  async (args) => {
+    const { stderr, requests } = await run(args);
+    expect(stderr).toBe(
+      `Flags must come first: move ${args.split(" ").at(-1)} before the argument\n`,
+    );
+    expect(requests).toEqual([]);
+  },
+);

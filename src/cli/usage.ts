@@ -3,7 +3,13 @@ import { formatTime, timeAt, wallMsOf } from "../go/index.ts";
 import { jsonDecoder, UsageReport, type Use, type UsageVerdict } from "../model/index.ts";
 import { createApiClient, type ApiClient } from "./api-client.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
-import { checkArgumentCount, Failure, prefixErrors, type Command } from "./command.ts";
+import {
+  checkArgumentCount,
+  checkFlagOrder,
+  Failure,
+  prefixErrors,
+  type Command,
+} from "./command.ts";
 import { flag, type CommandFlag } from "./flags.ts";
 import { printable } from "./history/difference.ts";
 import { formatTable } from "./table.ts";
@@ -165,6 +171,7 @@ function usageCommand({ call, help, path, filters = [], formats }: UsageCommand)
     ],
     async run(context) {
       const { flags, args, stdout } = context;
+      checkFlagOrder(args);
       checkArgumentCount(args, argument === undefined ? 0 : 1);
       const [format, since] = [flags.text("format") || "pretty", flags.text("since") || "30d"];
       if (!names.includes(format))

@@ -12,7 +12,13 @@ import {
 } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
-import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
+import {
+  checkArgumentCount,
+  checkFlagOrder,
+  Failure,
+  prefixErrors,
+  type Command,
+} from "../command.ts";
 import { flag } from "../flags.ts";
 import { readKey } from "../kv/kv-api.ts";
 import { formatTable } from "../table.ts";
@@ -59,6 +65,7 @@ Usage: rollcall history [options] [PREFIX]
   ],
   async run(context) {
     const { args, flags, stdout } = context;
+    checkFlagOrder(args);
     checkArgumentCount(args, 1);
     const format = flags.text("format") || "pretty";
     if (format !== "pretty" && format !== "json")

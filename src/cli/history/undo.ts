@@ -2,7 +2,13 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { createApiClient, type ApiClient, type ApiRequest } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
-import { checkArgumentCount, Failure, type Command, type CommandContext } from "../command.ts";
+import {
+  checkArgumentCount,
+  checkFlagOrder,
+  Failure,
+  type Command,
+  type CommandContext,
+} from "../command.ts";
 import { flag } from "../flags.ts";
 import { formatDifference, linesOf, printable } from "./difference.ts";
 
@@ -40,6 +46,7 @@ Usage: rollcall undo [options] INDEX
       $ rollcall undo 844`,
   flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale"), ...undoFlags],
   async run(context) {
+    checkFlagOrder(context.args);
     checkArgumentCount(context.args, 1);
     const [index = ""] = context.args;
     if (!/^[1-9]\d{0,14}$/.test(index)) {

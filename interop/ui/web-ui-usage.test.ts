@@ -21,6 +21,17 @@ const TARGETS = [BIG, ...SERVICES.slice(20, 24)];
 const UNUSED_COUNT = SERVICES.length - 1 - TARGETS.length;
 const READ = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
 
+/** A write is a use, so no key of this young cluster is unused. This makes two real verdicts older. */
+async function markOldKeysUnused(page: Page): Promise<void> {
+  await page.route(/v1\/usage\/list/, async (route) => {
+    const report = (await (await route.fetch()).json()) as UsageReport;
+    const Verdicts = report.Verdicts?.map((one) =>
+      /legacy|retired/.test(one.Name) ? { ...one, Verdict: "unused" } : one,
+    );
+    await route.fulfill({ json: { ...report, Verdicts } });
+  });
+}
+
 describe("usage in the web UI", () => {
   let browser: Browser;
   let cluster: LargeCluster;
@@ -90,14 +101,7 @@ describe("usage in the web UI", () => {
   test("lists the unused entries of a folder", async () => {
     await using opened = await cluster.visit("kv/");
     const { page, faults } = opened;
-    // A write is a use, so no key of this young cluster is unused. This makes two real verdicts older.
-    await page.route(/v1\/usage\/list/, async (route) => {
-      const report = (await (await route.fetch()).json()) as UsageReport;
-      const Verdicts = report.Verdicts?.map((one) =>
-        /legacy|retired/.test(one.Name) ? { ...one, Verdict: "unused" } : one,
-      );
-      await route.fulfill({ json: { ...report, Verdicts } });
-    });
+    await markOldKeysUnused(page);
     for (const [folder, entry] of [
       ["", "legacy/"],
       ["platform/", "retired-importer/"],
@@ -119,9 +123,7 @@ describe("usage in the web UI", () => {
     await page.getByRole("searchbox").fill(CALLERS[279] ?? "");
     await expect.poll(() => rowsOf(page, "Uses").count()).toBe(2);
     await page.goto(cluster.urlOf(`services/${SERVICES.at(-1)}/usage`));
-    await page
-      .getByText("All recorded uses in the last 30 days are those of your own token.")
-      .waitFor();
+    await page.getByText(/those of your own token\. That does not prove/).waitFor();
   });
 
   test("draws the lookups of a service outside of the mesh, with a limit of cards", async () => {
@@ -178,6 +180,41 @@ describe("usage in the web UI", () => {
     }
   });
 
+  test("lets nobody confirm a delete before the servers have answered", async () => {
+    await using opened = await cluster.visit("kv/");
+    const { page } = opened;
+    let answered = Promise.resolve();
+    await page.route(/v1\/usage\//, (route) => answered.then(() => route.continue()));
+    for (const [path, name] of [
+      [`kv/${FOLDER}`, FOLDER],
+      [`acls/policies/${policyId}`, "ingest"],
+      [`acls/tokens/${idle?.AccessorID}`, "Importer that was retired last spring"],
+    ] as const) {
+      let answer: (() => void) | undefined;
+      answered = new Promise((resolve) => (answer = resolve));
+      await page.goto(cluster.urlOf(path));
+      await page.getByRole("button", { name: /^Delete/ }).click();
+      await page.getByLabel("To confirm, type").fill(name);
+      const button = page.getByRole("dialog").getByRole("button", { name: /^Delete/ });
+      expect(await button.isDisabled(), path).toBe(true);
+      answer?.();
+      await button.click({ trial: true });
+    }
+  });
+
+  test("does not call a folder unused if the report omits a part of it", async () => {
+    // This rule hides no existing key, but the report omits the group `platform/ingest-canary/`.
+    const Rules = `key_prefix "" { policy = "read" } key_prefix "${FOLDER}secret/" { policy = "deny" }`;
+    const { ID } = await cluster.send<{ ID: string }>("PUT acl/policy", { Name: "keys", Rules });
+    const { SecretID } = await createToken("Reader of keys", { Policies: [{ ID }] });
+    await using opened = await cluster.visit("kv/", SecretID);
+    const { page } = opened;
+    await markOldKeysUnused(page);
+    await page.goto(cluster.urlOf("kv/?unused=30d"));
+    await page.getByText(/^The use of 2 entries is unknown.*key:read on all keys/).waitFor();
+    expect(await page.getByRole("row").count()).toBe(0);
+  });
+
   test("hides other tokens from a reader, and names the permission that it lacks", async () => {
     await using opened = await cluster.visit(`services/${HUB}/usage`, reader?.SecretID);
     const { page, faults } = opened;
@@ -210,6 +247,19 @@ describe("usage in the web UI", () => {
       expect(await page.getByRole("row").count(), path).toBe(0);
     }
     expect(faults).toEqual([]);
+  });
+
+  test("does not present an empty graph as complete if the record has a gap", async () => {
+    await using opened = await cluster.visit(`services/${HUB}/topology`);
+    const { page } = opened;
+    await page.route(/v1\/usage\/graph/, async (route) => {
+      const report = (await (await route.fetch()).json()) as UsageReport;
+      await route.fulfill({ json: { ...report, Edges: [] } });
+    });
+    await page.reload();
+    await cardsOf(page, "Looked up by")
+      .getByText(/^It is unknown.*The record begins only at/)
+      .waitFor();
   });
 
   test("calls nothing unused if the recording is switched off", async () => {

@@ -338,8 +338,14 @@ export const WINDOWS = {
 export type ChangeWindow = keyof typeof WINDOWS;
 
 /** @param isComplete whether all changes of that time are loaded */
-export function changesTitle(count: number, window: ChangeWindow, isComplete: boolean): string {
+export function changesTitle(
+  count: number,
+  window: ChangeWindow,
+  isComplete: boolean,
+  isFiltered = false,
+): string {
   const when = `in the last ${WINDOWS[window][0]}`;
-  if (count === 0) return isComplete ? `Nothing changed ${when}` : "No match in the latest changes";
+  if (count === 0 && !isComplete) return "No match in the latest changes";
+  if (count === 0) return isFiltered ? `No change ${when} matches` : `Nothing changed ${when}`;
   return `${isComplete ? "" : "At least "}${count.toLocaleString("en")} ${count === 1 ? "change" : "changes"} ${when}`;
 }

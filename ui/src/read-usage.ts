@@ -37,7 +37,7 @@ function ask({ usage }: Client, { question, name = "", period }: UsageQuestion) 
 function needsOf({ question, name = "" }: UsageQuestion): string {
   if (question.startsWith("key")) {
     const group = /^[^/]*\/[^/]*\//.exec(name)?.[0] ?? name;
-    return `\`key:read\` on all keys under \`${group}\``;
+    return `\`key:read\` on all keys${group && ` under \`${group}\``}`;
   }
   return question.startsWith("token") || question === "policy" ? "`acl:read`" : "`service:read`";
 }

@@ -45,7 +45,7 @@ test.each([
     verdict("older/c/", "unknown"),
     verdict("doubtful/b", "unknown"),
   ];
-  expect(
-    [false, true].map((isPartial) => stateOf(keyVerdicts(verdicts, isPartial)(entry))),
-  ).toEqual(expected);
+  expect(["", "Denied."].map((doubt) => stateOf(keyVerdicts(verdicts, doubt)(entry)))).toEqual(
+    expected,
+  );
 });

@@ -60,9 +60,9 @@ export function lastUseText(
  * Returns a function that gives the verdict on an entry of a folder. The servers record keys by their first two segments, so an entry
  * belongs to one such group, or is a top-level folder with many groups.
  *
- * @param isPartial whether the token may be unable to read some keys, whose groups are then missing in `verdicts`
+ * @param folderDoubt why groups may be missing in `verdicts`; "" if none is missing
  */
-export function keyVerdicts(verdicts: readonly UsageVerdict[], isPartial: boolean) {
+export function keyVerdicts(verdicts: readonly UsageVerdict[], folderDoubt: string) {
   const byName = new Map<string, Verdict>(verdicts.map((one) => [one.Name, one]));
   const rank = (one: Verdict): number => ["unused", "unknown", "used"].indexOf(stateOf(one));
   const folders = new Map<string, Verdict>();
@@ -75,8 +75,6 @@ export function keyVerdicts(verdicts: readonly UsageVerdict[], isPartial: boolea
     if (!/^[^/]*\/$/.test(entry))
       return byName.get(/^[^/]*\/[^/]*\//.exec(entry)?.[0] ?? entry) ?? NO_VERDICT;
     const verdict = folders.get(entry) ?? NO_VERDICT;
-    return isPartial && stateOf(verdict) === "unused"
-      ? unknown("The folder may have keys that your token may not read.")
-      : verdict;
+    return folderDoubt !== "" && stateOf(verdict) === "unused" ? unknown(folderDoubt) : verdict;
   };
 }

@@ -24,10 +24,12 @@ import { Dialog } from "../parts/dialog.tsx";
 import { LinkList } from "../parts/link-list.tsx";
 import { copy, say, sayChanged } from "../parts/messages.tsx";
 import { Failure, Loading, Notice } from "../parts/states.tsx";
-import { LoadedRecentUsers, UsedBy } from "../parts/used-by.tsx";
+import { RecentUsers, UsedBy } from "../parts/used-by.tsx";
+import { useUsage } from "../read-usage.ts";
 import { findRuleFaults, faultOfRefusal, type RuleFault } from "../rule-faults.ts";
 import type { Page } from "../routes.ts";
 import { duration } from "../time.ts";
+import { DEFAULT_PERIOD } from "../usage.ts";
 
 type RecordPage = Extract<Page, { name: "access-record" }>;
 
@@ -316,7 +318,7 @@ function selectLine(area: HTMLTextAreaElement | null | undefined, line: number):
 }
 
 const usesText = (uses: readonly string[]): string =>
-  uses.length === 0 ? "Not in use." : `Used by ${listOf(uses)}.`;
+  uses.length === 0 ? "No token or role in this datacenter has it." : `Used by ${listOf(uses)}.`;
 
 interface FieldProps {
   readonly field: keyof AccessDraft;
@@ -407,24 +409,33 @@ interface DeleteProps extends RecordName {
 }
 
 function DeleteButton({ dc, kind, id, name, uses }: DeleteProps) {
+  const [isOpen, setOpen] = useState(false);
+  const record = { question: kind === "tokens" ? "token" : "policy", name: id } as const;
+  const showsUsers = isOpen && kind !== "roles";
+  const usage = useUsage(showsUsers ? { ...record, period: DEFAULT_PERIOD } : undefined);
   const remove = async (): Promise<void> => {
     await REQUESTS[kind].remove(client.peek(), id);
     sayChanged(`Deleted ${SINGULAR[kind]} ${name}`);
     open(hrefOf({ name: "access", dc, section: kind }));
   };
   return (
-    <ConfirmButton action="Delete" object={name} asksName run={remove}>
+    <ConfirmButton
+      action="Delete"
+      object={name}
+      asksName
+      isLoading={showsUsers && usage === undefined}
+      onToggle={setOpen}
+      run={remove}
+    >
       <p>
         {kind === "tokens"
           ? "Programs that use it lose their access at once."
           : uses.length === 0
-            ? "It is not in use."
+            ? "No token or role in this datacenter has it."
             : `${listOf(uses)} will lose its permissions.`}{" "}
         This cannot be undone.
       </p>
-      {kind !== "roles" && (
-        <LoadedRecentUsers question={kind === "tokens" ? "token" : "policy"} name={id} />
-      )}
+      {showsUsers && <RecentUsers {...record} usage={usage} />}
     </ConfirmButton>
   );
 }

@@ -343,6 +343,7 @@ function Lists(props: ListsProps) {
   const verdictOf = useVerdicts(usage);
   const lastUseOf = ({ id }: Pick<Item, "id">): string =>
     usage === undefined ? "" : lastUseText(verdictOf(id), usage.report ?? { Now: "" }, period);
+  const isWaiting = isTokens && unusedPeriod() !== "" && usage === undefined;
   const items = all
     .filter(({ name, grants, detail, id }) => matchesFilter(name, grants, detail, id))
     .filter(({ id }) => !isTokens || matchesUnused(verdictOf(id)))
@@ -376,7 +377,9 @@ function Lists(props: ListsProps) {
         />
       )}
       {items.length === 0 ? (
-        <p class="empty">{all.length === 0 ? "There are none yet." : "None matches."}</p>
+        !isWaiting && (
+          <p class="empty">{all.length === 0 ? "There are none yet." : "None matches."}</p>
+        )
       ) : (
         <Rows
           label={ACCESS_KINDS[kind]}

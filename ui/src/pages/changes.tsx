@@ -108,7 +108,7 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
     countOf(matching.filter(({ atMs }) => !(atMs < startOf(LONGEST)))) - countOf(lines);
   const title = isSearching
     ? `Searching the last ${WINDOWS[window][0]}`
-    : changesTitle(countOf(lines), window, coversWindow(shown.current));
+    : changesTitle(countOf(lines), window, coversWindow(shown.current), `${filter}${kind}` !== "");
   const widths = columnWidths(lines, {
     name: ({ subject }) => subject,
     "name-and-node": ({ subject, node }) =>

@@ -15,7 +15,6 @@ import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../parts
 import { UsedBy } from "../parts/used-by.tsx";
 import { useUsage } from "../read-usage.ts";
 import type { Page } from "../routes.ts";
-import { token } from "../token.ts";
 import { keyVerdicts, unknown } from "../usage.ts";
 
 type KvPageType = Extract<Page, { name: "kv" }>;
@@ -109,37 +108,40 @@ function Folder({ dc, folder, opened }: FolderProps) {
       {isUsage ? (
         <UsedBy question="key" name={folder} />
       ) : (
-        <KeyList {...{ dc, folder, opened, isPartial }} keys={value} />
+        <KeyList {...{ dc, folder, opened }} keys={value} />
       )}
     </section>
   );
 }
 
 /** Returns the verdicts for the filter "unused". @param period "" if that filter is off */
-function useKeyVerdicts(folder: string, period: string, isPartial: boolean) {
-  const usage = useUsage(period === "" ? undefined : { question: "keys", name: folder, period });
-  // An agent does not tell a caller without a token that it has left out keys.
-  const mayLackKeys = isPartial || (agentSettings.hasAcls && token.value === "");
+function useKeyVerdicts(folder: string, period: string) {
+  const list = useUsage(period === "" ? undefined : { question: "keys", name: folder, period });
+  // The list silently omits each group that the token may not read completely, so a top-level folder in use could seem unused.
+  // The servers give a report on all keys only if they hide no group. Its short period keeps that report small.
+  const needsAllKeys = period !== "" && folder === "" && agentSettings.hasAcls;
+  const allKeys = useUsage(needsAllKeys ? { question: "key", period: "1s" } : undefined);
+  const usage = needsAllKeys && allKeys === undefined ? undefined : list;
+  const folderDoubt = allKeys?.failure ?? "";
   const verdictOf = useMemo(() => {
     const failure = usage?.failure;
     if (failure !== undefined) return () => unknown(failure);
-    return keyVerdicts(usage?.report?.Verdicts ?? [], mayLackKeys);
-  }, [usage, mayLackKeys]);
+    return keyVerdicts(usage?.report?.Verdicts ?? [], folderDoubt);
+  }, [usage, folderDoubt]);
   return { usage, verdictOf };
 }
 
 interface KeyListProps extends FolderProps {
   readonly keys: readonly string[];
-  readonly isPartial: boolean;
 }
 
-function KeyList({ dc, folder, opened, keys, isPartial }: KeyListProps) {
+function KeyList({ dc, folder, opened, keys }: KeyListProps) {
   const isOnly = opened === folder;
   const filter = queryValue("filter");
   const wanted = filter.trim().toLowerCase();
   const isFolder = (key: string): boolean => key.endsWith("/");
   const period = isOnly ? unusedPeriod() : "";
-  const { usage, verdictOf } = useKeyVerdicts(folder, period, isPartial);
+  const { usage, verdictOf } = useKeyVerdicts(folder, period);
   const entries = keys.filter((key) => key !== folder);
   const shown = entries
     .filter((key) => key.slice(folder.length).toLowerCase().includes(wanted))

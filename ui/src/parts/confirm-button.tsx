@@ -12,6 +12,9 @@ export interface ConfirmButtonProps {
   /** Whether the user must type the name of the object. */
   readonly asksName?: boolean;
   readonly isPlain?: boolean;
+  /** Whether the consequences are still loading. The user cannot confirm meanwhile. */
+  readonly isLoading?: boolean;
+  readonly onToggle?: (isOpen: boolean) => void;
   /** Its error is shown, and the dialog stays open. */
   readonly run: () => Promise<void>;
   /** The consequences. */
@@ -19,11 +22,15 @@ export interface ConfirmButtonProps {
 }
 
 export function ConfirmButton(props: ConfirmButtonProps) {
-  const { action, object, asksName, isPlain, run, children } = props;
+  const { action, object, asksName, isPlain, isLoading, onToggle, run, children } = props;
   const [isOpen, setOpen] = useState(false);
   const [typed, setTyped] = useState("");
+  const toggle = (opens: boolean): void => {
+    setOpen(opens);
+    onToggle?.(opens);
+  };
   const close = (): void => {
-    setOpen(false);
+    toggle(false);
     setTyped("");
   };
   const confirm = async (): Promise<void> => {
@@ -41,7 +48,7 @@ export function ConfirmButton(props: ConfirmButtonProps) {
         class={isPlain === true ? "plain" : ""}
         disabled={writeObstacle.value !== ""}
         title={writeObstacle.value}
-        onClick={() => setOpen(true)}
+        onClick={() => toggle(true)}
       >
         {action}...
       </button>
@@ -56,7 +63,7 @@ export function ConfirmButton(props: ConfirmButtonProps) {
             <button
               type="button"
               class="danger"
-              disabled={asksName === true && typed !== object}
+              disabled={isLoading === true || (asksName === true && typed !== object)}
               onClick={() => void confirm()}
             >
               {action}

@@ -111,15 +111,18 @@ function Neighbors({ service, dc, report, period }: NeighborsProps) {
     }
     return { title, count: all.length, nodes, edges };
   };
+  const gap = report.Gaps?.[0];
   const callers = columnAt(
     "callers",
     "Looked up by",
-    `No lookup was recorded in the last ${periodText(period)}.`,
+    gap === undefined
+      ? `No lookup was recorded in the last ${periodText(period)}.`
+      : `It is unknown whether the service was looked up in the last ${periodText(period)}. ${gap}`,
   );
   const targets = columnAt(
     "targets",
     "Looks up",
-    "No lookup is known to come from this service. A lookup counts for a service if its token has the identity of the service, or if its node runs no other service.",
+    "No lookup is known to come from this service. A lookup counts for a service if its token has the identity of the service, or if its node runs no other service. The drawing has only what your token may read.",
   );
   const { status, text } = localHealth(service);
   const content = (

@@ -2,7 +2,8 @@
  * A cluster moves to Rollcall by a join, and goes back. The other program gets a log with a stamp after each type of command, first
  * from before its join and then live, and replays it after a crash. These are the versions that open the gate `stamps`.
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Command, HistoryPage, Verification } from "../../src/model/index.ts";
 import { noLogger } from "../../src/platform/index.ts";
@@ -21,8 +22,15 @@ import {
 import { AUTH_METHOD, BINDING_RULE } from "../consul-1.16/api-comparison/records.ts";
 import { readLog } from "../consul-1.16/move-recording.ts";
 import { send, TOKEN } from "../consul-1.16/move-workload.ts";
-import { Cluster, eventually, type AgentOptions, type AgentProcess } from "../harness/index.ts";
+import {
+  Cluster,
+  eventually,
+  ROLLCALL,
+  type AgentOptions,
+  type AgentProcess,
+} from "../harness/index.ts";
 import { writeEverything } from "../harness/write-everything.ts";
+import { buildPreviousRelease } from "./previous-release.ts";
 import { RECORD_SETTINGS } from "./every-record.ts";
 import { deleteSecrets, expectNoSecrets } from "./history-after-move.ts";
 import { expectLeafOf, readRoot, readWhenAvailable } from "./release-records.ts";
@@ -160,4 +168,43 @@ test("Consul 1.8.7 applies stamped commands", { tags: ["consul-1_8", "long"] }, 
 
 test("Consul 1.16.4 applies stamped commands", { tags: ["consul-1_16"] }, () =>
   moveAndGoBack({ implementation: "consul-1.16" }),
+);
+
+test(
+  "the previous release keeps the token of a change whose caller is unknown",
+  { tags: ["previous-release", "long"] },
+  async () => {
+    const command = [await buildPreviousRelease()];
+    const flags = [...STABLE_FLAGS, SETTINGS];
+    await using cluster = new Cluster({ servers: 1, flags, token: TOKEN });
+    const leader = cluster.agent("s1");
+    await readWhenAvailable(leader.address, "/v1/acl/token/self");
+    const previous = cluster.addServer({ command });
+    expect(await waitUntilHealthy(cluster)).toBe(leader);
+    // An agent of the previous release does not say who its caller is.
+    await send(previous.address, "PUT", "/v1/agent/service/register", { Name: "web" });
+    const expectAuthor = async (server: AgentProcess, more: object): Promise<void> => {
+      const { Changes } = await eventually(
+        "the registration is in the history",
+        () =>
+          send<HistoryPage>(server.address, "GET", "/v1/history?kind=service&service=web&stale"),
+        (page) => page.Changes?.length === 1,
+      );
+      const Author = { AccessorID: expect.stringContaining("-") as unknown, ...more };
+      expect(Changes).toMatchObject([{ Time: expect.stringMatching(/^2/), Author }]);
+    };
+    await expectAuthor(leader, { IsCallerUnknown: true });
+    await expectAuthor(previous, {});
+    await expectEqualStates(leader);
+
+    // Each version reads the log and the history that the other one has written.
+    await Promise.all([leader.kill("SIGKILL"), previous.kill("SIGKILL")]);
+    rmSync(join(leader.dataDirectory, "data-format"));
+    leader.start({ command });
+    previous.start({ command: [ROLLCALL] });
+    await waitUntilHealthy(cluster);
+    await expectAuthor(leader, {});
+    await expectAuthor(previous, { IsCallerUnknown: true });
+    await expectEqualStates(previous);
+  },
 );

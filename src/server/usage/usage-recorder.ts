@@ -7,7 +7,8 @@ import type { PoolMember } from "../../rpc/index.ts";
 import type { UsageSink, UsingCall } from "../../top/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import type { Store } from "../state/index.ts";
-import { dayOf, kindAndName, MANY, RESOLUTION_MS, type UsageTable } from "./usage-table.ts";
+import { dayOf, kindAndName, MANY, RESOLUTION_MS } from "./usage-table.ts";
+import type { LastUse, UsageTable } from "./usage-table.ts";
 
 const LOCAL_SOURCES: ReadonlySet<string> = new Set(["", "127.0.0.1", "::1"]);
 
@@ -16,6 +17,12 @@ type Caller = Pick<ResolvedToken, "accessor"> & { readonly authorizer?: Authoriz
 const WITHOUT_ACLS: Caller = { accessor: "" };
 /** A secondary datacenter without token replication would have to ask the primary one for each accessor. */
 const UNRESOLVED: Caller = { accessor: MANY };
+
+/** Returns whether the rules allow the name of a subject. A token can also read single keys of a group for which this is false. */
+function mayRead(authorizer: Authorizer, subject: string): boolean {
+  const resource = subject.startsWith("service ") ? "service" : "key";
+  return authorizer.allows(resource, subject.slice(subject.indexOf(" ") + 1), "read");
+}
 
 interface UsageRecorderOptions {
   readonly clock: Clock;
@@ -83,39 +90,47 @@ export class UsageRecorder implements UsageSink {
   #record(call: UsingCall, isDenied: boolean): void {
     const caller = this.#callerOf(call.token);
     if (caller === undefined) return;
-    const { accessor } = caller;
+    const { accessor, authorizer } = caller;
+    const { table, datacenter } = this.#options;
     const agent = this.#agentOf(call.source);
-    const isLocal = call.datacenter === "" || call.datacenter === this.#options.datacenter;
+    const isLocal = call.datacenter === "" || call.datacenter === datacenter;
     let hasRow = false;
     if (isLocal && !isDenied) {
       for (const subject of call.subjects) {
         if (subject === "") continue;
         // A prepared query can lead to another service each time.
-        const isKnown =
-          !subject.startsWith("query ") && this.#isRecent(call, accessor, agent, subject);
+        const use = subject.startsWith("query ") ? undefined : table.find(accessor, agent, subject);
+        const isKnown = use !== undefined && this.#renew(call, use, subject, authorizer);
         if (isKnown || this.#addSubject(call, caller, agent, subject)) hasRow = true;
       }
     }
     if (!hasRow) this.#addToken(call, caller, agent);
   }
 
-  /** Returns whether the row exists, and needs no new time. */
-  #isRecent(call: UsingCall, accessor: string, agent: string, subject: string): boolean {
-    const use = this.#options.table.find(accessor, agent, subject);
-    if (use === undefined) return false;
-    const nowMs = this.#options.clock.wallMs();
-    if (Math.abs(nowMs - use.lastMs) >= RESOLUTION_MS || dayOf(nowMs) !== dayOf(use.lastMs))
-      return false;
+  /**
+   * Updates a row that was already used today, which is the usual case. Returns false if the call needs all checks of a new row.
+   * It does not search the state for the subject, because that search would be a third of the cost of recording. So the calls for a
+   * deleted subject still count until the end of the day.
+   */
+  #renew(call: UsingCall, use: LastUse, subject: string, authorizer?: Authorizer): boolean {
+    const nowMs = Math.floor(this.#options.clock.wallMs());
+    if (dayOf(nowMs) !== dayOf(use.lastMs)) return false;
+    if (nowMs - use.lastMs >= RESOLUTION_MS) {
+      if (authorizer !== undefined && !mayRead(authorizer, subject)) return false;
+      use.lastMs = nowMs;
+      use.isDns = call.isDns;
+    }
     if (call.isWaiting && this.#waiting.has(call)) use.watchRound = this.round;
     return true;
   }
 
   #add(call: UsingCall, accessor: string, agent: string, subject: string): void {
-    if (this.#isRecent(call, accessor, agent, subject)) return;
+    const use = this.#options.table.find(accessor, agent, subject);
+    if (use !== undefined && this.#renew(call, use, subject)) return;
     const lastMs = Math.floor(this.#options.clock.wallMs());
     const watchRound = this.#waiting.has(call) ? this.round : 0;
-    const use = { lastMs, days: 1n, isDns: call.isDns, watchRound };
-    this.#options.table.add({ accessor, agent, subject, ...use });
+    const { isDns } = call;
+    this.#options.table.add({ accessor, agent, subject, lastMs, days: 1n, isDns, watchRound });
   }
 
   #addToken(call: UsingCall, caller: Caller | undefined, agent: string): void {

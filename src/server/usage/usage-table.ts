@@ -72,8 +72,8 @@ const withoutDetails = (row: Row): Row => ({
   subject: otherSubjectOf(row.subject),
 });
 
-/** A part of a text would keep the whole request in memory. */
-const copyOf = (text: string): string => ` ${text}`.slice(1);
+/** A part of a text would keep the whole request in memory. The copy is no slice either, because V8 compares slices slowly. */
+const copyOf = (text: string): string => JSON.parse(JSON.stringify(text)) as string;
 
 export class UsageTable {
   readonly #tokens = new Map<string, TokenRows>();

@@ -1,91 +1,136 @@
 /**
- * Measures which share of a server's CPU time the record of usage takes in R13, by a profile of each server. Needs a build.
+ * Measures which share of a server's CPU time the record of usage takes in R13. Needs a build, Linux's `perf`, and the right to use it.
  *
  *     node bench/usage-cost.mjs [SECONDS] [SIZE]
  *
- * The default of 70 seconds includes the update that each row gets once a minute. The default size is that of `bench/run.mjs mix`.
+ * The total is the CPU time of the process on all threads, in the kernel too. The share of usage is the part with one of its functions on
+ * the stack, so it lacks the collection of its garbage. `perf` samples only a thread that runs. V8's own profiler samples by the wall
+ * clock, and sees only the main thread.
+ *
+ * The default of 70 seconds includes the update that each row gets once a minute. The warm-up and the default size are those of
+ * `bench/run.mjs mix`.
  */
+import { execFile, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { Load } from "./mix/load.mjs";
 import { SecureCluster } from "./mix/secure-cluster.mjs";
 import { DEFAULT_SETTINGS, sizesOf, startMix } from "./mix/start-mix.mjs";
 
-const WARM_UP_MS = 15_000;
 const USAGE_FILES = /^src\/(server\/usage\/|top\/|http\/count-response)/;
 const USAGE_FUNCTIONS = new Set(["useOf"]);
+/** The name of a function of the bundle, such as `JS:+'end /rollcall/dist/bin/server.cjs:14786:5`. */
+const FUNCTION = /(\w*) (\S+\/dist\/bin\/\S+\.cjs):(\d+)/;
 
+const mapOf = (pid) => `/tmp/perf-${pid}.map`;
 const inCheckout = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const [seconds = 70, size = DEFAULT_SETTINGS.size] = process.argv.slice(2).map(Number);
 const directory = mkdtempSync(join(tmpdir(), "rollcall-usage-"));
+const profile = join(directory, "perf.data");
 
 /** By chunk of the bundle: the source file of each line. The bundler marks where each file begins. */
 const sources = new Map();
-function sourceOf({ url, lineNumber }) {
-  if (!/\.cjs$/.test(url) || /launch|probe/.test(url)) return "";
-  if (!sources.has(url)) {
-    const lines = readFileSync(inCheckout(`dist/bin/${basename(url)}`), "utf8").split("\n");
+function sourceOf(chunk, lineNumber) {
+  if (!sources.has(chunk)) {
+    const lines = readFileSync(chunk, "utf8").split("\n");
     let file = "";
     sources.set(
-      url,
+      chunk,
       lines.map((line) => (file = /^\/\/(?:#region)? (src\/\S+)$/.exec(line)?.[1] ?? file)),
     );
   }
-  return sources.get(url)[lineNumber] ?? "";
+  return sources.get(chunk)[lineNumber - 1] ?? "";
 }
 
-/** Counts the samples in JavaScript or its garbage collector, and those with a function of usage anywhere on the stack. */
-function countSamples({ nodes }) {
-  const byId = new Map(nodes.map((node) => [node.id, node]));
-  const counts = { busy: 0, usage: 0 };
-  const visit = ({ callFrame, hitCount = 0, children = [] }, isInside) => {
-    isInside ||=
-      USAGE_FILES.test(sourceOf(callFrame)) || USAGE_FUNCTIONS.has(callFrame.functionName);
-    if (!["(idle)", "(program)"].includes(callFrame.functionName)) counts.busy += hitCount;
-    if (isInside) counts.usage += hitCount;
-    for (const id of children) visit(byId.get(id), isInside);
+/**
+ * Returns a test for the addresses of a process. V8 reuses the addresses of collected code, and `perf` would then choose any of their
+ * names. So this reads V8's list itself, in which the last entry for an address is the current one.
+ */
+function usageAddressesOf(pid) {
+  const lines = readFileSync(mapOf(pid), "utf8").trim().split("\n");
+  const all = lines.map((line) => {
+    const [start, length] = line.split(" ", 2).map((hex) => Number.parseInt(hex, 16));
+    const [, name, chunk, lineNumber] = FUNCTION.exec(line) ?? [];
+    const file = chunk === undefined ? "" : sourceOf(chunk, Number(lineNumber));
+    const isOfUsage = USAGE_FUNCTIONS.has(name) || USAGE_FILES.test(file);
+    return { start, end: start + length, isOfUsage };
+  });
+  const ofUsage = all.filter(({ isOfUsage }) => isOfUsage);
+  const known = new Map();
+  return (address) => {
+    if (!known.has(address)) {
+      const covers = ({ start, end }) => start <= address && address < end;
+      known.set(address, ofUsage.some(covers) && all.findLast(covers).isOfUsage);
+    }
+    return known.get(address);
   };
-  visit(nodes[0], false);
+}
+
+/** Counts the samples of a process, and those of usage. `perf` prints one address per line, and an empty line after each sample. */
+async function countSamples(pid, isOfUsage) {
+  const args = ["script", "--no-inline", "-i", profile, "--pid", `${pid}`, "-F", "ip"];
+  const { stdout } = spawn("perf", args, { stdio: ["ignore", "pipe", "inherit"] });
+  const counts = { all: 0, usage: 0 };
+  /** Undefined between samples. */
+  let isInside;
+  for await (const line of createInterface({ input: stdout })) {
+    if (line.trim() !== "") isInside ||= isOfUsage(Number.parseInt(line, 16));
+    else if (isInside !== undefined) {
+      counts.all += 1;
+      if (isInside) counts.usage += 1;
+      isInside = undefined;
+    }
+  }
+  if (counts.usage === 0) throw new Error("The profile has no function of usage. Check FUNCTION.");
   return counts;
 }
 
 const command = [
-  "env",
-  `PROFILES=${directory}`,
   inCheckout(".cache/node/node"),
   "--max-semi-space-size=8",
-  "--require",
-  inCheckout("bench/mix/profile-probe.cjs"),
+  // V8 writes the names of the functions to /tmp/perf-PID.map.
+  "--perf-basic-prof",
+  "--interpreted-frames-native-stack",
+  "--no-logfile-per-isolate",
+  "--logfile=/dev/null",
   inCheckout("bin/launch.cjs"),
 ];
 const settings = { ...sizesOf(size), command, directory };
 const cluster = new SecureCluster(settings);
-const warn = (text) => console.error(text);
+let problemCount = 0;
+function warn(text) {
+  problemCount += 1;
+  console.error(text);
+}
 const load = new Load({ limitMs: 30_000, onError: warn, onIncomplete: warn, onWrong: warn });
 try {
   await cluster.start();
   await startMix(cluster, load, settings);
-  for (const waitMs of [WARM_UP_MS, seconds * 1000]) {
-    await sleep(waitMs);
-    for (const { program } of cluster.servers) program.child.kill("SIGWINCH");
-  }
-  await sleep(5000);
+  await sleep(DEFAULT_SETTINGS.warmUpSeconds * 1000);
+  const pids = cluster.servers.map(({ program }) => program.pid).join();
+  const sampling = ["record", "-N", "-B", "-e", "cpu-clock", "-F", "4000", "-g", "-p", pids];
+  await promisify(execFile)("perf", [...sampling, "-o", profile, "--", "sleep", `${seconds}`]);
+  // Before the report below, because its code can get the addresses of code that was sampled.
+  const tests = cluster.servers.map(({ program }) => usageAddressesOf(program.pid));
+  if (problemCount > 0) console.log(`The load had ${problemCount} problems, so this is not R13.`);
   const leader = await cluster.findLeader();
-  for (const server of cluster.servers) {
-    const { busy, usage } = countSamples(
-      JSON.parse(readFileSync(join(directory, `${server.program.pid}.json`))),
-    );
-    const role = server === leader ? "leader" : "follower";
-    console.log(`${role}: ${usage} of ${busy} samples, ${((100 * usage) / busy).toFixed(2)} %`);
-  }
   const { Edges } = await cluster.manage("GET", "/v1/usage/graph");
+  for (const [at, server] of cluster.servers.entries()) {
+    const { all, usage } = await countSamples(server.program.pid, tests[at]);
+    const role = server === leader ? "leader" : "follower";
+    console.log(`${role}: ${usage} of ${all} samples, ${((100 * usage) / all).toFixed(2)} %`);
+  }
   console.log(`The servers have recorded ${Edges.length} edges.`);
 } finally {
   load.stop();
+  const pids = [...cluster.servers, ...cluster.clients].map(({ program }) => program?.pid);
   await cluster.stop();
+  for (const pid of pids) rmSync(mapOf(pid), { force: true });
   rmSync(directory, { recursive: true, force: true });
 }
 process.exit(0);

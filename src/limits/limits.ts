@@ -156,7 +156,7 @@ export const LIMITS = {
       "The memory of an agent for the settings of its proxies, and for the configurations that it sends to Envoy.",
   },
   memory_local: {
-    value: "4 % of the memory budget",
+    value: "8 % of the memory budget",
     unit: "bytes",
     code: "storage/full",
     key: "limits.memory_max_bytes",

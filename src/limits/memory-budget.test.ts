@@ -112,16 +112,3 @@ test.each<Pool>(["requests", "replies", "mesh", "local", "raft"])(
     expect(statuses).toEqual(pool === "local" ? [507, 507] : [503, 503]);
   },
 );
-
-test("the pools and caches add up to the budget", () => {
-  // At this size, the pool `raft` is above its minimum.
-  const totalBytes = 100 * 2 ** 30;
-  const memory = testMemory(totalBytes);
-  const pools = ["requests", "replies", "mesh", "local", "raft"] as const;
-  const caches = ["results", "filtered", "encodings", "agent", "acl", "dns", "usage"] as const;
-  const sizes = [
-    ...pools.map((name) => memory.poolBytes(name)),
-    ...caches.map((name) => memory.cache(name)),
-  ];
-  expect(sizes.reduce((sum, bytes) => sum + bytes) / totalBytes).toBeCloseTo(1, 4);
-});

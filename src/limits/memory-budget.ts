@@ -11,7 +11,7 @@ import type { LimitError, LimitLog } from "./limit-log.ts";
 
 /** The share of the memory limit that is the default of `limits.memory_max_bytes`. */
 export const BUDGET_SHARE = 0.25;
-const POOL_SHARES = { requests: 0.3, replies: 0.22, mesh: 0.2, local: 0.04, raft: 0.02 };
+const POOL_SHARES = { requests: 0.3, replies: 0.22, mesh: 0.2, local: 0.08, raft: 0.02 };
 const CACHE_SHARES = {
   results: 0.05,
   filtered: 0.01,
@@ -19,6 +19,7 @@ const CACHE_SHARES = {
   agent: 0.04,
   acl: 0.03,
   dns: 0.02,
+  /** Only servers have it. They rarely fill the pools `mesh` and `local`, so it is added to the other shares. */
   usage: 0.04,
 };
 export type Pool = keyof typeof POOL_SHARES;

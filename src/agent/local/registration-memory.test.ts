@@ -3,7 +3,7 @@ import { startTestAgent } from "../testkit.ts";
 
 test("a full agent refuses new registrations, but accepts repeated ones, and new ones after a deregistration", async () => {
   // The pool has 1.3 MB, and each record needs 0.5 MB.
-  await using agent = await startTestAgent("limits { memory_max_bytes = 33554432 }");
+  await using agent = await startTestAgent("limits { memory_max_bytes = 16777216 }");
   const put = (path: string, body: object = {}) =>
     agent.send({ method: "PUT", path: `/v1/agent/${path}`, body: JSON.stringify(body) });
   const check = { TTL: "1m", Notes: "x".repeat(250_000) };
@@ -25,7 +25,7 @@ test("a full agent refuses new registrations, but accepts repeated ones, and new
 });
 
 test("services without checks count, too", async () => {
-  await using agent = await startTestAgent("limits { memory_max_bytes = 33554432 }");
+  await using agent = await startTestAgent("limits { memory_max_bytes = 16777216 }");
   const Meta = Object.fromEntries(
     Array.from({ length: 60 }, (_, at) => [`key${at}`, "x".repeat(500)]),
   );

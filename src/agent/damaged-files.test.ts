@@ -139,6 +139,8 @@ const FILES: readonly (readonly [
   ],
   [`expected/checks/${nameOf("node memory")}`, /memory/, LOGGED, { loss: "unchanged" }],
   [`services/configs/${FILE_FORMATS["1.8"].nameOf("rollcall-check-lists")}`, /roll/, "unchanged"],
+  // `rollcall usage` reports a gap.
+  ["usage.jsonl", DIGIT, LOGGED, { loss: "unchanged" }],
   // A reader of the history gets a gap.
   ...["keys", "catalog", "configuration"].map(
     (journal) => [`history/${journal}`, /(?<=^.{8})./s, "unchanged"] as const,

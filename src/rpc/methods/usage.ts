@@ -10,8 +10,8 @@ const fallback = (): Promise<never> =>
 
 const BETWEEN_SERVERS = {
   routing: "any-server",
-  rate: "exempt",
-  replySize: "bulk",
+  rate: "read",
+  replySize: "large",
   isPinned: true,
   args: requestArgs(UsageExchange),
 } as const;

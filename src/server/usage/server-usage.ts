@@ -427,7 +427,7 @@ export class ServerUsage implements AsyncDisposable {
   }
 
   #warn(verb: string, error: unknown): void {
-    const text = `Failed to ${verb} the record of usage; rollcall usage may report a gap`;
+    const text = `Failed to ${verb} the file with the record of usage; rollcall usage may report a gap`;
     this.#options.logger.warn(text, { path: this.#path ?? "", error: messageOf(error) });
   }
 }

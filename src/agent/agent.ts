@@ -26,7 +26,7 @@ import { createFailOpenReporter, withFailOpen, type Delegate } from "../rpc/inde
 import { openAuditLog } from "./audit-log.ts";
 import type { AutoConfig, CertificateRenewal, NewClientOptions } from "./auto-config/index.ts";
 import type { CaRootsCache } from "./mesh/ca-roots.ts";
-import { checkDnsAccess } from "./dns-access.ts";
+import { checkDnsAccess, type DnsAccess } from "./dns-access.ts";
 import { startGrpcListeners } from "./mesh/grpc-listeners.ts";
 import { CollectorMetrics, DiskGauge, readGauges } from "./gauges.ts";
 import type { PoolName } from "./pools/gossip-pool.ts";
@@ -240,7 +240,8 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     });
   const userEvents = createUserEvents(core, state);
   handlePoolEvents(core, registrations, userEvents);
-  announceFaults(core, registrations.antiEntropy);
+  const dnsAccess: DnsAccess = { isLost: false };
+  announceFaults(core, registrations.antiEntropy, dnsAccess);
   if (!config.disableCoordinates) {
     scope.use(sendCoordinates({ ...core, delegate: core.agentDelegate }));
   }
@@ -261,7 +262,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const dns = scope.use(
     await startDnsServer({ ...serverOptions, recorder, delegate: dnsDelegate }),
   );
-  if (config.dnsAddrs.length > 0) watchDnsAccess(core);
+  if (config.dnsAddrs.length > 0) watchDnsAccess(core, dnsAccess);
   const http = scope.use(
     await startHttpServer({
       ...serverOptions,
@@ -453,12 +454,12 @@ function startMemoryBudget(
   return memory;
 }
 
-function watchDnsAccess({ scope, platform, permissions, ...core }: Core): void {
+function watchDnsAccess({ scope, platform, permissions, ...core }: Core, access: DnsAccess): void {
   if (permissions === undefined) return;
   const stopped = new AbortController();
   scope.use({ [Symbol.dispose]: () => stopped.abort() });
   const options = { ...core, clock: platform.clock, permissions, delegate: core.tokenlessDelegate };
-  void checkDnsAccess(options, stopped.signal);
+  void checkDnsAccess({ ...options, access }, stopped.signal);
 }
 
 /** The name and unit of Consul 1.10. */

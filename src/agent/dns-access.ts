@@ -15,12 +15,19 @@ const RETRY_MS = 10_000;
 /** The initial tokens reach the other servers shortly after the first election. */
 const ATTEMPTS_MAX = 3;
 
+export interface DnsAccess {
+  /** Whether the token may read nothing now, although it could earlier since the start of the agent. */
+  isLost: boolean;
+}
+
 export interface DnsAccessOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly config: () => RuntimeConfig;
   readonly permissions: PermissionSource;
   readonly delegate: Delegate;
+  /** `checkDnsAccess` updates it. */
+  readonly access: DnsAccess;
 }
 
 /** A line for the log. */
@@ -31,11 +38,14 @@ export async function checkDnsAccess(
   options: DnsAccessOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, logger, config, permissions, delegate } = options;
+  const { clock, logger, config, permissions, delegate, access } = options;
+  let hasWorked = false;
   let hasLeader = false;
   let refusalCount = 0;
   let reported: Fault | undefined;
   const report = (fault: Fault | undefined): void => {
+    hasWorked ||= fault === undefined;
+    access.isLost = hasWorked && fault !== undefined;
     if (JSON.stringify(fault) === JSON.stringify(reported)) return;
     reported = fault;
     if (fault === undefined) logger.info("The token of DNS can read services again");

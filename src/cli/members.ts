@@ -3,6 +3,7 @@ import {
   CLOCK_TAG,
   CONFLICT_TAG,
   describeClockTag,
+  DNS_TAG,
   INDIRECT_TAG,
   jsonDecoder,
   int,
@@ -118,6 +119,9 @@ const OWN_COLUMNS = {
       ...(reason === "" ? [] : [`cannot update the catalog: ${reason}`]),
       ...(names === "" ? [] : [`no direct answer from ${names}`]),
       ...(clock === "" ? [] : [describeClockTag(clock)]),
+      ...(tag(member, DNS_TAG) === ""
+        ? []
+        : ["DNS finds no service: its token has lost its permissions"]),
     ].join("; ");
   },
 };

@@ -3,7 +3,7 @@ import type { Member } from "@rollcall/client";
 
 /** Selects the live members that report a fault. */
 export const FAULTS_FILTER =
-  'Status == 1 and ("sync_error" in Tags or "indirect" in Tags or "conflict" in Tags or "clock" in Tags)';
+  'Status == 1 and ("sync_error" in Tags or "indirect" in Tags or "conflict" in Tags or "clock" in Tags or "dns" in Tags)';
 
 export interface MemberFaults {
   /** Why each of these nodes cannot update the catalog. */
@@ -14,6 +14,8 @@ export interface MemberFaults {
   readonly conflicts: ReadonlyMap<string, string>;
   /** How the clock of each of these servers differs from the others, as a text. */
   readonly clocks: ReadonlyMap<string, string>;
+  /** Why the DNS of each of these nodes finds no service. */
+  readonly dns: ReadonlyMap<string, string>;
   /** The names of the services on each unsynced node. */
   readonly services: ReadonlyMap<string, readonly string[]>;
 }
@@ -22,6 +24,7 @@ export const NO_FAULTS: MemberFaults = {
   indirect: new Map(),
   conflicts: new Map(),
   clocks: new Map(),
+  dns: new Map(),
   services: new Map(),
 };
 
@@ -46,6 +49,7 @@ export function memberFaultsOf(members: readonly Pick<Member, "Name" | "Tags">[]
     ...NO_FAULTS,
     unsynced: read("sync_error", (value) => SYNC_ERRORS[value] ?? "see its log"),
     conflicts: read("conflict", (address) => address),
+    dns: read("dns", () => "its token has lost its permissions"),
     clocks: read(
       "clock",
       (value) =>
@@ -61,12 +65,13 @@ export function memberFaultsOf(members: readonly Pick<Member, "Name" | "Tags">[]
 
 /** Returns the faults of a node in short, for a list; "" without any. */
 export function faultReason(faults: MemberFaults, node: string): string {
-  const { unsynced, indirect, conflicts, clocks } = faults;
+  const { unsynced, indirect, conflicts, clocks, dns } = faults;
   return [
     ...(conflicts.has(node) ? [`name conflict with the agent at ${conflicts.get(node)}`] : []),
     ...(unsynced.has(node) ? [`cannot update the catalog: ${unsynced.get(node)}`] : []),
     ...(indirect.has(node) ? [`no direct answer from ${indirect.get(node)}`] : []),
     ...(clocks.has(node) ? [`clock is ${clocks.get(node)}`] : []),
+    ...(dns.has(node) ? [`DNS finds no service: ${dns.get(node)}`] : []),
   ].join("; ");
 }
 
@@ -107,5 +112,13 @@ export function clockTexts({ clocks }: MemberFaults, node: string): string[] {
   if (!clocks.has(node)) return [];
   return [
     `The clock of ${node} is ${clocks.get(node)}, so tokens expire and certificates begin at the wrong time. Synchronize the clocks, for example with NTP.`,
+  ];
+}
+
+/** Returns a sentence if the DNS of a node has lost its permissions. */
+export function dnsTexts({ dns }: MemberFaults, node: string): string[] {
+  if (!dns.has(node)) return [];
+  return [
+    `The DNS of ${node} finds no service, because ${dns.get(node)}. Look in Changes for a policy or a token that was deleted or changed.`,
   ];
 }

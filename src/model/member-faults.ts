@@ -32,6 +32,12 @@ export function formatClockTag(offsetMs: number): string {
 export const describeClockTag = (value: string): string =>
   `clock is about ${value.slice(1)} ${value.startsWith("-") ? "behind" : "ahead of"} the other servers`;
 
+/**
+ * Set to `lost` while the token of DNS may read no service or no node, although it could earlier since the agent's start.
+ * An agent whose DNS has never had permissions does not set it, because many clusters do not use DNS.
+ */
+export const DNS_TAG = "dns";
+
 /** Lists the live members that do not answer the agent's pings: `app-1,app-2`. A last item such as `+3` counts further ones. */
 export const INDIRECT_TAG = "indirect";
 /** All tags of a member share 512 bytes. */

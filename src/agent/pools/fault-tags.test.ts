@@ -325,11 +325,15 @@ describe("in a pool of 1,000 members", () => {
       const identity = { nameConflict: { liveAddress: "" } };
       const role = { kind: "client" };
       const core = { platform, scope: new DisposableScope(), pools: { lan, identity }, role };
-      announceFaults(core as never, {
-        get failure() {
-          return failsAt(second()) ? error : undefined;
+      announceFaults(
+        core as never,
+        {
+          get failure() {
+            return failsAt(second()) ? error : undefined;
+          },
         },
-      });
+        { isLost: false },
+      );
     }
     platform.clock.advance(10 * MINUTE_MS);
     return times;
@@ -456,7 +460,8 @@ test("all tags fit beside those of a server with a datacenter name of 64 charact
   const pools = { lan, identity: { nameConflict } };
   const role = { kind: "server", clockComparison: { offsetMs: 0 } };
   const core = { platform, logger: noLogger, scope, tls, pools, role };
-  announceFaults(core as never, { failure: refused("No known Consul servers") });
+  const dnsAccess = { isLost: false };
+  announceFaults(core as never, { failure: refused("No known Consul servers") }, dnsAccess);
   await platform.clock.run(MINUTE_MS);
   const named = { sync_error: "certificate-expired", indirect: `${lan.indirectMembers[0]},+15` };
   expect(lan.local.tags).toMatchObject(named);
@@ -467,9 +472,15 @@ test("all tags fit beside those of a server with a datacenter name of 64 charact
   role.clockComparison.offsetMs = -20_000 * 86_400_000;
   await platform.clock.run(MINUTE_MS);
   expect(lan.local.tags).toMatchObject({ indirect: "+16", conflict, clock: "-20000d" });
+  dnsAccess.isLost = true;
   nameConflict.liveAddress = "";
   await platform.clock.run(30_000);
-  expect(lan.local.tags).toMatchObject({ indirect: "+16", clock: "-20000d" });
+  expect(lan.local.tags).toMatchObject({ indirect: "+16", clock: "-20000d", dns: "lost" });
+  nameConflict.liveAddress = conflict;
+  await platform.clock.run(30_000);
+  expect(lan.local.tags).toMatchObject({ conflict, clock: "-20000d" });
+  nameConflict.liveAddress = "";
+  dnsAccess.isLost = false;
   role.clockComparison.offsetMs = 0;
   await platform.clock.run(30_000);
   expect(lan.local.tags).toMatchObject(named);

@@ -9,6 +9,7 @@ import type { Serf } from "../../gossip/serf/index.ts";
 import {
   CLOCK_TAG,
   CONFLICT_TAG,
+  DNS_TAG,
   formatClockTag,
   formatIndirectTag,
   INDIRECT_TAG,
@@ -19,6 +20,7 @@ import { everyAligned } from "../../platform/index.ts";
 import { isNoLeader, isOutage, outcomeOf, serverFaultOf } from "../../rpc/index.ts";
 import { serverOf } from "../../rpc/wire/index.ts";
 import type { Core } from "../core.ts";
+import type { DnsAccess } from "../dns-access.ts";
 import type { AntiEntropy } from "../local/anti-entropy.ts";
 
 const POLL_MS = 5000;
@@ -35,7 +37,11 @@ interface FaultTag {
   readonly delayMs: Readonly<Record<"announce" | "withdraw", number>>;
 }
 
-export function announceFaults(core: Core, antiEntropy: Pick<AntiEntropy, "failure">): void {
+export function announceFaults(
+  core: Core,
+  antiEntropy: Pick<AntiEntropy, "failure">,
+  dnsAccess: Readonly<DnsAccess>,
+): void {
   const { lan, wan } = core.pools;
   announceTag(core, lan, {
     name: SYNC_ERROR_TAG,
@@ -53,6 +59,12 @@ export function announceFaults(core: Core, antiEntropy: Pick<AntiEntropy, "failu
     read: () => nameConflict.liveAddress,
     delayMs: { announce: 0, withdraw: 0 },
   });
+  announceTag(core, lan, {
+    name: DNS_TAG,
+    // The tags of a server do not always have room for this one beside a conflict, which is more urgent.
+    read: () => (dnsAccess.isLost && nameConflict.liveAddress === "" ? "lost" : ""),
+    delayMs: { announce: 0, withdraw: 0 },
+  });
   const { role } = core;
   const readClock = (): string =>
     role.kind === "server" ? formatClockTag(role.clockComparison.offsetMs) : "";
@@ -67,9 +79,9 @@ export function announceFaults(core: Core, antiEntropy: Pick<AntiEntropy, "failu
   for (const pool of wan === undefined ? [lan] : [lan, wan]) {
     announceTag(core, pool, {
       name: INDIRECT_TAG,
-      // The 512 bytes of a server's tags have room for the names, or for a conflict and a clock, but not always for all of them.
+      // The 512 bytes of a server's tags have room for the names, or for a conflict, a clock and DNS, but not always for all of them.
       read: () =>
-        pool === lan && (nameConflict.liveAddress !== "" || readClock() !== "")
+        pool === lan && (nameConflict.liveAddress !== "" || readClock() !== "" || dnsAccess.isLost)
           ? formatIndirectTag([], pool.indirectMembers.length)
           : formatIndirectTag(pool.indirectMembers),
       // A single ack ends the fault, also on a link that loses most packets.

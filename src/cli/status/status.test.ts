@@ -198,6 +198,22 @@ async function startWithAcls() {
   return { agent, runWith };
 }
 
+test("reports that DNS has lost its permissions, but not that it never had any", async () => {
+  const { agent, runWith } = await startWithAcls();
+  await using _agent = agent;
+  // DNS uses the anonymous token, which has these rules.
+  const problemAfter = async (rules: string) => {
+    await runWith(rules, ROOT);
+    await agent.platform.clock.run(70_000);
+    const { text } = await runStatus(agent, `-token=${ROOT}`);
+    return /DNS finds no service.*?\.md#[\w-]+/s.exec(text)?.[0];
+  };
+  expect(await problemAfter("")).toBeUndefined();
+  expect(await problemAfter(LEAST_RULES)).toBeUndefined();
+  expect(await problemAfter("")).toMatch(/lost its permissions.*tokens\.md#a-deleted-policy$/s);
+  expect(await problemAfter(LEAST_RULES)).toBeUndefined();
+});
+
 test("the least policy sees all topics, and each missing rule is named", async () => {
   const { agent, runWith } = await startWithAcls();
   await using _agent = agent;

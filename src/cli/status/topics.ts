@@ -122,6 +122,7 @@ const FAULT_RUNBOOKS: Record<Exclude<keyof rules.MemberFaults, "services">, stri
   conflicts: "docs/runbooks/hidden-failures.md#two-agents-have-the-same-name",
   unsynced: "docs/runbooks/hidden-failures.md#the-catalog-shows-a-broken-instance-as-healthy",
   clocks: "docs/runbooks/hidden-failures.md#the-clock-of-a-server-is-wrong",
+  dns: "docs/runbooks/tokens.md#a-deleted-policy",
   indirect: "docs/runbooks/hidden-failures.md#some-requests-between-two-nodes-fail",
 };
 /** A failed member keeps its last tags, so only those of live members count. */

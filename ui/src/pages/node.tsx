@@ -9,6 +9,7 @@ import { polled, useLive } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
 import {
   clockTexts,
+  dnsTexts,
   conflictTexts,
   indirectTexts,
   isMaintenanceCheck,
@@ -131,6 +132,7 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
           ...unsyncedTexts(reported, [name]),
           ...indirectTexts(reported, name),
           ...clockTexts(reported, name),
+          ...dnsTexts(reported, name),
         ]}
       />
       <div class="filters" role="search">

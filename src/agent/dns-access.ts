@@ -54,7 +54,9 @@ export async function checkDnsAccess(
   while (!signal.aborted) {
     const { datacenter: Datacenter, acl, tokens } = config();
     try {
-      hasLeader ||= (await delegate.call("Status.Leader", { Datacenter })) !== "";
+      // While no server responds, `acl.down_policy` decides the permissions, which then say nothing about the token.
+      // So each round first needs a response of a server.
+      hasLeader = (await delegate.call("Status.Leader", { Datacenter })) !== "";
       const token = hasLeader ? await permissions.resolve(tokens.dns) : undefined;
       refusalCount = 0;
       // Without a server, the permissions are unknown.

@@ -432,6 +432,22 @@ test(
   },
 );
 
+test(
+  "the permissions of the down policy do not count as those of the DNS token",
+  { tags: "slow" },
+  async () => {
+    await using dc = await startDatacenter({
+      hcl: ACL.replace("acl {", 'acl { down_policy = "allow",'),
+    });
+    {
+      using _ = dc.links.partition([hostOf("c1")], [hostOf("s1")], 8300);
+      await dc.clock.run(3 * MINUTE_MS);
+    }
+    await dc.clock.run(3 * MINUTE_MS);
+    expect(await dc.tagged("dns")).toEqual([]);
+  },
+);
+
 test("all tags fit beside those of a server with a datacenter name of 64 characters", async () => {
   const hcl = `datacenter = "${"d".repeat(64)}", read_replica = true, ports { grpc = 8502, grpc_tls = 8503 } ${TLS}`;
   const platform = simPlatform({ seed: 1 });

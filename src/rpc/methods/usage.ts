@@ -10,7 +10,8 @@ const fallback = (): Promise<never> =>
 
 const BETWEEN_SERVERS = {
   routing: "any-server",
-  rate: "read",
+  // A hand-over has no token, so it would share the rate of anonymous callers.
+  rate: "exempt",
   replySize: "large",
   isPinned: true,
   args: requestArgs(UsageExchange),

@@ -22,8 +22,9 @@ test("the same methods as in Consul count as writes, and Rollcall's own writes",
 });
 
 test("only calls about the cluster itself are exempt", () => {
-  const services = new Set(namesOf("exempt").map((name) => name.split(".")[0]));
-  expect(services).toEqual(new Set(["Operator", "Replica", "Status"]));
+  const others = namesOf("exempt").filter((name) => !/^(Operator|Replica|Status)\./.test(name));
+  // Servers make these two calls on each other.
+  expect(others).toEqual(["Internal.ExchangeUsage", "Internal.HandOverUsage"]);
 });
 
 test("the same gRPC methods of dataplanes as in Consul count as writes", () => {

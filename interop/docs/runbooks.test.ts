@@ -22,7 +22,8 @@ const CLUSTERS: readonly (readonly string[])[] = [
     "full-cluster",
     "loss-of-quorum",
   ],
-  ["hidden-failures"],
+  ["hidden-failures_before"],
+  ["hidden-failures_after"],
   ["tokens"],
   ["renew-certificates", "failed-backups", "replace-mesh-ca", "restore", "old-answers"],
 ];
@@ -63,7 +64,18 @@ const CREATE_CLIENT = [
   `api operator/autopilot/health | grep '"FailureTolerance":1'`,
 ];
 
-const read = (page: string): string => readFileSync(new URL(`${page}.md`, FOLDER), "utf8");
+/** Each section of hidden-failures.md waits for gossip, so two clusters share that page: before this heading, and after it. */
+const SPLIT_AT = "## Two agents have the same name";
+const fileOf = (page: string): string => `${page.split("_")[0]}.md`;
+
+function read(page: string): string {
+  const text = readFileSync(new URL(fileOf(page), FOLDER), "utf8");
+  if (!page.includes("_")) return text;
+  const [before, after] = text.split(SPLIT_AT);
+  if (after === undefined) throw new Error(`${fileOf(page)} has no heading "${SPLIT_AT}"`);
+  const permissions = after.slice(after.indexOf("## Permissions"));
+  return page.endsWith("_before") ? `${before}${permissions}` : after;
+}
 
 /** Returns the commands of a page, each after one that selects its token. */
 function withTokens(page: string): readonly Block[] {
@@ -109,10 +121,8 @@ function withRequests(page: string): readonly Block[] {
 
 test("each runbook runs on a cluster", () => {
   // interop/platforms/docker-cluster.test.ts runs the page for containers, and kubernetes.test.ts that for the Helm chart.
-  const pages = ["README", "containers", "kubernetes", ...CLUSTERS.flat()].map(
-    (page) => `${page}.md`,
-  );
-  expect(readdirSync(FOLDER).toSorted()).toEqual(pages.toSorted());
+  const pages = ["README", "containers", "kubernetes", ...CLUSTERS.flat()].map(fileOf);
+  expect(readdirSync(FOLDER).toSorted()).toEqual([...new Set(pages)].toSorted());
 });
 
 test.concurrent.for(CLUSTERS.map((pages) => [pages.join(", "), pages] as const))(

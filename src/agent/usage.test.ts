@@ -363,3 +363,16 @@ test("usage.enabled = false records nothing, and deletes the file", async () => 
   ]);
   expect(await server.platform.disk.read("/data/usage.jsonl")).toBeUndefined();
 });
+
+test("a running server saves its rows every ten minutes, so that a crash loses no older ones", async () => {
+  const argv = ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"];
+  await using agent = await startTestAgent("", { argv });
+  const { clock, disk } = agent.platform;
+  const readFile = (): string => Buffer.from(disk.peek("/data/usage.jsonl")).toString();
+  await clock.run(20_000);
+  await send(agent, "PUT /v1/kv/app/config/color");
+  await send(agent, "GET /v1/kv/app/config/color");
+  expect(readFile()).not.toContain("app/config");
+  await clock.run(600_000);
+  expect(readFile()).toContain("app/config");
+});

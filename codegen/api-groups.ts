@@ -142,7 +142,7 @@ export const API_GROUPS: readonly ApiGroup[] = [
   },
   {
     page: "usage",
-    title: "Who uses what",
+    title: "Usage of services, keys and tokens",
     tags: ["Usage"],
     intro:
       "These endpoints report which clients have recently used a service, a key, a token or a policy, so that you can see what depends on it before you change or remove it. Consul does not have them.",

@@ -2772,7 +2772,7 @@ export interface BoundAPIGatewayListener {
 }
 
 export interface CAConfiguration {
-  /** Who keeps the keys and signs certificates: `consul` for the built-in authority, or `vault` for Vault and OpenBao. */
+  /** The authority that keeps the keys and signs certificates: `consul` for the built-in authority, or `vault` for Vault and OpenBao. */
   readonly Provider: string;
   /** The settings of the provider, such as `LeafCertTTL`. They are those of the configuration key `connect.ca_config`, with names in CamelCase. */
   readonly Config: Readonly<Record<string, unknown>> | null;
@@ -2787,7 +2787,7 @@ export interface CAConfiguration {
 }
 
 export interface CAConfigurationInput {
-  /** Who keeps the keys and signs certificates: `consul` for the built-in authority, or `vault` for Vault and OpenBao. */
+  /** The authority that keeps the keys and signs certificates: `consul` for the built-in authority, or `vault` for Vault and OpenBao. */
   readonly Provider?: string;
   /** The settings of the provider, such as `LeafCertTTL`. They are those of the configuration key `connect.ca_config`, with names in CamelCase. */
   readonly Config?: Readonly<Record<string, unknown>>;
@@ -6250,7 +6250,7 @@ export interface StateChange {
   readonly Count?: number;
   /** True if a recursive delete removed the key, or the keys, of this row. */
   readonly IsRecursive?: boolean;
-  /** Who made the change. It is absent if that is not known, or if the caller may not see it. */
+  /** The author of the change. The field is absent if the author is not known, or if the caller may not see the author. */
   readonly Author?: ChangeAuthor | null;
   /** The value of the record before the change. It is present only with the parameter `values`. */
   readonly Previous?: PreviousValue | null;
@@ -6620,7 +6620,7 @@ export interface UsageEdge {
 export interface UsageReport {
   /** Says whether records are in use. A report on one service, key, token or policy has one verdict, `/v1/usage/list` has a verdict for each record, and `/v1/usage/graph` has none. */
   readonly Verdicts: readonly UsageVerdict[] | null;
-  /** Who has used the service, key, token or policy during the period, with the latest use first. One item sums up the calls with the same node, token and name. It is empty for `/v1/usage/list` and `/v1/usage/graph`. */
+  /** The nodes and tokens that have used the service, key, token or policy during the period, with the latest use first. One item sums up the calls with the same node, token and name. It is empty for `/v1/usage/list` and `/v1/usage/graph`. */
   readonly Uses: readonly Use[] | null;
   /** For `/v1/usage/graph`, one item for each pair of a caller and a service that it has looked up during the period. It is empty for the other endpoints. */
   readonly Edges: readonly UsageEdge[] | null;

@@ -75,7 +75,7 @@ export const CaConfiguration = struct(
   {
     Provider: text({
       description:
-        "Who keeps the keys and signs certificates: `consul` for the built-in authority, or `vault` for Vault and OpenBao.",
+        "The authority that keeps the keys and signs certificates: `consul` for the built-in authority, or `vault` for Vault and OpenBao.",
     }),
     Config: map(any(), {
       description:

@@ -122,7 +122,7 @@ export const StateChange = struct("StateChange", {
     bool({ description: "True if a recursive delete removed the key, or the keys, of this row." }),
   ),
   Author: described(
-    "Who made the change. It is absent if that is not known, or if the caller may not see it.",
+    "The author of the change. The field is absent if the author is not known, or if the caller may not see the author.",
     optional(pointer(ChangeAuthor)),
   ),
   Previous: described(

@@ -1,4 +1,4 @@
-/** Who uses a service, a key or a token (`rollcall usage`, `/v1/usage`). Consul records no usage. */
+/** The nodes and tokens that use a service, a key or a token (`rollcall usage`, `/v1/usage`). Consul records no usage. */
 import { bool, int, list, nullableTime, struct, text, time, type Static } from "./schema.ts";
 
 export const DAY_MS = 86_400_000;
@@ -129,7 +129,7 @@ export const UsageReport = struct("UsageReport", {
   }),
   Uses: list(Use, {
     description:
-      "Who has used the service, key, token or policy during the period, with the latest use first. One item sums up the calls with the same node, token and name. It is empty for `/v1/usage/list` and `/v1/usage/graph`.",
+      "The nodes and tokens that have used the service, key, token or policy during the period, with the latest use first. One item sums up the calls with the same node, token and name. It is empty for `/v1/usage/list` and `/v1/usage/graph`.",
   }),
   Edges: list(UsageEdge, {
     description:

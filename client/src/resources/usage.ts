@@ -1,4 +1,4 @@
-/** Who uses a service, a key or a token (`/v1/usage`). Consul records no usage. */
+/** The nodes and tokens that use a service, a key or a token (`/v1/usage`). Consul records no usage. */
 import type { UsageReport } from "../endpoints.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";

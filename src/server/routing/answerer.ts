@@ -9,7 +9,7 @@ export interface IncomingCall {
   /** The index that the client already has; 0 unless the query blocks. */
   readonly minQueryIndex: number;
   /**
-   * Who leads: this server (`ready` or `unready`), another server (`remote`), or nobody. A leader is `unready` until it has
+   * The leader: this server (`ready` or `unready`), another server (`remote`), or nobody. A leader is `unready` until it has
    * applied all writes that a caller may already have seen.
    */
   readonly leader: "ready" | "unready" | "remote" | "none";

@@ -21,7 +21,7 @@ import {
 /** A burst may contain as many calls as the rate allows in this many seconds. */
 const BURST_S = 10;
 /**
- * The rate limit is shared fairly among callers, which are told apart by ACL token and address. All tokens that do not exist
+ * The rate limit is shared fairly among callers, which are distinguished by ACL token and address. All tokens that do not exist
  * count as this one token, so that inventing tokens does not get a caller a larger share.
  */
 const UNKNOWN_TOKEN = "unknown";

@@ -18,9 +18,10 @@ import { UnseenUses, type UnseenUseSources } from "./unseen-uses.ts";
 import { dayOf, daysBefore, kindAndName, mergeUses, RESOLUTION_MS } from "./usage-table.ts";
 import type { LastUse, Row, UsageTable } from "./usage-table.ts";
 
+/** Bounds the memory of one report, because a list of keys has a verdict for each group. A longer list is refused, never cut. */
 const LISTED_KEYS_MAX = 100_000;
 
-const MERGED = "A server has merged rows to save memory, and they may include it.";
+const MERGED = "A server has merged rows to save memory, so a use of this name may be missing.";
 
 interface ReportSources extends UnseenUseSources {
   readonly table: UsageTable;

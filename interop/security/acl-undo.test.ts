@@ -32,5 +32,5 @@ test("under Consul", { tags: tagsOf("consul-1.16") }, async () => {
 
 test("under the previous release", { tags: ["long", "previous-release"] }, async () => {
   const command = [await buildPreviousRelease()];
-  expect(await undoUnder({ command })).toContain("a version after Rollcall 1.1.0");
+  expect(await undoUnder({ command })).toContain("Rollcall 1.2.0 or later");
 });

@@ -221,6 +221,9 @@ export class ProxyConfiguration implements Disposable {
     if (last === undefined && state.unconfiguredProxies.has(id)) return;
     const read = this.#readSnapshot(entry);
     if (read === undefined) return;
+    // The first configuration continues the generations that Envoy reports. With new ones, Envoy would close its connections.
+    if (last === undefined && this.#subscribers.size > 0 && this.#reportedVersions() === undefined)
+      return this.#rebuildSoon();
     const { snapshot, refusal, generations } = read;
     const mustWait = refusal === undefined && this.#mustWaitForServices();
     if (mustWait && last === undefined) return;
@@ -266,6 +269,11 @@ export class ProxyConfiguration implements Disposable {
     this.#faults = faults;
   }
 
+  /** Returns the versions of the rules from the first Envoy that has reported all of them. */
+  #reportedVersions(): ReadonlyMap<string, string> | undefined {
+    return [...this.#subscribers].find((one) => one.ruleVersions !== undefined)?.ruleVersions;
+  }
+
   /** With a refusal, the snapshot lacks services. */
   #readSnapshot(
     entry: ProxyRegistration,
@@ -291,8 +299,7 @@ export class ProxyConfiguration implements Disposable {
         return now < endsAt;
       },
     };
-    const [envoy] = this.#subscribers;
-    const known = this.#generations ?? reportedGenerations(envoy?.ruleVersions ?? new Map());
+    const known = this.#generations ?? reportedGenerations(this.#reportedVersions() ?? new Map());
     const generations = new Map<string, Generation>();
     const snapshot = dependencies.run(() =>
       readSnapshot(

@@ -1,5 +1,6 @@
 /** The configurations that an Envoy receives while some queries of the agent do not return. */
 import { expect, test } from "vitest";
+import type { ResourceSet } from "../../connect/xds/index.ts";
 import { sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { DEFAULT_SERVICE, type NodeService } from "../../model/index.ts";
@@ -30,6 +31,35 @@ test("the first configuration omits an upstream that is unknown after 10 seconds
   expect(await agent.upstreams()).toEqual(["api"]);
   resume();
   expect((await agent.upstreams()).at(-1)).toBe("api db");
+});
+
+test("an agent that has restarted waits for the report of Envoy, and continues its generation", async () => {
+  const proxy = sidecarOf("web", {});
+  using before = await agentWith(proxy);
+  before.state.markConfigured(proxy.ID);
+  before.connect();
+  await before.upstreams();
+  // A new agent would give the same access another generation, because its ID depends on the earlier generations.
+  const Sources = [{ Name: "api", Action: "deny" }];
+  const entry = { Kind: "service-intentions", Name: "web", Sources };
+  await before.migrateIntentions();
+  await before.write(entry);
+  await before.upstreams();
+  const versionsIn = (resources: ResourceSet | undefined) =>
+    new Map([...(resources?.extension ?? [])].map(([name, { version }]) => [name, version]));
+  const reported = versionsIn(before.received.at(-1));
+  expect(reported).not.toEqual(versionsIn(before.received[0]));
+
+  using agent = await agentWith(proxy);
+  agent.state.markConfigured(proxy.ID);
+  await agent.migrateIntentions();
+  await agent.write(entry);
+  const envoy = { ruleVersions: undefined };
+  agent.connect(envoy);
+  await agent.upstreams();
+  Object.assign(envoy, { ruleVersions: reported });
+  await agent.upstreams();
+  expect(agent.received.map(versionsIn)).toEqual([reported]);
 });
 
 test("the first configuration waits for the config entries that make a proxy transparent", async () => {

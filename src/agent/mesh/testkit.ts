@@ -2,7 +2,7 @@
 import type { PermissionSource } from "../../acl/index.ts";
 import { testConfig } from "../../config/testkit.ts";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
-import type { ResourceSet } from "../../connect/xds/index.ts";
+import type { ProxySubscriber, ResourceSet } from "../../connect/xds/index.ts";
 import { Mesh, sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
 import { LimitLog, MemoryBudget } from "../../limits/index.ts";
 import { DEFAULT_SERVICE, type NodeService } from "../../model/index.ts";
@@ -160,14 +160,15 @@ export async function agentWith(
         [...endpoints.keys()].map((name) => name.split(".default.")[0]).join(" ");
       return received.map(namesIn);
     },
-    connect: () =>
+    /** @param envoy becomes the subscriber, so the test can change its fields later */
+    connect: (envoy: Pick<ProxySubscriber, "ruleVersions"> = { ruleVersions: new Map() }) =>
       configurations.subscribe(
         { id: proxy.ID, token: "" },
-        {
+        Object.assign(envoy, {
           accept: () => {},
-          update: (resources) => void received.push(resources),
-          refuse: (_, text) => void refusals.push(text),
-        },
+          update: (resources: ResourceSet) => void received.push(resources),
+          refuse: (_: unknown, text: string) => void refusals.push(text),
+        }),
       ),
     write: (entry: object) =>
       servers.delegate.call("ConfigEntry.Apply", {

@@ -34,8 +34,8 @@ export interface ProxySubscriber {
   /** Called when the proxy is registered, and the token allows to configure it. */
   accept(): void;
   update(resources: ResourceSet): void;
-  /** The versions of the rules that the Envoy has, by their names. */
-  readonly ruleVersions?: ReadonlyMap<string, string>;
+  /** The versions of the rules that the Envoy has, by their names; undefined while it is still reporting them. */
+  readonly ruleVersions: ReadonlyMap<string, string> | undefined;
   /** Ends the subscription. */
   refuse(status: Status, message: string): void;
 }
@@ -117,7 +117,7 @@ class AdsCall implements CallHandler, ProxySubscriber {
     this.#respondSoon();
   }
 
-  get ruleVersions(): ReadonlyMap<string, string> {
+  get ruleVersions(): ReadonlyMap<string, string> | undefined {
     return this.#stream.ruleVersions;
   }
 

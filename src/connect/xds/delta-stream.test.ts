@@ -257,3 +257,30 @@ test("sends the resources of a refused response again in halves, until the inval
   expect(envoy.answer("invalid")).toBe("listener: c@1");
   expect(envoy.answer()).toBe("");
 });
+
+test("knows the versions of the rules when a reconnected Envoy has acknowledged an empty response", () => {
+  const stream = new DeltaStream();
+  const request = (type: Type, versions: Record<string, string>, response_nonce = "") => {
+    stream.receive({
+      type_url: `type.googleapis.com/${TYPES[type]}`,
+      resource_names_subscribe: [],
+      resource_names_unsubscribe: [],
+      initial_resource_versions: versions,
+      response_nonce,
+    });
+    return stream.takeResponses();
+  };
+  const responses = request("cluster", { a: "1" });
+  expect(responses).toMatchObject([{ resources: [], removed_resources: [] }]);
+  expect(request("listener", {})).toEqual([]);
+  expect(request("extension", { rules: "7" })).toEqual([]);
+  expect(stream.ruleVersions).toBeUndefined();
+  expect(request("cluster", {}, responses[0]?.nonce)).toEqual([]);
+  expect(stream.ruleVersions).toEqual(new Map([["rules", "7"]]));
+});
+
+test("does not wait for a report of a new Envoy", () => {
+  const envoy = new TestEnvoy();
+  expect(envoy.request("cluster")).toBe("");
+  expect(envoy.stream.ruleVersions).toEqual(new Map());
+});

@@ -13,6 +13,8 @@
  *      sent again in halves: an invalid resource affects only itself.
  *   4. A cluster keeps its type of discovery until Envoy requests listeners. A starting Envoy would otherwise wait forever for the
  *      replaced cluster, and open no port.
+ *   5. The versions that a reconnected Envoy reports count only when they are complete. Envoy sends one request for each type that it
+ *      uses, and marks none as the last. So it first gets an empty response, whose acknowledgment arrives after all of those requests.
  */
 import { entriesOf } from "../../model/index.ts";
 
@@ -89,6 +91,8 @@ export interface DeltaResponse {
   readonly removed_resources: readonly string[];
 }
 
+type NamedResource = Resource & { readonly name: string };
+
 interface Subscription {
   readonly isWildcard: boolean;
   readonly names: Set<string>;
@@ -117,6 +121,8 @@ export class DeltaStream {
   readonly #firstDiscoveries = new Map<string, string>();
   #resources: ResourceSet | undefined;
   #nonce = 0;
+  /** See invariant 5. */
+  #hasReported = false;
   /** Of the names and versions that Envoy has sent. */
   #receivedBytes = 0;
 
@@ -124,8 +130,12 @@ export class DeltaStream {
   receive(request: DeltaRequest): string | undefined {
     const type = ORDER.find((one) => URL_PREFIX + TYPES[one] === request.type_url);
     if (type === undefined) return undefined;
+    const isFirst = this.#subscriptions.size === 0;
     const subscription = this.#subscribe(type, request);
+    // A new Envoy has nothing to report.
+    if (isFirst && subscription.sent.size === 0) this.#hasReported = true;
     if (subscription.pending !== request.response_nonce) return undefined;
+    this.#hasReported = true;
     subscription.pending = undefined;
     if (request.error_detail) splitRefused(subscription);
     return request.error_detail?.message;
@@ -135,8 +145,12 @@ export class DeltaStream {
     this.#resources = resources;
   }
 
-  /** The versions of the rules that Envoy has, by their names. Until the first update, these are the ones that it has reported. */
-  get ruleVersions(): ReadonlyMap<string, string> {
+  /**
+   * The versions of the rules that Envoy has, by their names. Until the first update, these are the ones that it has reported.
+   * Undefined while its report can be incomplete.
+   */
+  get ruleVersions(): ReadonlyMap<string, string> | undefined {
+    if (!this.#hasReported) return undefined;
     return this.#subscriptions.get("extension")?.sent ?? new Map<string, string>();
   }
 
@@ -188,7 +202,7 @@ export class DeltaStream {
 
   /** The caller must send them in order. The time depends on the number of all resources. */
   takeResponses(): readonly DeltaResponse[] {
-    if (this.#resources === undefined) return [];
+    if (this.#resources === undefined) return this.#awaitReport();
     const responses: DeltaResponse[] = [];
     for (const removes of [false, true]) {
       for (const type of ORDER) {
@@ -206,6 +220,13 @@ export class DeltaStream {
       if (!this.isSettled) break;
     }
     return responses;
+  }
+
+  /** See invariant 5. */
+  #awaitReport(): readonly DeltaResponse[] {
+    const [first] = this.#subscriptions;
+    if (this.#hasReported || first === undefined || !this.isSettled) return [];
+    return [this.#responseOf(...first, [], [])];
   }
 
   /** See invariant 4. */
@@ -226,7 +247,7 @@ export class DeltaStream {
     const wanted =
       part?.filter((name) => isWildcard || names.has(name)) ??
       (isWildcard ? new Set([...current.keys(), ...sent.keys()]) : names);
-    const changed: Array<Resource & { readonly name: string }> = [];
+    const changed: NamedResource[] = [];
     const removed: string[] = [];
     for (const name of wanted) {
       const resource = current.get(name);
@@ -247,6 +268,16 @@ export class DeltaStream {
       if (isWildcard) sent.delete(name);
       else sent.set(name, MISSING);
     }
+    return this.#responseOf(type, subscription, changed, removed);
+  }
+
+  /** The subscription then waits for the acknowledgment of this response. */
+  #responseOf(
+    type: ResourceType,
+    subscription: Subscription,
+    changed: readonly NamedResource[],
+    removed: readonly string[],
+  ): DeltaResponse {
     const type_url = URL_PREFIX + TYPES[type];
     const nonce = (++this.#nonce).toString(16).padStart(8, "0");
     subscription.pending = nonce;

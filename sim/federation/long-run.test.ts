@@ -14,6 +14,9 @@ const BOUNDED: Readonly<Record<string, RegExp>> = {
   "2,048 sets of labels, with 256 values each": /^(Aggregates\.|Object\.(labels|values|next)$)/,
   "8 MB of recent entries, and a segment of 16 MB": /^(RaftLog|EntryBuffer)\.|#appendMarks$/,
   "the memory budget for results": /^(ResultCache|CachedResult|WatchRegistry)\./,
+  // A client agent keeps the last instances of each service, so that the next subscription resumes from them.
+  "the memory budget for results, on client agents": /^Object\.(selections|subscriptions)$/,
+  "the capacity of each cache": /^SizedCache\./,
   "256 blocks of headers, and 256 names without instances": /#headerCache$|^EmptyLookups\./,
   "the memory budget for tokens":
     /^(AclClient|ResourceRules)\.|^Object\.(byPolicies|policies|rules|ServiceIdentities)$/,

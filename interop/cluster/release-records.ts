@@ -29,6 +29,11 @@ function recordsOf(Name: string): readonly ReleaseRecord[] {
   const Check = { CheckID: Name, Name, Status: "warning", ServiceID: Name };
   const Service = { Service: Name, Port: 5432, Tags: ["primary"], Meta: { zone: "a" } };
   const Sources = [{ Name: "web", Action: "allow" }];
+  const template = {
+    Name: `${Name}-template`,
+    Template: { Type: "name_prefix_match" },
+    Service: { Service: `\${name.suffix != "" ? name.suffix : "${Name}"}` },
+  };
   return [
     {
       write: ["PUT", `kv/${Name}?flags=7`, 1],
@@ -48,6 +53,12 @@ function recordsOf(Name: string): readonly ReleaseRecord[] {
     {
       write: ["POST", "query", { Name, Service: { Service: Name } }],
       read: `query/${Name}/execute`,
+      expected: { Nodes: [{ Service }] },
+    },
+    {
+      since: "1.2.0",
+      write: ["POST", "query", template],
+      read: `query/${Name}-template/execute`,
       expected: { Nodes: [{ Service }] },
     },
     {

@@ -14,6 +14,7 @@ import { send, TOKEN } from "../consul-1.16/move-workload.ts";
 import {
   AgentProcess,
   createDirectory,
+  eventually,
   RECORDED_ADDRESSES,
   ROLLCALL,
   run,
@@ -33,6 +34,8 @@ const RELEASES = fileURLToPath(new URL("../testdata/releases", import.meta.url))
 const ADDRESS = RECORDED_ADDRESSES.storedReleases;
 const GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const LOCAL = { Name: "local", Port: 80, Check: { TTL: "1h" } };
+/** The secret of an initial management token that was deleted. */
+const DELETED_SECRET = "dddddddd-0000-4000-8000-000000000000";
 const YEAR_MS = 365 * 86_400_000;
 const versions = readdirSync(RELEASES);
 
@@ -80,6 +83,36 @@ test.each(versions.filter(isSupported))(
   async (version) => {
     await using _server = startServer({ dataDirectory: await unpack(version) });
     await expectStoredData(version);
+  },
+);
+
+/** Returns a flag that defines services whose sidecars get their ports in this order, unless the agent has stored the ports. */
+const sidecarsFlag = (...names: readonly string[]): string =>
+  `-hcl=services = [${names.map((name) => `{ name = "${name}" connect { sidecar_service {} } }`).join()}]`;
+
+const readClusterIdFile = (dataDirectory: string): string =>
+  readFileSync(join(dataDirectory, "raft", "cluster-id"), "utf8");
+
+test.each(versions.filter((version) => isAtLeast(version, "1.2.0")))(
+  "a server keeps the cluster ID, the ports of sidecars and the deletion of the initial token of %s",
+  async (version) => {
+    const dataDirectory = await unpack(version);
+    const { id } = JSON.parse(readClusterIdFile(dataDirectory)) as { id: string };
+    const initialToken = `-hcl=acl { tokens { master = "${DELETED_SECRET}" } }`;
+    await using _server = startServer({
+      dataDirectory,
+      flags: [initialToken, sidecarsFlag("second", "first")],
+    });
+    await expectStoredData(version);
+    const { Member } = await send<{ Member: { Tags: object } }>(ADDRESS, "GET", "/v1/agent/self");
+    expect(Object.values(Member.Tags)).toContain(id);
+    expect(await send(ADDRESS, "GET", "/v1/agent/services")).toMatchObject({
+      "first-sidecar-proxy": { Port: 21_000 },
+      "second-sidecar-proxy": { Port: 21_001 },
+    });
+    const tokens = await send<{ SecretID: string }[]>(ADDRESS, "GET", "/v1/acl/tokens");
+    expect(tokens.map(({ SecretID }) => SecretID)).toContain(TOKEN);
+    expect(tokens.map(({ SecretID }) => SecretID)).not.toContain(DELETED_SECRET);
   },
 );
 
@@ -139,12 +172,16 @@ async function record(version: string, command: string): Promise<void> {
   await send(ADDRESS, "PUT", "/v1/agent/token/agent", { Token: TOKEN });
   await send(ADDRESS, "PUT", "/v1/agent/service/register", LOCAL);
   await new ReleaseRecords("early", version).write(ADDRESS);
+  const initial = { SecretID: DELETED_SECRET, Description: "Initial Management Token" };
+  const created = await send<{ AccessorID: string }>(ADDRESS, "PUT", "/v1/acl/token", initial);
+  await send(ADDRESS, "DELETE", `/v1/acl/token/${created.AccessorID}`);
   await snapshot(command, "save", join(files, "snapshot.snap"));
   await waitForRaftSnapshot(ADDRESS);
   await server.kill("SIGTERM");
-  server.start({ flags: [] });
+  server.start({ flags: [sidecarsFlag("first", "second")] });
   await readRoot(ADDRESS);
   await new ReleaseRecords("late", version).write(ADDRESS);
+  await eventually("the cluster ID", async () => readClusterIdFile(server.dataDirectory), Boolean);
   await server.kill("SIGKILL");
   // With server_metadata.json, a server refuses to start after a week. The lock names this machine.
   const omitted = ["--exclude=server_metadata.json", "--exclude=*lock*"];

@@ -94,7 +94,7 @@ export interface ProxyConfigurationOptions extends MeshOptions {
   readonly onUnused: () => void;
 }
 
-type AcceptedSubscriber = Pick<ProxySubscriber, "update" | "ruleVersions">;
+type AcceptedSubscriber = Pick<ProxySubscriber, "update" | "ruleVersions" | "onReport">;
 
 interface Encoded {
   readonly resources: ResourceSet;
@@ -167,7 +167,8 @@ export class ProxyConfiguration implements Disposable {
 
   subscribe(subscriber: AcceptedSubscriber): Disposable {
     this.#subscribers.add(subscriber);
-    if (this.#published !== undefined) subscriber.update(this.#published);
+    if (this.#published === undefined) subscriber.onReport(this.#rebuildSoon);
+    else subscriber.update(this.#published);
     return {
       [Symbol.dispose]: () => {
         this.#subscribers.delete(subscriber);
@@ -222,8 +223,7 @@ export class ProxyConfiguration implements Disposable {
     const read = this.#readSnapshot(entry);
     if (read === undefined) return;
     // The first configuration continues the generations that Envoy reports. With new ones, Envoy would close its connections.
-    if (last === undefined && this.#subscribers.size > 0 && this.#reportedVersions() === undefined)
-      return this.#rebuildSoon();
+    if (last === undefined && this.#reportedVersions() === undefined) return;
     const { snapshot, refusal, generations } = read;
     const mustWait = refusal === undefined && this.#mustWaitForServices();
     if (mustWait && last === undefined) return;

@@ -54,10 +54,13 @@ test("an agent that has restarted waits for the report of Envoy, and continues i
   agent.state.markConfigured(proxy.ID);
   await agent.migrateIntentions();
   await agent.write(entry);
-  const envoy = { ruleVersions: undefined };
+  let finishReport = (): void => {};
+  const onReport = (listener: () => void): void => void (finishReport = listener);
+  const envoy = { ruleVersions: undefined, onReport };
   agent.connect(envoy);
   await agent.upstreams();
   Object.assign(envoy, { ruleVersions: reported });
+  finishReport();
   await agent.upstreams();
   expect(agent.received.map(versionsIn)).toEqual([reported]);
 });

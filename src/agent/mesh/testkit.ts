@@ -20,6 +20,11 @@ import { ProxyConfigurations } from "./proxy-configurations.ts";
 export const SETTLE_MS = 1000;
 const FILTER_MS = 100;
 
+const newEnvoy = () => ({
+  ruleVersions: new Map(),
+  onReport: (listener: () => void) => listener(),
+});
+
 /**
  * An agent that has just started, with one proxy. The catalog has the services `api` and `db`.
  * @param wrap replaces some replies of the server
@@ -161,7 +166,7 @@ export async function agentWith(
       return received.map(namesIn);
     },
     /** @param envoy becomes the subscriber, so the test can change its fields later */
-    connect: (envoy: Pick<ProxySubscriber, "ruleVersions"> = { ruleVersions: new Map() }) =>
+    connect: (envoy: Pick<ProxySubscriber, "ruleVersions" | "onReport"> = newEnvoy()) =>
       configurations.subscribe(
         { id: proxy.ID, token: "" },
         Object.assign(envoy, {

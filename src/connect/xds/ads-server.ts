@@ -36,6 +36,8 @@ export interface ProxySubscriber {
   update(resources: ResourceSet): void;
   /** The versions of the rules that the Envoy has, by their names; undefined while it is still reporting them. */
   readonly ruleVersions: ReadonlyMap<string, string> | undefined;
+  /** Calls the listener once, as soon as `ruleVersions` is defined. */
+  onReport(listener: () => void): void;
   /** Ends the subscription. */
   refuse(status: Status, message: string): void;
 }
@@ -88,6 +90,7 @@ class AdsCall implements CallHandler, ProxySubscriber {
   #state: "new" | "accepted" | "ended" = "new";
   #proxyId = "";
   #subscription: Disposable | undefined;
+  #reportListener: (() => void) | undefined;
 
   constructor(context: AdsServerOptions, call: Call) {
     this.#context = context;
@@ -119,6 +122,11 @@ class AdsCall implements CallHandler, ProxySubscriber {
 
   get ruleVersions(): ReadonlyMap<string, string> | undefined {
     return this.#stream.ruleVersions;
+  }
+
+  onReport(listener: () => void): void {
+    this.#reportListener = listener;
+    this.#respondSoon();
   }
 
   refuse(status: Status, message: string): void {
@@ -192,6 +200,10 @@ class AdsCall implements CallHandler, ProxySubscriber {
         type: request.type_url,
         error,
       });
+    }
+    if (stream.ruleVersions !== undefined) {
+      this.#reportListener?.();
+      this.#reportListener = undefined;
     }
     for (const response of stream.takeResponses()) {
       this.#call.send(toFrames([encodeDecoded(`${SERVICE}.DeltaDiscoveryResponse`, response)]));

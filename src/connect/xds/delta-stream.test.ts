@@ -284,3 +284,26 @@ test("does not wait for a report of a new Envoy", () => {
   expect(envoy.request("cluster")).toBe("");
   expect(envoy.stream.ruleVersions).toEqual(new Map());
 });
+
+test("waits for the report of an Envoy that begins with a request for endpoints", () => {
+  const envoy = new TestEnvoy();
+  envoy.request("endpoints", "a");
+  expect(envoy.stream.ruleVersions).toBeUndefined();
+  envoy.answer();
+  expect(envoy.stream.ruleVersions).toEqual(new Map());
+});
+
+test("tells a listener once that a new Envoy has nothing to report, and not before a reconnected one has acknowledged", async () => {
+  const { clock, subscribers, start } = callsUnderTest();
+  start("new");
+  start("reconnected", { initial_resource_versions: { a: "1" } });
+  const reported: number[] = [];
+  for (const [at, subscriber] of subscribers.entries()) {
+    subscriber.accept();
+    subscriber.onReport(() => reported.push(at));
+  }
+  await clock.run(1000);
+  subscribers[0]?.update(resources({ cluster: "a@1" }));
+  await clock.run(1000);
+  expect(reported).toEqual([0]);
+});

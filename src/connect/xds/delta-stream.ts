@@ -132,8 +132,9 @@ export class DeltaStream {
     if (type === undefined) return undefined;
     const isFirst = this.#subscriptions.size === 0;
     const subscription = this.#subscribe(type, request);
-    // A new Envoy has nothing to report.
-    if (isFirst && subscription.sent.size === 0) this.#hasReported = true;
+    // A new Envoy has nothing to report. Other types prove nothing: an Envoy that awaits endpoints postpones its request for clusters.
+    if (isFirst && subscription.isWildcard && subscription.sent.size === 0)
+      this.#hasReported = true;
     if (subscription.pending !== request.response_nonce) return undefined;
     this.#hasReported = true;
     subscription.pending = undefined;

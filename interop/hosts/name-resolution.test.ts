@@ -107,8 +107,9 @@ const HOSTS: readonly (readonly [HostName, address: string, ...Step[]])[] = [
   ],
 ];
 
-const checkOf = (name: string, step: number) => ({
-  CheckID: `${step} ${name}`,
+/** The ID has the position of the name, because an agent refuses IDs that differ only in case. */
+const checkOf = (name: string, step: number, position: number) => ({
+  CheckID: `${step}.${position} ${name}`,
   Name: name,
   ...(name.startsWith("udp:") ? { UDP: `${name.slice(4)}:9` } : { HTTP: `http://${name}/` }),
   Interval: "1s",
@@ -144,7 +145,7 @@ describe.for(COMPARED)("%s resolves names as recorded", (implementation) => {
       host.writeEtcFile("nsswitch.conf", `hosts: ${nsswitch}\n`);
       if (step.resolver !== undefined || step.nsswitch !== undefined) await sleep(FILE_CACHE_MS);
       if (step.ip !== undefined) await host.ip(...step.ip);
-      const Checks = step.names.split(/\s+/).map((one) => checkOf(one, at));
+      const Checks = step.names.split(/\s+/).map((one, position) => checkOf(one, at, position));
       const request = { method: "PUT", body: JSON.stringify({ Name: "names", Checks }) };
       const path = "/v1/agent/service/register?replace-existing-checks";
       context.expect(await http(agent.socket, path, request)).toMatchObject({ status: 200 });

@@ -53,6 +53,16 @@ async function send(agent: AgentProcess, line: string, json?: unknown): Promise<
 
 class Refusal extends Error {}
 
+/**
+ * A Consul agent caches the central settings of a proxy under a hash of its upstreams, which is the same for `a` in a peer with `b`, and for
+ * `a` with `b` in that peer. A proxy would then get the settings of an earlier mesh. The cache also separates tokens, even without ACLs.
+ */
+const tokenOf = ({ Proxy }: Json): string =>
+  (Proxy?.Upstreams ?? [])
+    .flatMap((one: Json) => (one.DestinationPeer ? [one.DestinationName] : []))
+    .toSorted()
+    .join("-");
+
 const allowsByDefault = (group: number): boolean => group % 2 === 0;
 
 export class MeshGroup implements AsyncDisposable {
@@ -140,7 +150,7 @@ export class MeshGroup implements AsyncDisposable {
     }
     undo.push([`DELETE query/${(await send(agent, "POST query", mesh.query)).ID}`]);
     for (const service of mesh.services) {
-      await send(agent, "PUT agent/service/register", service);
+      await send(agent, `PUT agent/service/register?token=${tokenOf(service)}`, service);
       undo.push([`PUT agent/service/deregister/${service.ID}`]);
     }
     await this.#waitForCatalog(mesh.services.length);

@@ -18,7 +18,7 @@ const PRE_VOTE_TAG = "`ft_pv` is a tag of Rollcall servers that support pre-vote
 const TEMPLATES_TAG = "`ft_qt` is a tag of Rollcall servers with the query templates of 1.16";
 const EXTERNAL_NODES_TAG = "`ft_en` is a tag of Rollcall servers that check external nodes";
 const VERSION_TAG =
-  "`rollcall` has the version of Rollcall, and `quota` the storage quota of a server";
+  "`rollcall` has the version of Rollcall, `quota` the storage quota of a server, and `cluster` the ID that its cluster gets after a few seconds";
 const NO_UI = "the web UI and its endpoints are not supported";
 
 export const EXCLUDED_CASES: readonly Exclusion[] = [
@@ -82,6 +82,7 @@ export const EXCLUDED_PARTS: ReadonlyArray<{
       "/Member/Tags/ft_en",
       "/Member/Tags/rollcall",
       "/Member/Tags/quota",
+      "/Member/Tags/cluster",
       "/Stats/rollcall",
     ],
     reason: `coordinates need other members; xDS contains the supported versions of Envoy; ${PRE_VOTE_TAG}; ${TEMPLATES_TAG}; ${EXTERNAL_NODES_TAG}; ${VERSION_TAG}`,

@@ -237,8 +237,15 @@ export class RandomWrites {
       { KV },
       { Node: { Verb, Node: this.#node() } },
       { Service: { Verb, Node, Service: this.#service() } },
-      { Check: { Verb, Check: this.#check(Node) } },
+      { Check: { Verb, Check: this.#checkOfOp(Verb, Node) } },
     );
+  }
+
+  /** Consul 1.8 ignores a `cas` or a `delete` of a check without an ID: see the expected failure in consul-1.8/equal-replicas.test.ts. */
+  #checkOfOp(verb: string, node: string) {
+    const check = this.#check(node);
+    const isIgnored = !this.#isCurrent && check.CheckID === "" && ["cas", "delete"].includes(verb);
+    return isIgnored ? { ...check, CheckID: "c1" } : check;
   }
 
   #writeSession(): Promise<unknown> {

@@ -142,6 +142,27 @@ test("the states differ after a node's name changes only in case, until the node
   await waitUntilEqual();
 });
 
+// Later versions refuse the whole transaction, and so does Rollcall: docs/migrate/differences.md.
+test.for(["cas", "delete"])(
+  "the states differ after a transaction with a %s of a check without an ID, until its key is written and deleted",
+  async (Verb) => {
+    const Key = `beside-${Verb}`;
+    expect((await verify()).Servers).toMatchObject(EQUAL);
+    await writes.send("PUT", "txn", [
+      { Check: { Verb, Check: { Node: "consul", CheckID: "" } } },
+      { KV: { Verb: "set", Key } },
+    ]);
+    const { Servers } = await verify();
+    // Only a server that has the key records its deletion, so the key is written first.
+    for (const method of ["PUT", "DELETE"]) await writes.send(method, `kv/${Key}`);
+    expect(Servers).toMatchObject([
+      { Name: "consul", Status: "equal" },
+      { Name: "rollcall", Status: "different", Record: Key, Difference: "missing" },
+    ]);
+    await waitUntilEqual();
+  },
+);
+
 test("the command finds a planted difference, and the server repairs it from Consul", async () => {
   const command = [ROLLCALL, "operator", "verify", `-http-addr=${FOLLOWER}:8500`, `-token=${ROOT}`];
   expect(await run(command)).toMatchObject({

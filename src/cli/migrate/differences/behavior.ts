@@ -329,6 +329,14 @@ export const SPELLINGS: Rows = {
     reason: "Consul 1.16 keeps the services too",
     noDetector: BY_LATER_WRITES,
   },
+  "check-without-id": {
+    subject: "A transaction has the verb `cas` or `delete` for a check without an ID or a name",
+    consul:
+      "Consul 1.8 ignores that operation, and applies the others. If it is the leader, its data then differs from that of a Rollcall server",
+    rollcall: "The whole transaction fails",
+    reason: "The transaction fails in Consul 1.16 too",
+    noDetector: BY_LATER_WRITES,
+  },
 };
 
 export const AGENTS: Rows = {

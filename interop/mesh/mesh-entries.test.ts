@@ -272,6 +272,10 @@ const cluster = (name: string, port_value: number): object => ({
 });
 const BOOTSTRAP = {
   node: { id: "proxy", cluster: "proxy" },
+  // As in the file of `connect envoy`. Envoy's default refuses the pattern for "all callers except `edge`".
+  layered_runtime: {
+    layers: [{ name: "base", static_layer: { "re2.max_program_size.error_level": 1_048_576 } }],
+  },
   static_resources: { clusters: [cluster("agent", 8502), cluster("secrets", 1)] },
   dynamic_resources: {
     cds_config: { ads: {} },

@@ -176,7 +176,9 @@ describe("a server", () => {
   const sets = setsOf(40, 2000);
   const options = { tags: ["consul-1_16"], timeout: TEST_TIMEOUT_MS + sets.length * 3000 };
   test("stores and refuses like Consul 1.16", options, async () => {
-    await using consul = await startMeshAgent({ implementation: "consul-1.16", flags });
+    // With several threads, a data race in Consul's controller of API gateways can end its process.
+    const env = { GOMAXPROCS: "1" };
+    await using consul = await startMeshAgent({ implementation: "consul-1.16", flags, env });
     const applyTheirs = await connect(consul);
     const counts = { stored: 0, "refused with the same text": 0, "refused with another text": 0 };
     const lines: string[] = [];

@@ -36,6 +36,10 @@ test("seed 1324: a stale read reaches a follower that has no instance yet", asyn
   expect((await runWatchedInstances(1324)).violation).toBeUndefined();
 });
 
+test("seed 678839771056: a stale read reaches a follower whose catalog is still empty", async () => {
+  expect((await runWatchedInstances(678_839_771_056)).violation).toBeUndefined();
+});
+
 const BUGS = {
   "a feed that checks no permissions": () =>
     vi

@@ -181,12 +181,9 @@ class WatchedInstancesRun {
   /** Records each state of the service in this store. */
   #recorded(store: Store): Store {
     const record = (): number => {
-      // A stale read can find no instance yet. Its index is then that of the catalog.
-      const index = store.indexes.serviceIndex("web", [
-        indexRow.nodes,
-        indexRow.services,
-        indexRow.checks,
-      ]);
+      // A stale read can find no instance yet. Its index is then that of the catalog, and no response has an index below 1.
+      const rows = [indexRow.nodes, indexRow.services, indexRow.checks];
+      const index = Math.max(1, store.indexes.serviceIndex("web", rows));
       const view = store.view();
       const denied = deniedIn(view);
       const untilIndex = Math.max(store.lastIndex, this.#permittedUntil.get(denied) ?? 0);

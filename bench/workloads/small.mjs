@@ -79,6 +79,7 @@ async function measure(cluster, schedule, settings) {
 
 export default {
   name: "small",
+  compares: ["previous"],
   title: "Small machines (R15)",
   description: ({ millicores, mebibytes, rate, seconds } = DEFAULT_SETTINGS) =>
     `Three servers have ACLs, mutual TLS and the default \`raft_multiplier\`. A control group limits each to ${millicores / 10} % of a core and ${mebibytes} MiB.

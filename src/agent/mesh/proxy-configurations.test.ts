@@ -42,7 +42,7 @@ test("an agent that has restarted waits for the report of Envoy, and continues i
   // A new agent would give the same access another generation, because its ID depends on the earlier generations.
   const Sources = [{ Name: "api", Action: "deny" }];
   const entry = { Kind: "service-intentions", Name: "web", Sources };
-  await before.migrateIntentions();
+  before.migrateIntentions();
   await before.write(entry);
   await before.upstreams();
   const versionsIn = (resources: ResourceSet | undefined) =>
@@ -52,7 +52,7 @@ test("an agent that has restarted waits for the report of Envoy, and continues i
 
   using agent = await agentWith(proxy);
   agent.state.markConfigured(proxy.ID);
-  await agent.migrateIntentions();
+  agent.migrateIntentions();
   await agent.write(entry);
   let finishReport = (): void => {};
   const onReport = (listener: () => void): void => void (finishReport = listener);

@@ -126,6 +126,14 @@ export const HTTP_API: Rows = {
     reason: "The program that held the lock may still be running",
     noDetector: BY_REQUESTS,
   },
+  "check-without-id": {
+    subject: "A transaction has the verb `cas` or `delete` for a check without an ID or a name",
+    consul:
+      "Consul 1.8 ignores that operation, and applies the others. If it is the leader, its data then differs from that of a Rollcall server",
+    rollcall: "The whole transaction fails",
+    reason: "The transaction fails in Consul 1.16 too",
+    noDetector: BY_LATER_WRITES,
+  },
   "blocked-keys": {
     subject: "`http_config.block_endpoints` with a key, such as `/v1/kv/secret`",
     consul: "The agent blocks reads of this key",
@@ -327,14 +335,6 @@ export const SPELLINGS: Rows = {
       "Consul 1.8 deletes the services of the node, so its data then differs from that of a Rollcall server",
     rollcall: "The node keeps its services",
     reason: "Consul 1.16 keeps the services too",
-    noDetector: BY_LATER_WRITES,
-  },
-  "check-without-id": {
-    subject: "A transaction has the verb `cas` or `delete` for a check without an ID or a name",
-    consul:
-      "Consul 1.8 ignores that operation, and applies the others. If it is the leader, its data then differs from that of a Rollcall server",
-    rollcall: "The whole transaction fails",
-    reason: "The transaction fails in Consul 1.16 too",
     noDetector: BY_LATER_WRITES,
   },
 };

@@ -1,6 +1,8 @@
 /** R14, a fleet: its sizes and rates. */
 
 export const SIZES = [500, 2000, 5000];
+/** With more agents, two products together need more than two cores, so they take turns. */
+export const SAME_TIME_AGENTS_MAX = 2000;
 /** Each agent watches one popular service and some quiet ones. The deployment replaces the first popular service. */
 export const SHAPE = {
   instancesPerAgent: 10,

@@ -1,7 +1,7 @@
 /** R14, a fleet of client agents. Its generator is in bench/fleet/. */
 import { join } from "node:path";
-import { DEFAULT_SETTINGS, describe, SIZES } from "../fleet/settings.mjs";
-import { atSameTime } from "../harness/at-same-time.mjs";
+import { DEFAULT_SETTINGS, describe, SAME_TIME_AGENTS_MAX, SIZES } from "../fleet/settings.mjs";
+import { atSameTime, SINGLE } from "../harness/at-same-time.mjs";
 import { sum } from "../harness/statistics.mjs";
 
 const cpuMs = ({ cpu, seconds }) => 10 * sum(cpu) * seconds;
@@ -92,21 +92,25 @@ export default {
     const sizes = settings.agents.split(",").map(Number);
     if (!sizes.every((size) => SIZES.includes(size)))
       throw new Error(`Set agents to some of ${SIZES.join()}.`);
+    const measure = async (agents, product, schedule) => {
+      const own = { ...settings, agents, schedule, directory: join(directory, product.name) };
+      if (agents < Math.max(...sizes)) own.replacements = 0;
+      const phases = await measureFleet(product, own).catch((error) => {
+        for (const id of Object.keys(FIGURES)) fail(rowOf(agents, id), product.name, error);
+        return {};
+      });
+      for (const [id, { phase, read, hasDetails }] of Object.entries(FIGURES)) {
+        if (!(phase in phases)) continue;
+        const details = hasDetails ? { figures: phases[phase] } : {};
+        record(rowOf(agents, id), product.name, read(phases[phase]), details);
+      }
+    };
     for (const agents of sizes) {
       for (let round = 1; round <= rounds; round += 1) {
-        await atSameTime(inOrder(round, products), async (product, schedule) => {
-          const own = { ...settings, agents, schedule, directory: join(directory, product.name) };
-          if (agents < Math.max(...sizes)) own.replacements = 0;
-          const phases = await measureFleet(product, own).catch((error) => {
-            for (const id of Object.keys(FIGURES)) fail(rowOf(agents, id), product.name, error);
-            return {};
-          });
-          for (const [id, { phase, read, hasDetails }] of Object.entries(FIGURES)) {
-            if (!(phase in phases)) continue;
-            const details = hasDetails ? { figures: phases[phase] } : {};
-            record(rowOf(agents, id), product.name, read(phases[phase]), details);
-          }
-        });
+        const ordered = inOrder(round, products);
+        if (agents <= SAME_TIME_AGENTS_MAX)
+          await atSameTime(ordered, (product, schedule) => measure(agents, product, schedule));
+        else for (const product of ordered) await measure(agents, product, SINGLE);
       }
     }
   },

@@ -14,6 +14,7 @@ const GATE_FOLDERS = ["cluster", "agent", "security", "mesh", "consul-1.16"].map
 );
 
 const KEY_TABLE = new URL("../../src/config/key-effects/testkit.ts", import.meta.url);
+const IMPORT_CRASHES = "src/server/import/crashes.test.ts";
 const LONG_RUN = "sim/federation/long-run.test.ts";
 const HISTORY = "sim/features/history.test.ts";
 const WATCHED_INSTANCES = "sim/features/watched-instances.test.ts";
@@ -31,7 +32,13 @@ const platformFiles = (prefix) => `interop/platforms/${prefix}`;
  * - `fileShards`, `inputShards`: divides the row into the parts NAME-1, NAME-2 …, which share its files, or the inputs of its tests.
  */
 const ROWS = [
-  { name: "sources", files: ["src/", "ui/src/", "codegen/", "scripts/"], fileShards: 2 },
+  {
+    name: "sources",
+    files: ["src/", "ui/src/", "codegen/", "scripts/"],
+    except: [IMPORT_CRASHES],
+    fileShards: 2,
+  },
+  { name: "import-crashes", files: [IMPORT_CRASHES], inputShards: 4 },
   {
     name: "key-effects",
     files: [...new Set(readFileSync(KEY_TABLE, "utf8").match(/(?:src|sim)\/[^"]*\.test\.ts/g))],

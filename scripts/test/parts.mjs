@@ -7,7 +7,7 @@
  *     node scripts/test/parts.mjs --gate     prints the folders of interop/ that .ci/run runs as a whole
  *     node scripts/test/parts.mjs --json     prints the table
  */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 const GATE_FOLDERS = ["cluster", "agent", "security", "mesh", "consul-1.16"].map(
   (name) => `interop/${name}/`,
@@ -78,15 +78,24 @@ function partsOf({ name, files, except = [], variables = [], fileShards, inputSh
 
 const PARTS = ROWS.flatMap(partsOf);
 
+/** Vitest gets the names of all files, because it ignores `--exclude` in a project that has exclusions of its own. */
+const testFilesOf = ({ files, except }) =>
+  files
+    .flatMap((prefix) => {
+      const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
+      return readdirSync(new URL(`../../${folder}`, import.meta.url), { recursive: true })
+        .map((path) => folder + path)
+        .filter((file) => file.startsWith(prefix) && file.endsWith(".test.ts"));
+    })
+    .filter((file) => !except.some((prefix) => file.startsWith(prefix)));
+
 function printCommand(name) {
   const part = PARTS.find((one) => one.name === name);
   if (part === undefined) {
     console.error(`unknown part "${name}"; \`npm run test:part\` lists the parts`);
     process.exit(2);
   }
-  const { variables, flags, except, files } = part;
-  const exclusions = except.map((path) => `--exclude=${path}${path.endsWith("/") ? "**" : "*"}`);
-  console.log([...variables, ...flags, ...exclusions, ...files].join("\n"));
+  console.log([...part.variables, ...part.flags, ...testFilesOf(part)].join("\n"));
 }
 
 const words = process.argv.slice(2);

@@ -34,6 +34,15 @@ test("each test file runs at its full size in a part of the scheduled suite", ()
   expect(testFiles.filter((file) => !fullSize.some((part) => isIn(file, part)))).toEqual([]);
 });
 
+test("vitest runs exactly the files of a part with exceptions", { tags: "slow" }, () => {
+  const part = parts.find(({ name }) => name === "simulations") as Part;
+  const vitest = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly"];
+  const words = query(part.name).trim().split("\n");
+  const output = execFileSync(process.execPath, [...vitest, ...words], { cwd: ROOT }).toString();
+  const expected = testFiles.filter((file) => isIn(file, part));
+  expect(output.match(/\S+\.test\.ts/g)?.toSorted()).toEqual(expected.toSorted());
+});
+
 test("each path that a part names exists", () => {
   const prefixes = parts.flatMap(({ files, except }) => [...files, ...except]);
   expect(prefixes.filter((one) => !testFiles.some((file) => file.startsWith(one)))).toEqual([]);

@@ -15,6 +15,8 @@ const SETTINGS = `ports { serf_wan = -1 dns = -1 } disable_coordinates = true re
   performance { raft_multiplier = 1 leave_drain_time = "100ms" } autopilot { server_stabilization_time = "1ms" }`;
 const FILE = "/data/usage.jsonl";
 const HOUR_MS = 3_600_000;
+/** Values of `Status` in the list of members. */
+const [ALIVE, FAILED] = [1, 4];
 const STEP_COUNT = 3;
 const NAMES = ["0", "1", "2", "3", "4", "5"] as const;
 const accessorOf = (name: string): string => `aaaaaaaa-0000-4000-8000-00000000000${name}`;
@@ -69,7 +71,7 @@ class UsageRun {
     this.#servers = [1, 2, 3].map(() => this.#newAgent(true, "bootstrap_expect = 3"));
     const client = this.#newAgent(false);
     await Promise.all(this.agents.map((agent) => this.#start(agent)));
-    await this.#settle();
+    await this.#settle(isOrderly);
     await this.#fill();
     for (let step = 0; step < STEP_COUNT; step += 1) {
       // Each period starts in the middle of such a pause, so that no use is near its start.
@@ -80,7 +82,7 @@ class UsageRun {
       const event = this.#pick<Event>(isOrderly ? ORDERLY : [...ORDERLY, ...FAULTS, ...FAULTS]);
       await Promise.all([this.#inject(event, this.#pick(this.#servers)), this.#use(step, client)]);
       if (!isOrderly) await this.#check(step, false);
-      await this.#settle();
+      await this.#settle(isOrderly);
     }
     for (let step = 0; step < STEP_COUNT; step += 1) await this.#check(step, isOrderly);
   }
@@ -197,8 +199,11 @@ class UsageRun {
     if (!isAddedFirst) await this.#start(next);
   }
 
-  /** Waits until the three servers are voters, and each knows only these. */
-  #settle(): Promise<void> {
+  /**
+   * Waits until the three servers are voters, and each sees them alive. In an orderly run, none may take a member for failed: a server that
+   * joins while another leaves can miss the leave, and rightly reports "unknown" until gossip has told it.
+   */
+  #settle(isOrderly: boolean): Promise<void> {
     return this.#until(async () => {
       for (const server of this.#servers) {
         const text = await this.#send(server, "GET /v1/operator/raft/configuration", ROOT);
@@ -208,8 +213,9 @@ class UsageRun {
         const members = await this.#send(server, "GET /v1/agent/members", ROOT);
         const all = JSON.parse(members ?? "[]") as { Name: string; Status: number }[];
         const isServer = (name: string): boolean => this.#servers.some((one) => one.name === name);
-        if (all.filter(({ Name, Status }) => isServer(Name) && Status === 1).length !== 3)
+        if (all.filter(({ Name, Status }) => isServer(Name) && Status === ALIVE).length !== 3)
           return false;
+        if (isOrderly && all.some(({ Status }) => Status === FAILED)) return false;
       }
       return true;
     });

@@ -21,6 +21,12 @@ testSeeds(
   },
 );
 
+test("is exact once a new server has learned that another one left", { tags: "slow" }, async () => {
+  const counts = await runSeeds({ from: 836_533_635_649, count: 1 });
+  expect(counts).toMatchObject({ replacement: 1, restart: 2 });
+  expect(counts["unknown"]).toBeUndefined();
+});
+
 test("finds servers that hide their gaps", { tags: "long" }, async () => {
   using _mutant = vi.spyOn(ServerRuns.prototype, "gaps").mockReturnValue([]);
   await expect(runSeeds({})).rejects.toThrow("was used, but is reported as unused");

@@ -29,6 +29,8 @@ const BOUNDS: Readonly<Record<string, number>> = {
   "ResultCache.#young": 3 * 2 * 819,
   "ResultCache.#old": 3 * 2 * 819,
   "ResultCache.#dropping": 3 * 2 * 819,
+  // On each server, the record of usage has at most 4 % of the memory budget. A row has a key and a value, and counts as 224 bytes or more.
+  "Object.byAgent": 3 * 2 * 2995,
   // The four agents have fewer than 280 metrics together, and keep 256 values of each.
   "Object.values": 280 * 256,
   // A metric keeps up to 64 idle label sets. All metrics have about 500 labels together, and a label counts as three references.

@@ -35,8 +35,7 @@ export const sizesOf = (size) => ({
   watchers: Math.round(size * FULL_SIZE.watchers),
 });
 
-/** Results without settings are of the full size. */
-export function describe({ size } = { size: 1 }) {
+export function describe({ size } = DEFAULT_SETTINGS) {
   const { clients, instances, watchers } = sizesOf(size);
   const rates = scaled(RATES, (rate) => Number((rate * size).toPrecision(2)));
   return (

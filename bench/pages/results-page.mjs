@@ -1,4 +1,5 @@
 /** Generates bench/RESULTS.md. */
+import { SAME_TIME_AGENTS_MAX } from "../fleet/settings.mjs";
 import { SAMPLE_SECONDS, WARM_UP_SECONDS } from "../harness/load.mjs";
 import { sum } from "../harness/statistics.mjs";
 import {
@@ -141,12 +142,6 @@ function describeRuns(results) {
   return [...runs.values()].map(describe).join("\n");
 }
 
-/** A mix without settings, and a fleet without the median delay, were measured before the products ran at the same time. */
-const earlierMethod = ({ mix, fleet }) =>
-  (mix && !mix.settings) || (fleet && !Object.keys(fleet.rows).some((id) => id.endsWith("-p50")))
-    ? "Figures of the mix at its full size, and of a fleet without a median delay, are older: there, the products took turns.\n"
-    : "";
-
 const oneLine = (text) => text.replace(/\s+/g, " ");
 
 export function resultsPage(results) {
@@ -192,8 +187,8 @@ ${groups.map(({ title, description }) => `- **${title}.** ${oneLine(description)
 ${describeRuns(results)}
 
 In the production mix, the fleet and on small machines, each round starts a new cluster of each product, and the products run at the same time.
-Only the deployment and the loss of a follower take turns. A round fails if its median delay exceeds 300 ms, because a process that lacks CPU time merges its work and looks cheap.
-${earlierMethod(results)}In the other workloads, the products take turns, and each round reverses their order.
+They take turns only for the deployment, for the loss of a follower, and in a fleet of more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A round fails if its median delay exceeds 300 ms, because a process that lacks CPU time merges its work and looks cheap.
+In the other workloads, the products take turns, and each round reverses their order.
 For the rates, wrk or dnsperf first sends each product the same load for ${WARM_UP_SECONDS} s as a warm-up,
 and then for ${SAMPLE_SECONDS} s in each round. The benchmark checks the content of a response before it measures, and the status of every response meanwhile.
 A sample that fails is repeated once. [results.json](results.json) has all samples.

@@ -1,4 +1,5 @@
 /** Builds the web UI (ui/) into one JSON file: the compressed content of each file, in base64. src/http/web-ui.ts serves it. */
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "vite";
@@ -14,6 +15,7 @@ export async function buildUi() {
     // Relative to the <base> element, because the agent's `ui_content_path` is not known here.
     base: "./",
     configFile: false,
+    resolve: { alias: { "@rollcall/client": join(root, "../client/src/index.ts") } },
     logLevel: "warn",
     build: { write: false, target: "es2022", modulePreload: { polyfill: false } },
   });

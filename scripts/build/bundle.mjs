@@ -61,6 +61,8 @@ const MERGED_CHUNKS = {
 const bundle = await rolldown({
   input: { rollcall: path("src/main.ts") },
   platform: "node",
+  // The bundle takes the sources of the client, so that it needs no run of the compiler.
+  resolve: { alias: { "@rollcall/client": path("client/src/index.ts") } },
   transform: { target: "node20" },
   // No module has side effects, so that a command loads only the parts of a module that it uses.
   treeshake: { moduleSideEffects: false },

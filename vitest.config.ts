@@ -1,4 +1,5 @@
 import { availableParallelism } from "node:os";
+import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { DEADLINE_MS } from "./interop/harness/programs.ts";
 import { requirementTags, TEST_TIMEOUT_MS } from "./interop/harness/requirements.ts";
@@ -42,7 +43,7 @@ export default defineConfig({
     // CommonJS dependencies look as they do to Node, which runs the built agent.
     deps: { interopDefault: false },
     // The sources of the client, not its last build.
-    alias: { "@rollcall/client": new URL("client/src/index.ts", import.meta.url).pathname },
+    alias: { "@rollcall/client": fileURLToPath(new URL("client/src/index.ts", import.meta.url)) },
     tags: [
       { name: "slow", description: "Needs about a second or more. `npm test` omits it." },
       {

@@ -1,3 +1,4 @@
+import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { nodePlatform } from "../platform/node/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
@@ -428,7 +429,7 @@ test("accepts parsed flags", async () => {
   expect(config.nodeName).toBe("n");
 });
 
-const WEB_SERVER = new URL("testdata/web-server", import.meta.url).pathname;
+const WEB_SERVER = fileURLToPath(new URL("testdata/web-server", import.meta.url));
 
 test("loads the example directory from a real disk", async () => {
   const { network, host } = await platformWithFiles();

@@ -1,6 +1,7 @@
 /** TLS settings with the certificates in testdata/, and connections between two configurators. */
 import { once } from "node:events";
 import type { Duplex } from "node:stream";
+import { fileURLToPath } from "node:url";
 import type { TlsConfig } from "../config/index.ts";
 import { testConfig } from "../config/testkit.ts";
 import { testMemory } from "../limits/testkit.ts";
@@ -15,7 +16,7 @@ import { simPlatform } from "../platform/sim/index.ts";
 import { loadTls, TlsConfigurator } from "./tls-configurator.ts";
 
 export const testFile = (name: string): string =>
-  new URL(`testdata/${name}`, import.meta.url).pathname;
+  fileURLToPath(new URL(`testdata/${name}`, import.meta.url));
 const { disk: testDisk } = nodePlatform();
 const files = ((await testDisk.list(testFile(""))) ?? []).map(async ({ name }) => {
   return [name, new TextDecoder().decode(await testDisk.read(testFile(name)))] as const;

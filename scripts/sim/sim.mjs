@@ -14,6 +14,8 @@
  *     npm run sim -- --seeds 5000 --versions   servers that change between the versions 1.8 and 1.16
  *     npm run sim -- --seeds 1000 --hostile    datacenters with a hostile peer, 100 short runs each
  *     npm run sim -- --seeds 300 --certificates datacenters whose certificates expire, are replaced and removed
+ *     npm run sim -- --seeds 3000 --operator   an operator who adds, reboots, replaces and removes servers
+ *     npm run sim -- … --operator --logs       also prints the logs of the agents of a failing run
  *     npm run sim -- … --workers 4             number of threads; default 1
  *     npm run sim -- … --stop-after 1          stops after this number of violations; default: never
  *     npm run sim -- --mutants                 prints the first seed that detects each deliberate bug; also with --damage
@@ -59,6 +61,8 @@ async function main() {
       locks: { type: "boolean", default: false },
       hostile: { type: "boolean", default: false },
       certificates: { type: "boolean", default: false },
+      operator: { type: "boolean", default: false },
+      logs: { type: "boolean", default: false },
       weaknesses: { type: "boolean", default: false },
       "stop-after": { type: "string", default: "Infinity" },
       mutants: { type: "boolean", default: false },
@@ -73,7 +77,7 @@ async function main() {
   if (!isUsable || count < 1 || workers < 1) {
     console.error(
       "usage: npm run sim -- --seeds <count> [--from <seed>] [--workers <count>] [--stop-after <count>] " +
-        "[--cores | --reads | --damage | --restores | --datacenters | --damaged-datacenters | --locks | --versions | --hostile | --certificates]",
+        "[--cores | --reads | --damage | --restores | --datacenters | --damaged-datacenters | --locks | --versions | --hostile | --certificates | --operator [--logs]]",
     );
     process.exit(2);
   }
@@ -85,7 +89,8 @@ async function main() {
     else if (values.weaknesses) await runWeaknesses(program, directory, kindOf(values));
     else {
       const kind = kindOf(values);
-      const { violations } = await runSeeds({ program, count, from, workers, stopAfter, kind });
+      const options = { count, from, workers, stopAfter, keepsLogs: values.logs };
+      const { violations } = await runSeeds({ program, kind, ...options });
       process.exitCode = violations > 0 ? 1 : 0;
     }
   } finally {
@@ -106,6 +111,7 @@ function kindOf(values) {
     "versions",
     "hostile",
     "certificates",
+    "operator",
   ];
   return kinds.find((kind) => values[kind]) ?? "clusters";
 }
@@ -153,7 +159,7 @@ async function runWeaknesses(program, directory, selected) {
   }
 }
 
-async function runSeeds({ program, count, from, workers, stopAfter, kind }) {
+async function runSeeds({ program, count, from, workers, stopAfter, kind, keepsLogs }) {
   console.log(`${kind}: ${count} seeds from ${from}`);
   const startedAt = performance.now();
   const sum = { done: 0, violations: 0, simulatedMs: 0, operations: 0, elections: 0 };
@@ -176,7 +182,14 @@ async function runSeeds({ program, count, from, workers, stopAfter, kind }) {
     if (sum.violations >= stopAfter) for (const worker of running) void worker.terminate();
   };
   const running = Array.from({ length: Math.min(workers, count) }, (_, index) => {
-    const data = { program, kind, from: from + index, stride: workers, end: from + count };
+    const data = {
+      program,
+      kind,
+      keepsLogs,
+      from: from + index,
+      stride: workers,
+      end: from + count,
+    };
     return new Worker(new URL(import.meta.url), { workerData: data });
   });
   await Promise.all(running.map((worker) => waitForExit(worker, onResult)));
@@ -230,7 +243,7 @@ function waitForExit(worker, onResult) {
   });
 }
 
-async function work({ program, kind, from, stride, end }) {
+async function work({ program, kind, keepsLogs, from, stride, end }) {
   const simulations = await import(program);
   const { runCertificates, runCluster, runCores, runDatacenter, runHostile } = simulations;
   const { runLocks, shrinkCluster, shrinkDatacenter } = simulations;
@@ -246,6 +259,7 @@ async function work({ program, kind, from, stride, end }) {
     versions: { simulate: simulations.runMixedVersions },
     hostile: { simulate: runHostile },
     certificates: { simulate: runCertificates },
+    operator: { simulate: simulations.runOperator },
   };
   const { simulate, shrink } = kinds[kind];
   // Report unhandled errors as violations instead of exiting.
@@ -254,7 +268,7 @@ async function work({ program, kind, from, stride, end }) {
   process.on("unhandledRejection", recordError).on("uncaughtException", recordError);
   for (let seed = from; seed < end; seed += stride) {
     unhandled = undefined;
-    const { simulatedMs, operations, elections, ...outcome } = await simulate({ seed });
+    const { simulatedMs, operations, elections, ...outcome } = await simulate({ seed, keepsLogs });
     const violation = outcome.violation ?? unhandled;
     const result = { seed, violation, simulatedMs, operations, elections, shrunk: "" };
     if (violation !== undefined && shrink !== undefined) {

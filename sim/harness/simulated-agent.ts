@@ -25,6 +25,8 @@ export interface SimAgentOptions {
   readonly isServer: boolean;
   readonly seed: string;
   readonly world: SimPlatform;
+  /** The machine of an earlier agent, whose disk this agent takes over. Default: a new machine. */
+  readonly machine?: SimPlatform | undefined;
   readonly clockRate: number;
   /** HCL configuration, used at every start. */
   readonly settings: string;
@@ -68,8 +70,9 @@ export class SimAgent {
   constructor(options: SimAgentOptions, host: string) {
     this.#options = options;
     this.host = host;
-    const { name, seed, world } = options;
-    this.machine = simPlatform({ seed: `${seed} ${name}`, hostname: name, beside: world });
+    const { name, seed, world, machine } = options;
+    this.machine =
+      machine ?? simPlatform({ seed: `${seed} ${name}`, hostname: name, beside: world });
   }
 
   get name(): string {
@@ -211,6 +214,12 @@ export class SimAgent {
     if (lifetime.isOver) return;
     await this.stop();
     this.hasLeft = true;
+  }
+
+  /** Stops as a server does after SIGTERM: it transfers its leadership, but stays a member. */
+  async terminate(): Promise<void> {
+    await this.#agent?.handOver();
+    await this.stop();
   }
 
   /** Stops in order, without leaving the cluster. */

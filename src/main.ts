@@ -59,6 +59,11 @@ const host: CliHost = {
     (await import("./embed/index.ts")).connectHistory(send, clock),
   stdout: (output) => print("stdout", output),
   stderr: (text) => print("stderr", text),
+  terminalSize: (output) => {
+    if (!process.getBuiltinModule("node:tty").isatty(output === "stdout" ? 1 : 2)) return undefined;
+    // A serial line, or the terminal of a container, can report the size 0.
+    return { columns: process[output].columns || 80, rows: process[output].rows || 24 };
+  },
   readStdin: async () => {
     const chunks: Buffer[] = [];
     for await (const chunk of process.stdin) chunks.push(chunk as Buffer);

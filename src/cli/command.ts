@@ -24,6 +24,8 @@ export interface CliHost {
   ) => Promise<ClientHistory>;
   readonly stdout: (output: string | Uint8Array) => void;
   readonly stderr: (text: string) => void;
+  /** Returns the size of the terminal that shows an output, or undefined for a pipe or a file. */
+  readonly terminalSize?: (output: OutputName) => TerminalSize | undefined;
   readonly readStdin: () => Promise<Uint8Array>;
   /** Returns the next line of standard input without its line break, or "" at the end of the input. */
   readonly readLine: () => Promise<string>;
@@ -56,6 +58,8 @@ interface UndoPlan extends Record<"warnings" | "skipped", readonly string[]> {
     Record<"current" | "restored", Uint8Array | undefined> &
     Record<"currentFlags" | "restoredFlags", bigint>)[];
 }
+export type OutputName = "stdout" | "stderr";
+export type TerminalSize = Readonly<{ columns: number; rows: number }>;
 export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1";
 
 /** A program that a command runs. It inherits stdout and stderr. */

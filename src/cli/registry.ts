@@ -233,6 +233,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Forces a failed member into the left state",
     load: async () => (await import("./force-leave.ts")).forceLeave,
   },
+  health: {
+    synopsis: "Lists services or instances with their status and its reason",
+    load: async () => (await import("./health/health.ts")).health,
+  },
   history: {
     synopsis: "Prints who changed what, and when",
     load: async () => (await import("./history/history.ts")).history,

@@ -3,8 +3,14 @@
  * Go's text/tabwriter does: tabs and newlines inside values change the alignment there too.
  */
 
-/** Aligns cells to the left, with two spaces between columns, and without a newline at the end. */
-export function formatTable(rows: readonly (readonly string[])[]): string {
+/**
+ * Aligns cells to the left, with two spaces between columns, and without a newline at the end.
+ * @param style adds escape sequences to a cell, which do not count for its width
+ */
+export function formatTable(
+  rows: readonly (readonly string[])[],
+  style: (cell: string, row: number, column: number) => string = (cell) => cell,
+): string {
   const cells = rows.map((row) => row.map((cell) => cell.trim()));
   const widths: number[] = [];
   for (const row of cells) {
@@ -13,11 +19,12 @@ export function formatTable(rows: readonly (readonly string[])[]): string {
     }
   }
   return cells
-    .map((row) =>
+    .map((row, at) =>
       row
-        .map((cell, column) =>
-          column === row.length - 1 ? cell : pad(cell, (widths[column] ?? 0) + 2),
-        )
+        .map((cell, column) => {
+          const gap = column === row.length - 1 ? 0 : (widths[column] ?? 0) + 2 - widthOf(cell);
+          return style(cell, at, column) + " ".repeat(gap);
+        })
         .join(""),
     )
     .join("\n");

@@ -1,4 +1,5 @@
-/** The rules that turn responses of the HTTP API into verdicts. The web UI and `rollcall status` share them, so they run in browsers too. */
+/** The rules that turn responses of the HTTP API into verdicts. The web UI and the command line share them, so they run in browsers too. */
+export * from "./instances.ts";
 export * from "./member-faults.ts";
 export * from "./servers.ts";
 export * from "./services-overview.ts";

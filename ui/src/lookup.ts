@@ -1,7 +1,7 @@
 /** Why clients do not find an instance: the result of `/v1/health/service/:name?explain` in sentences. */
 import type { CheckServiceNode, ExplainedInstances } from "@rollcall/client";
 import { agentSettings } from "./agent-settings.ts";
-import { instanceKey, instanceOf, type Instance } from "./instances.ts";
+import { instanceKey, instanceOf, type Instance } from "../../src/health-rules/index.ts";
 
 /** How a client asks: over HTTP, over HTTP with `?passing`, or over DNS. */
 export const ASK_AS = { http: "HTTP", passing: "HTTP, passing only", dns: "DNS" } as const;

@@ -5,7 +5,6 @@ import { agentSettings } from "../agent-settings.ts";
 import { datacenters, faults, faultsNote, loadDatacenters, overview } from "../catalog.ts";
 import { columnWidths } from "../column-widths.ts";
 import { client } from "../connection.ts";
-import { instanceTexts, sidecarText, type Instance } from "../instances.ts";
 import { useLive, withoutIndex } from "../live-query.ts";
 import { hrefOf, open, queryValue, setQueryValue, urlOf } from "../location.ts";
 import {
@@ -22,7 +21,14 @@ import {
   type LookupRequest,
   type LookupResult,
 } from "../lookup.ts";
-import { NO_FAULTS, STATUS_WORDS, unsyncedTexts } from "../../../src/health-rules/index.ts";
+import {
+  instanceTexts,
+  NO_FAULTS,
+  sidecarText,
+  STATUS_WORDS,
+  unsyncedTexts,
+  type Instance,
+} from "../../../src/health-rules/index.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
 import { countText, matchesFilter, TextFilter } from "../parts/filters.tsx";

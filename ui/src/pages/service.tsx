@@ -7,27 +7,25 @@ import { wallMs } from "../browser.ts";
 import { faults, faultsNote } from "../catalog.ts";
 import { columnWidths } from "../column-widths.ts";
 import { client } from "../connection.ts";
+import { useLive } from "../live-query.ts";
+import { hrefOf, urlOf } from "../location.ts";
 import {
   commonTraitText,
   compareInstances,
   instanceKey,
   instanceOf,
   instanceTexts,
+  isMaintenanceCheck,
+  NO_FAULTS,
   ownChecks,
   serviceTitle,
   sidecarText,
-  withSidecars,
-  type Instance,
-  uncheckedText,
-} from "../instances.ts";
-import { useLive } from "../live-query.ts";
-import { hrefOf, urlOf } from "../location.ts";
-import {
-  isMaintenanceCheck,
-  NO_FAULTS,
   STATUS_WORDS,
+  uncheckedText,
   unsyncedTexts,
+  withSidecars,
   worstOf,
+  type Instance,
 } from "../../../src/health-rules/index.ts";
 import { Checks } from "../parts/checks.tsx";
 import { CopyButton } from "../parts/copy-button.tsx";

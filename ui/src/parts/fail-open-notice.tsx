@@ -1,9 +1,8 @@
 /** Says that a service fails open, or offers it while clients get no instance. One click switches it on or off. */
 import { writeObstacle } from "../connection.ts";
 import { setFailOpen, useFailOpen } from "../fail-open.ts";
-import type { Instance } from "../instances.ts";
 import { useAllowed } from "../permission.ts";
-import { statusOfChecks } from "../../../src/health-rules/index.ts";
+import { statusOfChecks, type Instance } from "../../../src/health-rules/index.ts";
 import { say, sayChanged } from "./messages.tsx";
 
 interface NoticeProps {

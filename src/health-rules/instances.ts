@@ -1,12 +1,7 @@
 /** The instances of a service: their addresses and status, and what the failing ones have in common. */
 import type { CheckServiceNode } from "@rollcall/client";
-import {
-  compareStatus,
-  isUnreachable,
-  NO_FAULTS,
-  statusOfChecks,
-  type Status,
-} from "../../src/health-rules/index.ts";
+import { NO_FAULTS } from "./member-faults.ts";
+import { compareStatus, isUnreachable, statusOfChecks, type Status } from "./status.ts";
 
 export interface Instance {
   /** Unique among the instances of a service. */

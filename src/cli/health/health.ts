@@ -1,0 +1,195 @@
+/** `rollcall health`: prints the status of services or of their instances, with the reasons. */
+import { refused, RollcallError } from "../../errors/index.ts";
+import type { Query } from "../../go/index.ts";
+import type { Status } from "../../health-rules/index.ts";
+import { pause } from "../../platform/index.ts";
+import { createApiClient, type ApiClient } from "../api-client.ts";
+import { clientFlags, serverFlags } from "../client-flags.ts";
+import {
+  abortOnSignal,
+  checkArgumentCount,
+  checkFlagOrder,
+  Failure,
+  prefixErrors,
+  type Command,
+  type CommandContext,
+} from "../command.ts";
+import { flag } from "../flags.ts";
+import { formatTable, printable } from "../table.ts";
+import { painterFor, styledTerminal, type Paint, type Style } from "../terminal.ts";
+import { readHealth, type HealthReport, type HealthResult } from "./read-health.ts";
+
+/** The wait time of blocking queries. It is short, because faults of agents and sidecars do not end them. */
+const WAIT = "5s";
+const TIMEOUT_MS = 20_000;
+/** The least time between the queries of a watch, which limits its load on a busy cluster. */
+const PAUSE_MS = 1000;
+const ERROR_PREFIX = "Error reading the health of services";
+const PERMISSIONS = "service:read and node:read";
+
+export const health: Command = {
+  name: "health",
+  usage: `
+Usage: rollcall health [options] [SERVICE]
+
+  Prints each service with its status and the reason for it, worst first. With
+  the name of a service, prints its instances. Shows only the services and nodes
+  for which the token has service:read and node:read.
+
+      $ rollcall health
+      $ rollcall health -watch web
+
+  The exit code is 1 if a request fails or there is nothing to list, and
+  otherwise 0. For an exit code that reports problems, use "rollcall status".`,
+  flags: [
+    ...clientFlags,
+    ...serverFlags,
+    flag("text", "format", "Output format: pretty (default) or json."),
+    flag(
+      "bool",
+      "watch",
+      "Print the result again after each change, until Ctrl-C. With -format=json, each result is one line.",
+    ),
+  ],
+  async run(context) {
+    const { args, flags, stdout } = context;
+    checkFlagOrder(args);
+    checkArgumentCount(args, 1);
+    if (!["", "pretty", "json"].includes(flags.text("format"))) {
+      throw new Failure("-format must be pretty or json");
+    }
+
+    using api = await createApiClient(context);
+    const first = await prefixErrors(ERROR_PREFIX, readInTime(context, api, []));
+    if (flags.bool("watch")) return await watchHealth(context, api, first);
+
+    const { report } = first;
+    const isJson = flags.text("format") === "json";
+    if (isJson) stdout(`${JSON.stringify(report, null, 2)}\n`);
+    if (tableOf(report).rows.length === 0) throw new Failure(explainEmpty(report).join("\n"));
+    if (!isJson) stdout(`${formatReport(report, painterFor(context, "stdout")).join("\n")}\n`);
+    return 0;
+  },
+};
+
+/** Reads the report with a timeout, so that a watch does not show the last table of a hung agent forever. */
+async function readInTime(
+  { args: [service], flags, platform }: CommandContext,
+  api: ApiClient,
+  blocking: Query,
+  interrupted?: AbortSignal,
+): Promise<HealthResult> {
+  const timeout = new AbortController();
+  using _timer = platform.clock.after(TIMEOUT_MS, () => timeout.abort());
+  const signal = AbortSignal.any([timeout.signal, ...(interrupted ? [interrupted] : [])]);
+  const datacenter = flags.text("datacenter");
+  try {
+    return await readHealth({ api, service, datacenter, blocking, signal });
+  } catch (error) {
+    throw timeout.signal.aborted ? refused(`No response within ${TIMEOUT_MS / 1000} s`) : error;
+  }
+}
+
+/** Prints each changed report or error until a signal arrives. */
+async function watchHealth(
+  context: CommandContext,
+  api: ApiClient,
+  first: HealthResult,
+): Promise<number> {
+  using interruption = abortOnSignal(context);
+  const { signal } = interruption;
+  let result: HealthResult | RollcallError = first;
+  let printed = "";
+  while (!signal.aborted) {
+    const update = result instanceof RollcallError ? result.message : result.report;
+    const text = JSON.stringify(update);
+    if (text !== printed) printUpdate(context, update);
+    printed = text;
+
+    await pause(context.platform.clock, PAUSE_MS, signal);
+    const blocking: Query =
+      result instanceof RollcallError
+        ? []
+        : Object.entries({ index: String(result.index), wait: WAIT });
+    result = await readInTime(context, api, blocking, signal).catch((error: unknown) => {
+      if (error instanceof RollcallError) return error;
+      throw error;
+    });
+  }
+  return 0;
+}
+
+const CLEAR_SCREEN = "\u001b[H\u001b[J";
+const [WRAP_OFF, WRAP_ON] = ["\u001b[?7l", "\u001b[?7h"];
+
+/** Prints a report or the message of an error. In a terminal, it replaces the previous one. */
+function printUpdate(context: CommandContext, update: HealthReport | string): void {
+  const { flags, stdout, stderr } = context;
+  const isJson = flags.text("format") === "json";
+  const terminal = isJson ? undefined : styledTerminal(context, "stdout");
+  if (terminal !== undefined) stdout(CLEAR_SCREEN);
+  if (typeof update === "string") {
+    return stderr(`${ERROR_PREFIX}: ${printable(update)}. Trying again.\n`);
+  }
+  if (isJson) return stdout(`${JSON.stringify(update)}\n`);
+
+  const lines = formatReport(update, painterFor(context, "stdout"));
+  if (terminal === undefined) return stdout(`${lines.join("\n")}\n\n`);
+
+  // The worst rows are first, so they must not scroll out of the window.
+  const shown = lines.slice(0, Math.max(2, terminal.rows - 3));
+  const rest = shown.length < lines.length ? `… and ${lines.length - shown.length} more` : "";
+  const screen = [...shown, rest, "Watching for changes. Press Ctrl-C to stop."];
+  stdout(`${WRAP_OFF}${screen.join("\n")}${WRAP_ON}\n`);
+}
+
+const STATUS_STYLES: Readonly<Record<Status, Style>> = {
+  critical: "red",
+  warning: "yellow",
+  maintenance: "magenta",
+  passing: "green",
+  none: "plain",
+};
+
+type Cells = readonly [name: string, status: Status, ...others: string[]];
+
+function tableOf(report: HealthReport): { headings: readonly string[]; rows: readonly Cells[] } {
+  if ("Services" in report) {
+    return {
+      headings: ["Service", "Status", "Passing", "Reason"],
+      rows: report.Services.map(({ Name, Status, Passing, Total, Reason }) => {
+        return [Name, Status, `${Passing} of ${Total}`, Reason];
+      }),
+    };
+  }
+  return {
+    headings: ["Instance", "Status", "Node", "Address", "Reason"],
+    rows: report.Instances.map((row) => [row.ID, row.Status, row.Node, row.Address, row.Reason]),
+  };
+}
+
+function formatReport(report: HealthReport, paint: Paint): readonly string[] {
+  const { headings, rows } = tableOf(report);
+  if (rows.length === 0) return explainEmpty(report);
+
+  const table = formatTable(
+    [headings, ...rows.map((cells) => cells.map(printable))],
+    (cell, row, column) => {
+      if (row === 0) return paint("bold", cell);
+      return column === 1 ? paint(STATUS_STYLES[cell as Status], cell) : cell;
+    },
+  );
+  const lines = table.split("\n").map((line) => line.trimEnd());
+  if (!report.FilteredByACLs) return lines;
+  return [...lines, "", `Some entries are hidden. To see them, the token needs ${PERMISSIONS}.`];
+}
+
+/** Names both causes of an empty list, because an agent does not tell anonymous callers that it hides entries. */
+function explainEmpty(report: HealthReport): readonly string[] {
+  return [
+    "Services" in report
+      ? "No service is visible."
+      : `No instance of "${report.Service}" is visible. "rollcall health" lists all services.`,
+    `If the cluster uses ACLs, the token needs ${PERMISSIONS}.`,
+  ];
+}

@@ -1,0 +1,143 @@
+/** Reads the health of all services, or of the instances of one service, by the rules of the web UI. */
+import type { CatalogSummary, CheckServiceNode, Member } from "@rollcall/client";
+import { refused } from "../../errors/index.ts";
+import type { Query } from "../../go/index.ts";
+import {
+  compareInstances,
+  FAULTS_FILTER,
+  instanceOf,
+  memberFaultsOf,
+  overviewOf,
+  ownChecks,
+  reasonOf,
+  statusOfCheck,
+  withSidecars,
+  worstFirst,
+  type Instance,
+  type MemberFaults,
+  type Status,
+} from "../../health-rules/index.ts";
+import { unexpectedStatus, type ApiClient } from "../api-client.ts";
+
+interface Verdict {
+  readonly Status: Status;
+  /** The cause of the status in one line, or "" if all checks pass. */
+  readonly Reason: string;
+}
+type ServiceRow = Verdict & Readonly<{ Name: string; Passing: number; Total: number }>;
+type InstanceRow = Verdict & Readonly<{ ID: string; Node: string; Address: string }>;
+
+/** The result of the command, as `-format=json` prints it. The worst rows are first. */
+export type HealthReport = Readonly<
+  { FilteredByACLs: boolean } & (
+    | { Services: readonly ServiceRow[] }
+    | { Service: string; Instances: readonly InstanceRow[] }
+  )
+>;
+
+export interface HealthRequest {
+  readonly api: ApiClient;
+  /** The name of the service, or undefined for all services. */
+  readonly service: string | undefined;
+  /** The datacenter, or "" for that of the agent. */
+  readonly datacenter: string;
+  /** The parameters of a blocking query, if the request is to wait for a change. */
+  readonly blocking: Query;
+  readonly signal: AbortSignal;
+}
+export type HealthResult = Readonly<{ report: HealthReport; index: bigint }>;
+
+/** @throws {RollcallError} if a request fails */
+export function readHealth(request: HealthRequest): Promise<HealthResult> {
+  const { service } = request;
+  return service === undefined ? readServices(request) : readInstances(request, service);
+}
+
+async function readServices(request: HealthRequest): Promise<HealthResult> {
+  const summary = await get<CatalogSummary>(request, "internal/ui/summary", request.blocking);
+  const faults = await readFaults(request);
+  const services = await readServicesOn(request, [...faults.unsynced.keys()]);
+
+  const { all } = overviewOf(summary.value, { ...faults, services });
+  const Services = [...all.values()].toSorted(worstFirst).map((health) => ({
+    Name: health.name,
+    Status: health.status,
+    Passing: health.passing,
+    Total: health.total,
+    Reason: health.reason,
+  }));
+  return { report: { Services, FilteredByACLs: summary.isPartial }, index: summary.index };
+}
+
+/** Returns the names of the services on each of these nodes. */
+async function readServicesOn(request: HealthRequest, nodes: readonly string[]) {
+  const services = new Map(nodes.map((node) => [node, [] as string[]]));
+  if (nodes.length === 0) return services;
+
+  type Listed = Readonly<{ Name: string; Nodes: readonly string[] | null; PeerName?: string }>;
+  const { value } = await get<readonly Listed[]>(request, "internal/ui/services");
+  for (const { Name, Nodes } of value.filter(({ PeerName }) => !PeerName)) {
+    for (const node of Nodes ?? []) services.get(node)?.push(Name);
+  }
+  return services;
+}
+
+async function readInstances(request: HealthRequest, Service: string): Promise<HealthResult> {
+  type Records = readonly CheckServiceNode[];
+  const own = await get<Records>(request, `health/service/${Service}`, request.blocking);
+  // Without the permission for a service, its instances are hidden, but this request would fail.
+  const inMesh =
+    own.value.length === 0 ? own : await get<Records>(request, `health/connect/${Service}`);
+  const faults = await readFaults(request);
+
+  const proxies = inMesh.value
+    .filter((record) => record.Service.Kind === "connect-proxy")
+    .map(instanceOf);
+  const instances = withSidecars(own.value.map(instanceOf), proxies);
+  const attached = new Set(instances.flatMap(({ sidecars }) => sidecars ?? []));
+  // A proxy without an instance on its node has a row of its own.
+  const Instances = [...instances, ...proxies.filter((proxy) => !attached.has(proxy))]
+    .map((instance) => ({ ...instance, ...verdictOf(instance, faults) }))
+    .toSorted(compareInstances)
+    .map(({ id, status, node, address, reason }) => {
+      return { ID: id, Status: status, Node: node, Address: address, Reason: reason };
+    });
+  return { report: { Service, Instances, FilteredByACLs: own.isPartial }, index: own.index };
+}
+
+function verdictOf(instance: Instance, faults: MemberFaults): { status: Status; reason: string } {
+  const { status, node, record, sidecars = [] } = instance;
+  if (status === "passing" || status === "none") {
+    const fault = faults.unsynced.get(node);
+    if (fault === undefined) return { status, reason: "" };
+    return { status: "warning", reason: `Node ${node} cannot update the catalog: ${fault}` };
+  }
+
+  const reasonsIn = (checks: CheckServiceNode["Checks"]): string[] =>
+    (checks ?? [])
+      .filter((check) => statusOfCheck(check) === status)
+      .map((check) => reasonOf({ ...check, Output: check.Output || check.Notes }));
+  const ofSidecars = reasonsIn(sidecars.flatMap(ownChecks)).map((text) => `Sidecar: ${text}`);
+  return { status, reason: [...reasonsIn(record.Checks), ...ofSidecars].join("; ") };
+}
+
+/** Returns the faults that agents report through gossip, which are unknown for other datacenters. */
+async function readFaults(request: HealthRequest): Promise<MemberFaults> {
+  const { datacenter } = request;
+  const query: Query = [["filter", FAULTS_FILTER]];
+  const { value } = await get<readonly Member[] | null>(request, "agent/members", query);
+  return memberFaultsOf(
+    (value ?? []).filter(({ Tags }) => datacenter === "" || Tags?.["dc"] === datacenter),
+  );
+}
+
+async function get<T>({ api, signal }: HealthRequest, endpoint: string, query: Query = []) {
+  const path = `/v1/${endpoint}`;
+  const { status, body, index, headers } = await api.send({ method: "GET", path, query, signal });
+  if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);
+  if (status === 404 || headers.get("content-type")?.startsWith("application/json") !== true) {
+    throw refused(`The agent does not serve ${path}. Name an agent of Rollcall with -http-addr`);
+  }
+  const isPartial = headers.get("x-consul-results-filtered-by-acls") === "true";
+  return { value: JSON.parse(body) as T, index, isPartial };
+}

@@ -289,7 +289,9 @@ const MODULES = {
   ],
   embed: ["agent", "config", ...BASE],
   "embed/testing": ["embed", "agent", "config", "model", "go", ...BASE],
+  demo: ["embed", "health-rules", "model", ...BASE],
   cli: [
+    "demo",
     "health-rules",
     "http-client",
     "address-template",
@@ -415,7 +417,7 @@ module.exports = {
       name: "only-embedding-uses-the-client",
       severity: "error",
       comment: "Rollcall calls its own functions, not its HTTP API",
-      from: { path: "^src/", pathNot: ["^src/embed/", "^src/index\\.ts$", "\\.(test|sim)\\.ts$"] },
+      from: { path: "^src/", pathNot: ["^src/(demo|embed)/", "^src/index\\.ts$", "\\.(test|sim)\\.ts$"] },
       to: { path: "^client/|@rollcall/client", dependencyTypesNot: ["type-only"] },
     },
     {

@@ -74,6 +74,7 @@ const host: CliHost = {
     for await (const line of createInterface({ input: process.stdin })) return line;
     return "";
   },
+  onKey,
   onSignal: (name, fire) => {
     process.on(name, fire);
     return { [Symbol.dispose]: () => void process.off(name, fire) };
@@ -115,6 +116,19 @@ function print(name: "stdout" | "stderr", output: string | Uint8Array): void {
 function failOutput(error: NodeJS.ErrnoException): never {
   if (error.code === "EPIPE") process.exit(0);
   throw error;
+}
+
+function onKey(press: (key: string) => void): Disposable | undefined {
+  const { isatty } = process.getBuiltinModule("node:tty");
+  if (!isatty(0) || !isatty(1) || process.env["TERM"] === "dumb") return undefined;
+
+  const { stdin } = process;
+  const listener = (_: unknown, { sequence }: { sequence: string }): void => press(sequence);
+  process.getBuiltinModule("node:readline").emitKeypressEvents(stdin);
+  // A closed terminal causes errors here, and also sends SIGHUP, which the command handles.
+  stdin.on("error", () => {});
+  stdin.setRawMode(true).on("keypress", listener);
+  return { [Symbol.dispose]: () => void stdin.off("keypress", listener).setRawMode(false).pause() };
 }
 
 /** Reads a file that the build puts beside the bundle, or inside the single executable. */

@@ -29,6 +29,11 @@ export interface CliHost {
   readonly readStdin: () => Promise<Uint8Array>;
   /** Returns the next line of standard input without its line break, or "" at the end of the input. */
   readonly readLine: () => Promise<string>;
+  /**
+   * Calls `press` with each typed key until disposed. Ctrl-C is then a key too, and sends no signal.
+   * @returns undefined unless both standard input and standard output are a terminal
+   */
+  readonly onKey?: (press: (key: string) => void) => Disposable | undefined;
   /** Calls `fire` for each such signal until disposed. The signal's default action is disabled meanwhile. */
   readonly onSignal: (name: SignalName, fire: () => void) => Disposable;
   /**

@@ -63,6 +63,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "connect proxy": `${client} ${server} listen log-json log-level metrics-addr pprof-addr proxy-id register register-id service service-addr sidecar-for upstream`,
   "connect redirect-traffic": `${client} consul-dns-ip namespace partition consul-dns-port exclude-inbound-port exclude-outbound-cidr exclude-outbound-port exclude-uid netns node-name proxy-id proxy-inbound-port proxy-outbound-port proxy-uid`,
   debug: `${client} archive capture duration interval output since`,
+  demo: "client dns-port http-port shop-port tour",
   event: `${client} name node service tag`,
   exec: `${client} ${server} node prefix service shell tag verbose wait wait-repl`,
   "force-leave": `${client} prune wan partition`,

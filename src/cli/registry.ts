@@ -221,6 +221,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Records metrics, logs and the state of an agent in an archive",
     load: async () => (await import("./debug.ts")).debug,
   },
+  demo: {
+    synopsis: "Runs a cluster with a small shop, to try Rollcall",
+    load: async () => (await import("./demo/demo.ts")).demo,
+  },
   event: {
     synopsis: "Sends a user event to the agents of a datacenter",
     load: async () => (await import("./event.ts")).event,

@@ -61,10 +61,15 @@ const WEB_UI = fileURLToPath(new URL("../bin/web-ui.json", import.meta.url));
 /** Another process may take a free port before the agent binds to it. */
 const ATTEMPTS_MAX = 5;
 
+type StartOptions = AgentOptions & {
+  /** Returns the built web UI. By default, it is read from the files of the npm package. */
+  readonly readWebUi?: () => Promise<Uint8Array | undefined>;
+};
+
 /** @throws {RollcallError} `config/invalid` with Consul's text for invalid settings, `net/bind` for a port in use */
 export async function startEmbedded(
   platform: Platform,
-  options: AgentOptions = {},
+  options: StartOptions = {},
 ): Promise<EmbeddedAgent> {
   const { mode = "dev", ports = mode === "dev" ? "free" : "standard" } = options;
   for (let attempt = 1; ; attempt += 1) {
@@ -85,7 +90,9 @@ async function choosePorts(
   settings: Settings | undefined,
 ): Promise<NonNullable<Settings["ports"]>> {
   const wanted = PORTS.filter((name) => settings?.ports?.[name] === undefined);
-  const free = await freePorts(network, wanted.length);
+  // The firewalls of macOS and Windows ask the user about a program that listens on all addresses.
+  const isLocal = settings?.bind_addr === LOOPBACK && settings.client_addr === LOOPBACK;
+  const free = await freePorts(network, isLocal ? LOOPBACK : ANY_ADDRESS, wanted.length);
   // Other agents may use the standard gRPC ports.
   const { grpc = -1, grpc_tls = -1 } = settings?.ports ?? {};
   return { ...Object.fromEntries(wanted.map((name, at) => [name, free[at]])), grpc, grpc_tls };
@@ -93,7 +100,7 @@ async function choosePorts(
 
 async function start(
   platform: Platform,
-  { settings = {}, log, onEnd }: AgentOptions,
+  { settings = {}, log, onEnd, readWebUi = () => platform.disk.read(WEB_UI) }: StartOptions,
   mode: NonNullable<AgentOptions["mode"]>,
   ports: NonNullable<Settings["ports"]>,
 ): Promise<EmbeddedAgent> {
@@ -131,7 +138,7 @@ async function start(
     readConfig,
     onLeave: () => handleEnd({ kind: "left" }),
     onFailure: (message) => handleEnd({ kind: "failed", message }),
-    readWebUi: () => platform.disk.read(WEB_UI),
+    readWebUi,
   });
   const agent = await starting;
   try {
@@ -181,21 +188,26 @@ function httpAddressOf({ httpAddrs, ports }: RuntimeConfig): string {
 }
 
 const ANY_ADDRESS = "0.0.0.0";
+const LOOPBACK = "127.0.0.1";
 const PORT_SEARCH_MAX = 100;
 
 /** Returns ports that are free for TCP and UDP. Another process can take one before it is used. */
-async function freePorts(network: Network, count: number): Promise<readonly number[]> {
+async function freePorts(
+  network: Network,
+  host: string,
+  count: number,
+): Promise<readonly number[]> {
   // Each port stays open until all are found, so that they differ.
   await using listeners = new DisposableScope();
   const ports: number[] = [];
   for (let attempt = 0; ports.length < count && attempt < PORT_SEARCH_MAX; attempt += 1) {
     const listener = listeners.use(
-      await network.listen({ host: ANY_ADDRESS, port: 0 }, (stream) => stream.destroy()),
+      await network.listen({ host, port: 0 }, (stream) => stream.destroy()),
     );
     if (!("port" in listener.address)) continue;
     const { port } = listener.address;
     try {
-      listeners.use(await network.bindDatagram({ host: ANY_ADDRESS, port }, () => {}));
+      listeners.use(await network.bindDatagram({ host, port }, () => {}));
       ports.push(port);
     } catch {
       // In use for UDP.

@@ -5,4 +5,5 @@ export {
   type EmbeddedAgent,
   type EndReason,
 } from "./embedded-agent.ts";
+export { platformRuntime } from "./platform-runtime.ts";
 export type { Settings } from "./settings.ts";

@@ -12,6 +12,9 @@ const Expiry = struct("CertificateExpiry", {
   }),
 });
 
+/** Begins the name of the directory that has the data directories of `rollcall demo`. */
+export const DEMO_DIRECTORY_PREFIX = "rollcall-demo-";
+
 export const ServerReport = struct("ServerReport", {
   Name: text({ description: "Node name of the server" }),
   Error: text({

@@ -1,8 +1,7 @@
 /** A client of `@rollcall/client` in a simulated network. */
-import { request as startRequest, type IncomingMessage } from "node:http";
-import { Readable } from "node:stream";
 import type { Runtime, Client } from "@rollcall/client";
 import type { SimPlatform } from "../../platform/sim/index.ts";
+import { platformRuntime } from "../platform-runtime.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 /**
@@ -10,43 +9,7 @@ import type { VirtualTime } from "./virtual-time.ts";
  * @param host the client's own address
  */
 export function simRuntime({ clock, network, random }: SimPlatform, host: string): Runtime {
-  const own = network.at(host);
-  const clientRandom = random.fork("client");
-  return {
-    fetch: async (url, init) => {
-      const { hostname, port, pathname, search } = new URL(url);
-      const signal = init.signal ?? new AbortController().signal;
-      const stream = await own.connect({ host: hostname, port: Number(port) }, { signal });
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        const sent = startRequest(
-          {
-            createConnection: () => stream,
-            method: init.method ?? "GET",
-            path: `${pathname}${search}`,
-            headers: { ...(init.headers as Record<string, string>), Connection: "close" },
-            signal,
-          },
-          resolve,
-        );
-        sent.on("error", reject);
-        sent.end(init.body as string | Uint8Array | undefined);
-      });
-      const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [
-        name,
-        String(value),
-      ]);
-      const body = Readable.toWeb(response) as ReadableStream<Uint8Array>;
-      return new Response(body, { status: response.statusCode ?? 0, headers });
-    },
-    nowMs: () => clock.now(),
-    random: () => clientRandom.float(),
-    after: (delayMs, fire) => {
-      const timer = clock.after(delayMs, fire);
-      return { unref: () => {}, cancel: () => timer[Symbol.dispose]() };
-    },
-    env: () => undefined,
-    onExit: () => () => {},
-  };
+  return platformRuntime({ clock, network: network.at(host), random: random.fork("client") });
 }
 
 /**

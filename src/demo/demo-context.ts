@@ -1,0 +1,60 @@
+/** The options that all parts of the demo share, and the way in which these parts wait for a result. */
+import { messageOf } from "../errors/index.ts";
+import { afterRunningFor, pause, type DisposableScope, type Platform } from "../platform/index.ts";
+
+export const LOOPBACK = "127.0.0.1";
+
+export interface DemoContext {
+  readonly platform: Platform;
+  /** Owns all that the demo opens, also if its start fails halfway. */
+  readonly scope: DisposableScope;
+  /** Ends all waits. The caller aborts it before it disposes `scope`. */
+  readonly signal: AbortSignal;
+  /** The IP address on which the API, DNS and the storefront listen. */
+  readonly host: string;
+  /** 0 selects a free port. */
+  readonly ports: Readonly<Record<"http" | "dns" | "shop", number>>;
+  readonly readWebUi: () => Promise<Uint8Array | undefined>;
+  /** Receives the warnings and errors of all agents. */
+  readonly log: (line: string) => void;
+  /** Called when an agent has stopped by itself, for example after `rollcall leave`. */
+  readonly onFailure: (error: Error) => void;
+}
+
+const POLL_MS = 100;
+/** Each step needs a few seconds at most, unless the machine is overloaded. */
+const WAIT_MAX_MS = 60_000;
+
+/**
+ * Repeats `attempt` until it neither throws nor returns false or undefined.
+ * @param goal completes the sentence "Waited in vain until …"
+ * @throws {Error} after `maxMs`, or the reason of the signal
+ */
+export async function waitUntil<T>(
+  { platform: { clock }, signal }: Pick<DemoContext, "platform" | "signal">,
+  goal: string,
+  attempt: () => Promise<T | false | undefined>,
+  maxMs = WAIT_MAX_MS,
+): Promise<T> {
+  const ended = new AbortController();
+  const end = (): void => ended.abort();
+  const ending = pause(clock, Infinity, ended.signal).then(() => undefined);
+  using _timer = afterRunningFor(clock, maxMs, end);
+  signal.addEventListener("abort", end);
+
+  let cause = "";
+  try {
+    while (!signal.aborted && !ended.signal.aborted) {
+      const attempted = attempt().catch((error: unknown) => void (cause = `: ${messageOf(error)}`));
+      const result = await Promise.race([attempted, ending]);
+      if (result !== false && result !== undefined) return result;
+      await pause(clock, POLL_MS, ended.signal);
+    }
+  } finally {
+    signal.removeEventListener("abort", end);
+    end();
+  }
+
+  signal.throwIfAborted();
+  throw new Error(`Waited in vain until ${goal}${cause}`);
+}

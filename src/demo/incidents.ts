@@ -1,0 +1,157 @@
+/** The failures that the demo can cause and repair. Each step reports only what it has observed. */
+import { SERVERS, type DemoCluster, type NodeName } from "./demo-cluster.ts";
+import { waitUntil, type DemoContext } from "./demo-context.ts";
+import { DISCOUNT_KEY, type Order } from "./shop-services.ts";
+import type { Shop } from "./shop.ts";
+
+export interface Incident {
+  /** Returns the step that causes the failure, or the step that repairs it while it lasts. */
+  nextStep(): Step;
+}
+
+interface Step {
+  /** A few words for the menu. */
+  readonly label: string;
+  /**
+   * Yields a sentence that says what the step does, and then a sentence for each result.
+   * @throws {Error} if a result does not occur
+   */
+  run(): AsyncGenerator<string, void>;
+}
+
+type Parts = DemoContext & Readonly<{ cluster: DemoCluster; shop: Shop }>;
+
+export const createIncidents = (parts: Parts): readonly Incident[] =>
+  [instanceCrash, leaderCrash, serviceOutage, wrongSetting].map((create) => create(parts));
+
+/** Places orders until one matches. */
+function waitForOrder(
+  parts: Parts,
+  goal: string,
+  matches: (order: Order) => boolean,
+): Promise<Order> {
+  return waitUntil(parts, `an order ${goal}`, async () => {
+    const order = await parts.shop.order();
+    return order !== undefined && matches(order) && order;
+  });
+}
+
+function instanceCrash(parts: Parts): Incident {
+  const { shop } = parts;
+  const cause: Step = {
+    label: "Crash an instance",
+    async *run() {
+      yield "Crashing products-2, one of the two instances of the service products";
+      await shop.crashInstance("products-2");
+      await shop.waitForCheck("products-2", "critical");
+      await waitForOrder(parts, "uses products-1", ({ products }) => products === "products-1");
+      yield "Its health check has failed, so lookups return only products-1.";
+    },
+  };
+  const repair: Step = {
+    label: "Restart products-2",
+    async *run() {
+      yield "Restarting products-2 on another port";
+      const port = await shop.startInstance("products-2");
+      await waitForOrder(parts, "uses products-2", ({ products }) => products === "products-2");
+      yield `Its check passes, and checkout has found it on port ${port}.`;
+    },
+  };
+  return { nextStep: () => (shop.isRunning("products-2") ? cause : repair) };
+}
+
+function leaderCrash(parts: Parts): Incident {
+  const { cluster } = parts;
+  const { kv, operator } = cluster.connect("client-1");
+  const waitForLeader = () => waitUntil(parts, "dc1 has a leader", () => cluster.findLeader());
+  let crashed: NodeName | undefined;
+
+  const cause: Step = {
+    label: "Crash the leader",
+    async *run() {
+      crashed = await waitForLeader();
+      yield `Crashing ${crashed}, the leader of the three servers in dc1`;
+      await cluster.agent(crashed).close();
+      await waitForOrder(parts, "is served", () => true);
+      yield "The shop still serves orders.";
+
+      const leader = await waitForLeader();
+      await waitUntil(parts, "a write succeeds", () =>
+        kv.put("demo/last-elected", leader).then(() => true),
+      );
+      yield `The other two have elected ${leader}, and writes work again.`;
+    },
+  };
+  const repair = (server: NodeName): Step => ({
+    label: `Restart ${server}`,
+    async *run() {
+      yield `Restarting ${server} from its files`;
+      await cluster.startAgent(server);
+      crashed = undefined;
+
+      const own = cluster.connect(server).kv;
+      await waitUntil(parts, `${server} has caught up`, async () => {
+        const expected = await kv.get("demo/last-elected");
+        const stored = await own.get("demo/last-elected", { consistency: "stale" });
+        const { Servers } = await operator.health();
+        const voters = (Servers ?? []).filter(({ Healthy, Voter }) => Healthy && Voter);
+        return stored?.text() === expected?.text() && voters.length === SERVERS.length;
+      });
+      yield "It has the write that it missed, and all servers are healthy.";
+    },
+  });
+  return { nextStep: () => (crashed === undefined ? cause : repair(crashed)) };
+}
+
+function serviceOutage(parts: Parts): Incident {
+  const { shop } = parts;
+  const instances = ["payments-1", "payments-2"] as const;
+  const cause: Step = {
+    label: "Fail payments over to dc2",
+    async *run() {
+      yield "Crashing all instances of the service payments in dc1";
+      for (const id of instances) await shop.crashInstance(id);
+      await waitForOrder(parts, "is paid in dc2", ({ payments }) => payments === "payments-dc2");
+      yield "payments.query.consul has failed over: orders are paid in dc2.";
+    },
+  };
+  const repair: Step = {
+    label: "Restart payments in dc1",
+    async *run() {
+      yield "Restarting payments in dc1";
+      for (const id of instances) await shop.startInstance(id);
+      await waitForOrder(parts, "is paid in dc1", ({ payments }) => payments !== "payments-dc2");
+      yield "Orders are paid in dc1 again.";
+    },
+  };
+  return { nextStep: () => (shop.isRunning("payments-1") ? cause : repair) };
+}
+
+function wrongSetting(parts: Parts): Incident {
+  const { kv, history } = parts.cluster.connect("client-1");
+  const isFree = (order: Order | undefined): boolean => order?.discount === "100%";
+  const cause: Step = {
+    label: "Mistype a setting",
+    async *run() {
+      yield `Setting the key ${DISCOUNT_KEY} to 100 instead of 10`;
+      await kv.put(DISCOUNT_KEY, "100");
+      const { total } = await waitForOrder(parts, "is free", isFree);
+      yield `checkout has reloaded the key, and a teapot now costs ${total}.`;
+    },
+  };
+  const repair: Step = {
+    label: "Undo the mistake",
+    async *run() {
+      const { Index } = await waitUntil(parts, "the history has the change", async () => {
+        const { Changes } = await history.list({ kind: "key", prefix: DISCOUNT_KEY });
+        return Changes?.find(({ Name }) => Name === DISCOUNT_KEY);
+      });
+      yield `Undoing the last change of ${DISCOUNT_KEY}, as "rollcall undo ${Index}" does`;
+      await history.undo(await history.planUndo(Index));
+      const { total } = await waitForOrder(parts, "has a price", (order) => !isFree(order));
+      yield `The history had the old value, so a teapot costs ${total} again.`;
+    },
+  };
+  // The last order decides, because users can also undo the mistake themselves.
+  return { nextStep: () => (isFree(parts.shop.orders.last) ? repair : cause) };
+}

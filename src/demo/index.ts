@@ -1,0 +1,4 @@
+export { readDemoState, type DemoState } from "./demo-state.ts";
+export type { Incident } from "./incidents.ts";
+export { DISCOUNT_KEY } from "./shop-services.ts";
+export { startDemo, type Demo } from "./start-demo.ts";

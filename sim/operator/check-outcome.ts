@@ -1,4 +1,5 @@
 /** The guarantees that must hold after the last step of the simulated operator. */
+import type { Verification } from "../../src/model/index.ts";
 import { Violation } from "../checkers/invariants.ts";
 import type { OperatedMachine } from "./operated-cluster.ts";
 import { TOLERANT_COUNT, type Operator } from "./operator.ts";
@@ -12,8 +13,6 @@ const GATED_WRITES = [
   ["PUT /v1/kv/expiring?ttl=1h", "1"],
   ["PUT /v1/config", '{ "Kind": "service-defaults", "Name": "web", "MaxInboundConnections": 5 }'],
 ] as const;
-/** Reads that each server answers from its own state. */
-const LOCAL_READS = ["kv/?recurse&stale", "catalog/nodes?stale", "config/service-defaults?stale"];
 
 /** @throws {Violation} */
 export async function checkOutcome(operator: Operator): Promise<void> {
@@ -27,7 +26,7 @@ export async function checkOutcome(operator: Operator): Promise<void> {
 
   await cluster.waitUntil("all features work", () => findMissingFeature(operator));
   for (const machine of cluster.running) await checkKeys(operator, machine);
-  await cluster.waitUntil("all servers have equal data", () => findDifference(operator));
+  await cluster.waitUntil("all servers have equal data", () => compareServers(operator));
 }
 
 async function findLeaderConflict({ cluster }: Operator): Promise<string | undefined> {
@@ -78,12 +77,18 @@ async function checkKeys({ cluster, keys }: Operator, machine: OperatedMachine):
   });
 }
 
-async function findDifference({ cluster }: Operator): Promise<string | undefined> {
-  const servers = cluster.running.filter(({ role }) => role !== "client");
-  for (const path of LOCAL_READS) {
-    const responses = await Promise.all(servers.map((one) => cluster.call(one, `GET /v1/${path}`)));
-    const at = responses.findIndex((one) => one.status !== 200 || one.body !== responses[0]?.body);
-    if (at !== -1) return `${servers[at]?.name} and ${servers[0]?.name} differ in ${path}`;
-  }
-  return undefined;
+/**
+ * Returns why a running server could not be compared with the others; undefined if all are equal.
+ * @throws {Violation} at the first difference, because the comparison also repairs it
+ */
+async function compareServers(operator: Operator): Promise<string | undefined> {
+  const { cluster } = operator;
+  const result = await cluster.read<Verification>(operator.pickVoter(), "PUT /v1/operator/verify");
+  const different = result?.Servers.find(({ Status }) => Status === "different");
+  if (different) throw new Violation(`a server has other data: ${JSON.stringify(different)}`);
+
+  const isEqual = (name: string) =>
+    result?.Servers.some(({ Name, Status }) => Name === name && Status === "equal");
+  const missing = cluster.running.find(({ name, role }) => role !== "client" && !isEqual(name));
+  return missing && `${missing.name} was not compared: ${JSON.stringify(result?.Servers)}`;
 }

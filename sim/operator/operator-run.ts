@@ -21,6 +21,8 @@ interface OperatorSwarm {
   readonly procedureCount: number;
   readonly raftMultiplier: number;
   readonly latencyMs: number;
+  /** Whether servers join and get their votes sooner than by default, which makes a run cheaper. */
+  readonly hasShortWaits: boolean;
 }
 
 export interface OperatorResult {
@@ -34,6 +36,7 @@ export interface OperatorResult {
 }
 
 const SETTINGS = "ports { serf_wan = -1 dns = -1 } disable_coordinates = true";
+const SHORT_WAITS = 'retry_interval = "5s" autopilot { server_stabilization_time = "2s" }';
 const WRITE_INTERVAL_MAX_MS = 6000;
 /** The first keys get indexes that a second bootstrap would also use. */
 const FIRST_KEY_COUNT = 3;
@@ -48,7 +51,11 @@ export async function runOperator(options: {
   await using cluster = new OperatedCluster({
     seed,
     latencyMs: swarm.latencyMs,
-    settings: `${SETTINGS} performance { raft_multiplier = ${swarm.raftMultiplier} }`,
+    settings: [
+      SETTINGS,
+      `performance { raft_multiplier = ${swarm.raftMultiplier} }`,
+      swarm.hasShortWaits ? SHORT_WAITS : "",
+    ].join(" "),
     keepsLogs: options.keepsLogs ?? false,
   });
   const bootstrapExpect = swarm.bootstrap === "first" ? 0 : swarm.serverCount;
@@ -70,9 +77,10 @@ function drawSwarm(random: SimRandom): OperatorSwarm {
   return {
     serverCount,
     bootstrap: serverCount === 1 || random.chance(0.4) ? "first" : "together",
-    procedureCount: random.between(2, 4),
-    raftMultiplier: pick(random, [1, 5]),
+    procedureCount: random.between(1, 3),
+    raftMultiplier: pick(random, [1, 5, 5]),
     latencyMs: pick(random, [1, 20]),
+    hasShortWaits: random.chance(0.7),
   };
 }
 

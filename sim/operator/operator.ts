@@ -17,7 +17,7 @@ interface HealthReport {
 export const TOLERANT_COUNT = 3;
 const STOP_METHODS: readonly StopMethod[] = ["SIGTERM", "SIGKILL", "power cut"];
 /** The longest pauses. They end before, during and after the removal of a failed server. */
-const PAUSES_MAX_MS = [0, 0, 3000, 15_000, 45_000];
+const PAUSES_MAX_MS = [0, 0, 0, 3000, 15_000, 45_000];
 
 export class Operator {
   readonly cluster: OperatedCluster;

@@ -24,14 +24,29 @@ const SIMULATIONS = [
   "src/**/*.sim.test.ts",
 ];
 
+/** Fewer garbage collections, and no threads for them, because the tests already use all cores. */
+const HEAP_FLAGS = [
+  "--min-semi-space-size=64",
+  "--initial-old-space-size=512",
+  "--no-memory-reducer",
+  "--single-threaded-gc",
+];
+
+/** Each test process imports these files first. */
+const PRELOADED = ["scripts/test/compile-cache.mjs", "scripts/test/client-sources.mjs"];
+
 /**
- * Node 24 runs TypeScript itself, in about half the time that Vite's runner needs. scripts/test/test.sh uses it where it is installed.
+ * Node 24 runs TypeScript itself, in about half the time that Vite's runner needs.
+ * scripts/test/run-suite.mjs uses it where it is installed.
  */
 const RUNNER =
   "typescript" in process.features && process.features.typescript === "strip"
     ? {
         experimental: { viteModuleRunner: false, nodeLoader: false },
-        execArgv: ["--import", new URL("scripts/test/client-sources.mjs", import.meta.url).href],
+        execArgv: [
+          ...HEAP_FLAGS,
+          ...PRELOADED.flatMap((path) => ["--import", new URL(path, import.meta.url).href]),
+        ],
       }
     : {};
 

@@ -47,7 +47,7 @@ jobs:
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - run: apt-get update && apt-get install -y --no-install-recommends chromium
-      - run: scripts/install.sh && npm run build
+      - run: node scripts/install.mjs && npm run build
       - run: npm run test:file interop/packaging/packages.test.ts interop/agent/embedding.test.ts
 
   # As in a release, Linux builds the executables of all systems.
@@ -59,7 +59,7 @@ jobs:
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
           node-version: 24
-      - run: scripts/install.sh && npm run build
+      - run: node scripts/install.mjs && npm run build
       - run: |
           mkdir executables
           node scripts/build/build-exe.mjs windows-x64 executables/rollcall.exe
@@ -117,7 +117,7 @@ jobs:
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - id: list
-        run: echo "names=$(node scripts/test/parts.mjs --json | jq --compact-output 'map(.name)')" >>"$GITHUB_OUTPUT"
+        run: echo "names=$(node scripts/test/parts.mjs | jq --compact-output 'map(.name)')" >>"$GITHUB_OUTPUT"
 
   part:
     needs: list-parts

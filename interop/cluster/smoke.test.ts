@@ -1,22 +1,39 @@
 /**
- * Tests service discovery with the built program. The quick test suite contains only this interop test.
- * @module-tag linux
+ * Tests service discovery with the built program. The quick suite contains only this interop test.
+ * Its agents share 127.0.0.1, which is the only loopback address on macOS.
  */
 import { expect, test } from "vitest";
-import { eventually, ROLLCALL, run, startCluster } from "../harness/index.ts";
+import { AgentProcess, eventually, nextPort, ROLLCALL, run } from "../harness/index.ts";
+
+const ADDRESS = "127.0.0.1";
+
+/** Starts an agent on ports of its own, so that `npm start` can run at the same time. */
+function startAgent(role: "server" | "client", flag: string) {
+  const ports = { http: nextPort(), "serf-lan": nextPort(), server: nextPort() };
+  const flags = Object.entries({ ...ports, dns: -1, "serf-wan": -1, "grpc-tls": -1 }).map(
+    ([name, port]) => `-${name}-port=${port}`,
+  );
+  const agent = new AgentProcess(role, { name: role, address: ADDRESS, flags: [...flags, flag] });
+  return {
+    role,
+    gossipAddress: `${ADDRESS}:${ports["serf-lan"]}`,
+    run: (...words: string[]) => run([ROLLCALL, ...words, `-http-addr=${ADDRESS}:${ports.http}`]),
+    [Symbol.asyncDispose]: () => agent[Symbol.asyncDispose](),
+  };
+}
 
 test("registers a service through a client agent, and finds it through the client and the server", async () => {
-  await using cluster = await startCluster({ clients: 1 });
-  const body = JSON.stringify({ Name: "web", Port: 8080 });
-  const registered = await cluster
-    .agent("c1")
-    .request("/v1/agent/service/register", { method: "PUT", body });
-  expect(registered.status).toBe(200);
-  for (const { name, address } of cluster.agents) {
-    await eventually(
-      `\`rollcall catalog services\` lists it at ${name}`,
-      () => run([ROLLCALL, "catalog", "services", `-http-addr=${address}:8500`]),
-      ({ stdout }) => stdout === "consul\nweb\n",
+  await using server = startAgent("server", "-bootstrap-expect=1");
+  await using client = startAgent("client", `-retry-join=${server.gossipAddress}`);
+  const waitForServices = (agent: typeof server, names: string) =>
+    eventually(
+      `\`rollcall catalog services\` prints ${JSON.stringify(names)} at the ${agent.role}`,
+      () => agent.run("catalog", "services"),
+      ({ stdout }) => stdout === names,
     );
-  }
+  await waitForServices(client, "consul\n");
+
+  const registered = await client.run("services", "register", "-name=web", "-port=8080");
+  expect(registered).toMatchObject({ code: 0 });
+  for (const agent of [server, client]) await waitForServices(agent, "consul\nweb\n");
 });

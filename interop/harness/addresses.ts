@@ -27,9 +27,10 @@ async function reserveNetwork(): Promise<number> {
       await once(createServer().listen(8499, `127.${network}.0.1`).unref(), "listening");
       return network;
     } catch (error) {
-      // Only Linux has these addresses. On other systems the file must still load, to report its tests as skipped.
-      if (process.platform !== "linux") return network;
-      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+      const { code } = error as NodeJS.ErrnoException;
+      // The machine has only 127.0.0.1, as macOS does. Tests that need no other address still run.
+      if (code === "EADDRNOTAVAIL") return network;
+      if (code !== "EADDRINUSE") throw error;
     }
   }
   throw new Error("all loopback networks are in use; stop other test runs");

@@ -66,7 +66,7 @@ const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
     process.platform === "linux" && outputOf("consul", "version")?.includes("1.8.7") === true,
   wine: () => process.arch === "x64" && findProgram("wine") !== undefined,
   "consul-1_16": () => CONSUL_1_16 !== undefined,
-  /** The Node of the single executable, which scripts/install.sh downloads. */
+  /** The Node of the single executable, which scripts/install.mjs downloads. */
   "executable-node": () => AGENT_NODE.endsWith("/.cache/node/node"),
   /** The git history with the commit of the previous release. */
   "previous-release": hasPreviousRelease,
@@ -75,6 +75,7 @@ const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
   /** Debian has the modules for virtual environments in a package of their own. */
   "python3-venv": () => outputOf("python3", "-c", "import ensurepip, pip") !== undefined,
   gpg: () => findProgram("gpg") !== undefined && findProgram("gpgv") !== undefined,
+  root: () => process.getuid?.() === 0,
   /** Only root may attach it to a process that is not its child. */
   strace: () => process.getuid?.() === 0 && findProgram("strace") !== undefined,
   /** For `Machines` and for containers. */

@@ -72,12 +72,12 @@ export function nodeProgram(target, version = TARGETS[target]?.version) {
     verifyProgram(folder, program, pinned);
     return path;
   }
-  process.stderr.write(`downloading ${name} ${version}\n`);
+  process.stderr.write(`Downloading Node ${version} for ${target} …\n`);
   mkdirSync(cache, { recursive: true });
   // Several builds can run at once, and none may see a part of the program, or one that is not verified.
   const unfinished = mkdtempSync(`${folder}.`);
-  const npm = ["pack", "--silent", `--pack-destination=${unfinished}`, `${name}@${version}`];
-  execFileSync("npm", npm, { shell: process.platform === "win32" });
+  const npm = ["pack", "--silent", "--pack-destination=.", `${name}@${version}`];
+  execFileSync("npm", npm, { cwd: unfinished, shell: process.platform === "win32" });
   execFileSync("tar", ["xzf", `${name}-${version}.tgz`], { cwd: unfinished });
   verifyProgram(unfinished, program, pinned);
   try {
@@ -95,7 +95,10 @@ const LINK = join(cache, "node");
 /** Returns the Node program on which bin/rollcall runs. */
 export const checkoutNode = () => (existsSync(LINK) ? LINK : process.execPath);
 
-function installCheckoutNode() {
+/** Installs the program on which bin/rollcall runs. */
+export function installCheckoutNode() {
+  // A symbolic link needs a privilege on Windows, so bin/rollcall.cmd uses the installed Node.
+  if (process.platform === "win32") return;
   try {
     const program = nodeProgram(HOST);
     // Fails on a system with another C library, such as Alpine.

@@ -2,14 +2,12 @@
  * The parts of the scheduled suite. Together they run every test file at its full size, and each takes at most 20 minutes on two
  * cores. `npm run test:part NAME` runs one.
  *
- *     node scripts/test/parts.mjs            lists the parts
- *     node scripts/test/parts.mjs NAME …     prints the variables of each part, and its arguments for vitest
- *     node scripts/test/parts.mjs --gate     prints the folders of interop/ that .ci/run runs as a whole
- *     node scripts/test/parts.mjs --json     prints the table
+ *     node scripts/test/parts.mjs     prints the parts as JSON
  */
 import { readdirSync, readFileSync } from "node:fs";
 
-const GATE_FOLDERS = ["cluster", "agent", "security", "mesh", "consul-1.16"].map(
+/** The folders of interop/ that .ci/run runs as a whole. */
+export const GATE_FOLDERS = ["cluster", "agent", "security", "mesh", "consul-1.16"].map(
   (name) => `interop/${name}/`,
 );
 
@@ -28,7 +26,7 @@ const platformFiles = (prefix) => `interop/platforms/${prefix}`;
  * Each row has a name, and the prefixes of its test files. Optional fields:
  *
  * - `except`: prefixes that another row has.
- * - `variables`: the environment of its tests.
+ * - `env`: the environment of its tests.
  * - `fileShards`, `inputShards`: divides the row into the parts NAME-1, NAME-2 …, which share its files, or the inputs of its tests.
  */
 const ROWS = [
@@ -42,7 +40,7 @@ const ROWS = [
   {
     name: "key-effects",
     files: [...new Set(readFileSync(KEY_TABLE, "utf8").match(/(?:src|sim)\/[^"]*\.test\.ts/g))],
-    variables: ["KEY_EFFECTS=1", "FULL_SIZE=0"],
+    env: { KEY_EFFECTS: "1", FULL_SIZE: "0" },
   },
   { name: "simulations", files: ["sim/"], except: [LONG_RUN, HISTORY, WATCHED_INSTANCES] },
   { name: "long-run", files: [LONG_RUN] },
@@ -65,21 +63,26 @@ const ROWS = [
   { name: "ui", files: ["interop/ui/"] },
 ];
 
-function partsOf({ name, files, except = [], variables = [], fileShards, inputShards }) {
+function partsOf({ name, files, except = [], env = {}, fileShards, inputShards }) {
   const count = fileShards ?? inputShards ?? 1;
   return Array.from({ length: count }, (_, at) => ({
     name: count === 1 ? name : `${name}-${at + 1}`,
     files,
     except,
-    variables: inputShards ? [...variables, `SHARD=${at + 1}/${count}`] : variables,
+    env: inputShards ? { ...env, SHARD: `${at + 1}/${count}` } : env,
     flags: fileShards ? [`--shard=${at + 1}/${count}`] : [],
   }));
 }
 
-const PARTS = ROWS.flatMap(partsOf);
+export const PARTS = ROWS.flatMap(partsOf);
 
-/** Vitest gets the names of all files, because it ignores `--exclude` in a project that has exclusions of its own. */
-const testFilesOf = ({ files, except }) =>
+/**
+ * Returns the test files of a part. Vitest gets all their names, because it ignores `--exclude` in
+ * a project that has exclusions of its own.
+ *
+ * @type {(part: { files: string[], except: string[] }) => string[]}
+ */
+export const testFilesOf = ({ files, except }) =>
   files
     .flatMap((prefix) => {
       const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
@@ -89,17 +92,14 @@ const testFilesOf = ({ files, except }) =>
     })
     .filter((file) => !except.some((prefix) => file.startsWith(prefix)));
 
-function printCommand(name) {
+/** Returns the part with a name, and exits if there is none. */
+export function findPart(name) {
   const part = PARTS.find((one) => one.name === name);
   if (part === undefined) {
     console.error(`unknown part "${name}"; \`npm run test:part\` lists the parts`);
     process.exit(2);
   }
-  console.log([...part.variables, ...part.flags, ...testFilesOf(part)].join("\n"));
+  return part;
 }
 
-const words = process.argv.slice(2);
-if (words.length === 0) console.log(PARTS.map(({ name }) => name).join("\n"));
-else if (words[0] === "--gate") console.log(GATE_FOLDERS.join("\n"));
-else if (words[0] === "--json") console.log(JSON.stringify(PARTS));
-else words.forEach(printCommand);
+if (process.argv[1] === import.meta.filename) console.log(JSON.stringify(PARTS));

@@ -9,15 +9,18 @@ interface Part {
   readonly name: string;
   readonly files: readonly string[];
   readonly except: readonly string[];
-  readonly variables: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
 }
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const TEST_FOLDERS = ["src", "client/src", "ui/src", "sim", "codegen", "scripts", "interop"];
 
-const query = (flag: string): string =>
-  execFileSync(process.execPath, [join(ROOT, "scripts/test/parts.mjs"), flag]).toString();
-const parts = JSON.parse(query("--json")) as readonly Part[];
+const SCRIPT = new URL("parts.mjs", import.meta.url);
+const { PARTS, GATE_FOLDERS, testFilesOf } = (await import(SCRIPT.href)) as {
+  PARTS: readonly Part[];
+  GATE_FOLDERS: readonly string[];
+  testFilesOf: (part: Part) => string[];
+};
 const testFiles = TEST_FOLDERS.flatMap((folder) =>
   readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".test.ts"))
@@ -30,21 +33,21 @@ const isIn = (file: string, { files, except }: Part): boolean =>
 
 test("each test file runs at its full size in a part of the scheduled suite", () => {
   expect(testFiles.length).toBeGreaterThan(500);
-  const fullSize = parts.filter(({ variables }) => !variables.includes("FULL_SIZE=0"));
+  const fullSize = PARTS.filter(({ env }) => env["FULL_SIZE"] !== "0");
   expect(testFiles.filter((file) => !fullSize.some((part) => isIn(file, part)))).toEqual([]);
 });
 
 test("vitest runs exactly the files of a part with exceptions", { tags: "slow" }, () => {
-  const part = parts.find(({ name }) => name === "simulations") as Part;
+  const part = PARTS.find(({ name }) => name === "simulations") as Part;
   const vitest = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly"];
-  const words = query(part.name).trim().split("\n");
+  const words = testFilesOf(part);
   const output = execFileSync(process.execPath, [...vitest, ...words], { cwd: ROOT }).toString();
   const expected = testFiles.filter((file) => isIn(file, part));
   expect(output.match(/\S+\.test\.ts/g)?.toSorted()).toEqual(expected.toSorted());
 });
 
 test("each path that a part names exists", () => {
-  const prefixes = parts.flatMap(({ files, except }) => [...files, ...except]);
+  const prefixes = PARTS.flatMap(({ files, except }) => [...files, ...except]);
   expect(prefixes.filter((one) => !testFiles.some((file) => file.startsWith(one)))).toEqual([]);
 });
 
@@ -54,6 +57,6 @@ test("the gate runs each folder of interop/, or a test of it with the tag `gate`
   const tagged = files.filter((file) =>
     /"gate"|@module-tag gate/.test(readFileSync(join(ROOT, file), "utf8")),
   );
-  const covered = new Set([...query("--gate").trim().split("\n"), ...tagged.map(folderOf)]);
+  const covered = new Set([...GATE_FOLDERS, ...tagged.map(folderOf)]);
   expect([...new Set(files.map(folderOf))].filter((folder) => !covered.has(folder))).toEqual([]);
 });

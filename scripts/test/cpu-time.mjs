@@ -1,3 +1,4 @@
+// @ts-check
 /**
  * Measures the CPU time of each test file, for summary.mjs. The wall time of a file shows little, because several files share
  * the cores.
@@ -13,16 +14,19 @@ let recordedSeconds = 0;
 /**
  * Appends a line `SECONDS FILE` to the log, with the CPU time that this process has used since the previous call.
  * On Linux the time includes each child process that has ended, and those of its descendants for which it has waited.
+ *
+ * @param {string} log
+ * @param {string} file
  */
-export function recordCpuTime(log: string, file: string): void {
+export function recordCpuTime(log, file) {
   const { user, system } = process.cpuUsage();
   const seconds = (user + system) / 1e6 + childSeconds();
   appendFileSync(log, `${(seconds - recordedSeconds).toFixed(2)} ${file}\n`);
   recordedSeconds = seconds;
 }
 
-/** Returns the sum of the fields `cutime` and `cstime` of proc(5). */
-function childSeconds(): number {
+/** Returns the CPU time of the child processes that have ended: `cutime` and `cstime` of proc(5). */
+export function childSeconds() {
   if (process.platform !== "linux") return 0;
   const stat = readFileSync("/proc/self/stat", "utf8");
   // The second field is the name of the program in parentheses, which can contain spaces.

@@ -1,0 +1,31 @@
+/** `npm start` needs no bash, and repeats only the steps whose inputs have changed. */
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { createCheckout } from "./test/testkit.ts";
+
+const START = "scripts/start.mjs";
+
+test.for(["package.json", "client/package.json"])("%s names no shell script", (path) => {
+  expect(readFileSync(new URL(`../${path}`, import.meta.url), "utf8")).not.toMatch(/bash|\.sh\b/);
+});
+
+test("installs and builds only after a change, and runs the command", { tags: "slow" }, () => {
+  const { run, write } = createCheckout();
+  expect(run(START).calls).toEqual(["bundle", "rollcall demo"]);
+
+  write("src/new.test.ts", "");
+  expect(run(`${START} -tour`).calls).toEqual(["rollcall demo -tour"]);
+
+  write("client/src/index.ts", "changed");
+  expect(run(`${START} agent -dev`).calls).toEqual(["bundle", "rollcall agent -dev"]);
+
+  write("package-lock.json", "{ }");
+  expect(run(START).calls).toEqual([expect.stringMatching(/^npm ci /), "bundle", "rollcall demo"]);
+});
+
+test("exits with the code of a failed step, and repeats a failed build", { tags: "slow" }, () => {
+  const { run } = createCheckout();
+  expect(run(START, { FAILING: "bundle" })).toMatchObject({ status: 3, calls: ["bundle"] });
+  const second = run(START, { FAILING: "demo" });
+  expect(second).toMatchObject({ status: 3, calls: ["bundle", "rollcall demo"] });
+});

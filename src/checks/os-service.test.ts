@@ -22,6 +22,8 @@ async function reportOf(os: string, program: string, run: SimProgram) {
     loopBusyMs: () => 0,
     cpuMs: () => 0,
     processResources: () => undefined,
+    uptimeS: () => 0,
+    rootFileSystem: () => platform.host.rootFileSystem(),
     usage: () => platform.host.usage(),
   };
   using check = start({ ...platform, host }, { OSService: "-web", Timeout: 2 * SECOND });

@@ -22,6 +22,12 @@ export function platformConformance(name: string, make: () => Promise<Subject>):
     diskConformance(() => subject);
     processesConformance(() => subject);
 
+    test("host: measures the root file system", async () => {
+      const { totalBytes, usedBytes, freeBytes } = await subject.platform.host.rootFileSystem();
+      expect(totalBytes).toBeGreaterThan(0);
+      expect(usedBytes + freeBytes).toBeLessThanOrEqual(totalBytes);
+    });
+
     test("host: uses Go's names", () => {
       const { host } = subject.platform;
       expect(host.hostname).not.toBe("");

@@ -347,7 +347,6 @@ export interface Processes {
 
 /** Resources of the machine and of this process. Unknown values are 0. */
 export interface HostUsage {
-  readonly uptimeS: number;
   readonly kernelVersion: string;
   /** As printed by `uname -m`: x86_64. */
   readonly kernelArch: string;
@@ -373,6 +372,18 @@ export interface ProcessResources {
   readonly virtualBytes: number;
 }
 
+/** The size and use of a file system. */
+export interface FileSystemUsage {
+  /** The name of its format, such as `xfs`; "" if it is unknown. */
+  readonly type: string;
+  readonly totalBytes: number;
+  readonly usedBytes: number;
+  /** The unused space, without the part that is reserved for root. */
+  readonly freeBytes: number;
+  readonly inodeCount: number;
+  readonly freeInodeCount: number;
+}
+
 export interface Host {
   readonly hostname: string;
   /** Of this process. */
@@ -394,6 +405,10 @@ export interface Host {
   /** Returns the processor time of all threads since the start. Faster than `usage`. */
   cpuMs(): number;
   usage(): HostUsage;
+  /** Returns the whole seconds since the machine has booted. */
+  uptimeS(): number;
+  /** Measures the file system at `/`. Rejects with the error of the operating system. */
+  rootFileSystem(): Promise<FileSystemUsage>;
   /** Returns undefined without Linux's `/proc`. It is not part of `usage`, because older kernels need a list of all open files. */
   processResources(): ProcessResources | undefined;
   env(name: string): string | undefined;

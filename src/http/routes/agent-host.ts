@@ -1,6 +1,7 @@
 /** `/v1/agent/host`: the machine of this agent. Fields that the platform does not provide are 0 or empty. */
+import { messageOf } from "../../errors/index.ts";
 import { any, map } from "../../model/index.ts";
-import type { Platform } from "../../platform/index.ts";
+import type { Host, Platform } from "../../platform/index.ts";
 import { operator } from "../permission.ts";
 import { TOKEN_PARAMETERS } from "../query-options.ts";
 import { plainJsonBody, respond } from "../response.ts";
@@ -12,8 +13,36 @@ const MEMORY_NAMES =
   "vmallocTotal vmallocUsed vmallocChunk hugePagesTotal hugePagesFree hugePagesRsvd hugePagesSurp hugePageSize";
 const UNKNOWN_MEMORY = Object.fromEntries(MEMORY_NAMES.split(" ").map((name) => [name, 0]));
 
-function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
+const percentOf = (part: number, total: number): number => (total === 0 ? 0 : (part / total) * 100);
+
+/** Returns the fields `Disk` and `Errors`. As in Consul, a failure does not fail the request. */
+async function diskInfo(host: Host) {
+  try {
+    const { type, totalBytes, usedBytes, freeBytes, inodeCount, freeInodeCount } =
+      await host.rootFileSystem();
+    const inodesUsed = inodeCount - freeInodeCount;
+    const Disk = {
+      path: "/",
+      fstype: type,
+      total: totalBytes,
+      free: freeBytes,
+      used: usedBytes,
+      usedPercent: percentOf(usedBytes, usedBytes + freeBytes),
+      inodesTotal: inodeCount,
+      inodesUsed,
+      inodesFree: freeInodeCount,
+      inodesUsedPercent: percentOf(inodesUsed, inodeCount),
+    };
+    return { Disk, Errors: null };
+  } catch (error) {
+    return { Disk: null, Errors: [messageOf(error)] };
+  }
+}
+
+async function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
+  const { Disk, Errors } = await diskInfo(host);
   const usage = host.usage();
+  const uptimeS = host.uptimeS();
   const { memoryTotalBytes: total, memoryFreeBytes: free } = usage;
   const used = total - free;
   const wallMs = clock.wallMs();
@@ -22,7 +51,7 @@ function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
       total,
       available: free,
       used,
-      usedPercent: total === 0 ? 0 : (used / total) * 100,
+      usedPercent: percentOf(used, total),
       free,
       ...UNKNOWN_MEMORY,
     },
@@ -43,8 +72,8 @@ function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
     })),
     Host: {
       hostname: host.hostname,
-      uptime: usage.uptimeS,
-      bootTime: Math.floor(wallMs / 1000) - usage.uptimeS,
+      uptime: uptimeS,
+      bootTime: Math.floor(wallMs / 1000) - uptimeS,
       procs: 0,
       os: host.os,
       platform: "",
@@ -56,20 +85,9 @@ function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
       virtualizationRole: "",
       hostId: "",
     },
-    Disk: {
-      path: "/",
-      fstype: "",
-      total: 0,
-      free: 0,
-      used: 0,
-      usedPercent: 0,
-      inodesTotal: 0,
-      inodesUsed: 0,
-      inodesFree: 0,
-      inodesUsedPercent: 0,
-    },
+    Disk,
     CollectionTime: Math.floor(wallMs) * 1_000_000,
-    Errors: null,
+    Errors,
   };
 }
 
@@ -81,7 +99,7 @@ export const agentHostRoutes = [
       permission: operator("read"),
       query: TOKEN_PARAMETERS,
       responses: { 200: { description: "Memory, CPU, Host, Disk", schema: map(any()) } },
-      handle: ({ context }) => respond(plainJsonBody(hostInfo(context.platform))),
+      handle: async ({ context }) => respond(plainJsonBody(await hostInfo(context.platform))),
     },
   }),
 ];

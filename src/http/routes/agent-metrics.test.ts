@@ -182,3 +182,17 @@ test("/v1/agent/host has Consul's fields", async () => {
   if (cpu !== undefined) cpu.flags = ["any"];
   expect(namesOf(ours)).toEqual(namesOf(JSON.parse(readFileSync(file, "utf8"))));
 });
+
+test("/v1/agent/host reports the root file system, or why it cannot", async () => {
+  const platform = simPlatform({ seed: 1 });
+  await using server = await startTestServer({ platform });
+  const read = async (): Promise<unknown> =>
+    JSON.parse((await server.send({ path: "/v1/agent/host" })).body);
+  // As in `df`, the percentage leaves out the space that is reserved for root.
+  const space = { total: 11e9, used: 4e9, free: 6e9, usedPercent: 40 };
+  const inodes = { inodesTotal: 1000, inodesUsed: 250, inodesFree: 750, inodesUsedPercent: 25 };
+  expect(await read()).toMatchObject({ Disk: { ...space, ...inodes }, Errors: null });
+
+  platform.host.rootFileSystem = () => Promise.reject(new Error("permission denied"));
+  expect(await read()).toMatchObject({ Disk: null, Errors: ["permission denied"] });
+});

@@ -15,6 +15,7 @@ import type { IntervalHistogram } from "node:perf_hooks";
 import type { Host, HostUsage } from "../platform.ts";
 import { onCollection } from "./event-loop.ts";
 import { readProcessResources } from "./process-resources.ts";
+import { readRootFileSystem } from "./root-file-system.ts";
 
 const GO_OS: Readonly<Record<string, string>> = { win32: "windows", sunos: "solaris" };
 const GO_ARCH: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386", ppc64: "ppc64le" };
@@ -62,7 +63,6 @@ function cpuMs(): number {
 function usage(): HostUsage {
   const { heapUsed, rss } = process.memoryUsage();
   return {
-    uptimeS: Math.floor(uptime()),
     kernelVersion: release(),
     kernelArch: machine(),
     memoryTotalBytes: totalmem(),
@@ -120,6 +120,8 @@ export function nodeHost(): Host {
       return memoryLimitBytes();
     },
     usage,
+    uptimeS: () => Math.floor(uptime()),
+    rootFileSystem: readRootFileSystem,
     processResources: readProcessResources,
     heapBytes,
     collectGarbage,

@@ -1,5 +1,12 @@
 /** Assembles a deterministic platform for simulations and unit tests. */
-import type { Host, HostUsage, ProcessResources, Platform, Profiles } from "../platform.ts";
+import type {
+  FileSystemUsage,
+  Host,
+  HostUsage,
+  ProcessResources,
+  Platform,
+  Profiles,
+} from "../platform.ts";
 import { pause } from "../timers.ts";
 import { SimClock } from "./clock.ts";
 import { SimDisk } from "./disk.ts";
@@ -98,9 +105,17 @@ export class SimHost implements Host {
     return 0;
   }
 
+  uptimeS(): number {
+    return 3600;
+  }
+
+  async rootFileSystem(): Promise<FileSystemUsage> {
+    const space = { totalBytes: 11e9, usedBytes: 4e9, freeBytes: 6e9 };
+    return { type: "xfs", ...space, inodeCount: 1000, freeInodeCount: 750 };
+  }
+
   usage(): HostUsage {
     return {
-      uptimeS: 3600,
       kernelVersion: "6.1.0",
       kernelArch: "x86_64",
       memoryTotalBytes: 2 ** 30,

@@ -17,8 +17,8 @@ export interface CheckContext {
   /** The rest of the TTL of a check whose status was restored after a restart. */
   readonly ttlLeftMs?: number | undefined;
   /**
-   * Whether the check counts as healthy because of a result from before the restart of the agent. Its service may have failed since,
-   * so the first run starts within a second, and there is no start period.
+   * Whether the check was healthy before the restart of the agent. Its service may have failed
+   * since, so the first run starts within a second, and there is no start period.
    */
   readonly isUnconfirmed?: boolean;
   /** Schedules the runs. Shared by all checks of the agent. */

@@ -11,7 +11,7 @@ import {
   type RunningCheck,
 } from "../../checks/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import type { CheckDefinition, HealthCheck } from "../../model/index.ts";
+import { SERF_HEALTH, type CheckDefinition, type HealthCheck } from "../../model/index.ts";
 import type { IpAddress, TlsOptions } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { AliasedNodes } from "./aliased-nodes.ts";
@@ -20,6 +20,8 @@ import type { RegistrationContext } from "./registration-context.ts";
 
 /** How long a new status of an alias waits for the permission to quote the output. `check_update_interval` delays an output that follows its status. */
 const AUTHORIZATION_WAIT_MS = 500;
+/** An agent that starts this soon after its machine assumes that the services have restarted too. */
+const BOOT_S = 120;
 
 export interface CheckRunnersOptions extends RegistrationContext {
   readonly delegate: Delegate;
@@ -42,8 +44,12 @@ export class CheckRunners implements Disposable {
   readonly #running = new Map<string, RunningCheck>();
   /** IDs of the checks that have had a result. Undefined after `resume`. */
   #checked: Set<string> | undefined = new Set();
-  /** IDs of the checks that are healthy only because of `resume`. That stays so if they are registered again, as containers are at each start. */
+  /**
+   * IDs of the checks that were healthy before the restart, and have had no result since. They run
+   * at once, also if they are registered again, as those of containers are at each start.
+   */
   readonly #unconfirmed = new Set<string>();
+  readonly #isAfterBoot: boolean;
   readonly #timetable: Timetable;
   readonly #aliased: AliasedServices;
   readonly #aliasedNodes: AliasedNodes;
@@ -51,7 +57,8 @@ export class CheckRunners implements Disposable {
 
   constructor(options: CheckRunnersOptions) {
     this.#options = options;
-    const { clock, random } = options.platform;
+    const { clock, random, host } = options.platform;
+    this.#isAfterBoot = host.uptimeS() < BOOT_S;
     this.#timetable = new Timetable(options.platform, random.fork("timetable of checks"));
     this.#aliased = new AliasedServices(options.state, clock);
     this.#aliasedNodes = new AliasedNodes(options.delegate);
@@ -102,6 +109,9 @@ export class CheckRunners implements Disposable {
    * Gives the checks that have no result yet their status from before the restart of the agent, and starts them again. Otherwise the first
    * sync would report them as critical, and remove healthy instances. Only the first call has an effect.
    *
+   * After a reboot or a failure of the node, a healthy status says nothing about the service any
+   * more. Such a check keeps its initial status until its first result.
+   *
    * A TTL check has its status from the data directory, which also knows its expiry. The results of an alias do not count, because they
    * can stem from checks without a result, or from the time before the agent knew a server.
    */
@@ -110,6 +120,8 @@ export class CheckRunners implements Disposable {
     const checked = this.#checked;
     if (checked === undefined) return;
     this.#checked = undefined;
+
+    const isOutdated = this.#isAfterBoot || this.#hasNodeFailed(catalogChecks);
     for (const { CheckID, ServiceID, Status, Output } of catalogChecks) {
       const { check, definition } = state.checks.get(CheckID) ?? {};
       if (definition === undefined || !this.#running.has(CheckID)) continue;
@@ -117,9 +129,24 @@ export class CheckRunners implements Disposable {
       if (checked.has(CheckID) && check.Type !== "alias") continue;
       const isHealthy = Status === "passing" || Status === "warning";
       if (isHealthy) this.#unconfirmed.add(CheckID);
-      state.updateCheck(CheckID, isHealthy ? Status : "critical", Output);
+      if (!isHealthy) state.updateCheck(CheckID, "critical", Output);
+      else if (!isOutdated) state.updateCheck(CheckID, Status, Output);
       this.start(check, definition);
     }
+  }
+
+  /**
+   * Returns whether the node has failed since the last write of any of this agent's checks. The
+   * leader may have marked the node as alive again already, so the index of that change counts too.
+   */
+  #hasNodeFailed(catalogChecks: readonly HealthCheck[]): boolean {
+    const health = catalogChecks.find(({ CheckID }) => CheckID === SERF_HEALTH);
+    if (health === undefined) return false;
+    if (health.Status !== "passing") return true;
+    if (health.ModifyIndex === health.CreateIndex) return false;
+    return !catalogChecks.some(
+      ({ CheckID, ModifyIndex }) => this.#running.has(CheckID) && ModifyIndex > health.ModifyIndex,
+    );
   }
 
   /** Returns the function that sets the status of a TTL check; undefined for other checks. */

@@ -252,7 +252,7 @@ export class AntiEntropy implements Disposable {
       delegate.call("Health.NodeChecks", query),
     ]);
     const remoteNode = services.value.NodeServices;
-    nameConflict.findOwner(node(), remoteNode?.Node, checks.value.HealthChecks);
+    await nameConflict.findOwner(node(), remoteNode?.Node, checks.value.HealthChecks);
     // The records of the other agent must not be marked for removal.
     if (nameConflict.owner !== undefined) return;
     this.#isNodeInSync = remoteNode !== null && sameNode(remoteNode.Node, node());

@@ -100,6 +100,22 @@ test.each(SECOND_AGENTS)(
   },
 );
 
+test("a clone that learns of a server before it learns of the original changes nothing", async () => {
+  await using dc = await startDatacenter({ hasAcls: false });
+  const before = await dc.records();
+  const ID = dc.agentAt(FIRST).agent.nodeId;
+  const OTHER = "10.0.1.3";
+  await dc.start(OTHER, "other", "");
+  await dc.start(SECOND, "app", `node_id = "${ID}", retry_join = ["${OTHER}"]`);
+  await dc.clock.run(1000);
+
+  // The other agent gossips about the server, but not about a second member with the name `app`.
+  await dc.send(OTHER, `PUT /v1/agent/join/${SERVER}`);
+  await dc.clock.run(10_000);
+  expect(await dc.records()).toEqual(before);
+  expect(dc.log(SECOND)).toContain(`The node 'app' belongs to the agent at ${FIRST}`);
+});
+
 test("an agent that has moved is no conflict, also if another agent gets its former address", async () => {
   await using dc = await startDatacenter();
   await dc.stop(FIRST);

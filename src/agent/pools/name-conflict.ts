@@ -17,6 +17,7 @@ import {
 } from "../../model/index.ts";
 import { hostPort, pause, type Clock, type Logger } from "../../platform/index.ts";
 import type { NodeInfo } from "../node-info.ts";
+import { serverGossipAddresses } from "./members.ts";
 
 type Claimant = Omit<Candidate, "state">;
 
@@ -68,15 +69,42 @@ export class NameConflict {
   }
 
   /** Updates `owner` from the node with this agent's name in the catalog, and from its checks. */
-  findOwner(own: NodeInfo, node: Node | undefined, checks: readonly HealthCheck[]): void {
-    this.#owner = undefined;
+  async findOwner(
+    own: NodeInfo,
+    node: Node | undefined,
+    checks: readonly HealthCheck[],
+  ): Promise<void> {
     const health = checks.find(({ CheckID }) => CheckID === SERF_HEALTH);
-    if (node === undefined || health?.Status !== "passing") return;
-    const hasOtherId = node.ID !== "" && foldCase(node.ID) !== foldCase(own.id);
-    // A clone has the same ID. Another address alone proves nothing, because any caller of the catalog can write one.
-    const claimedAt = this.#claim && ipText(this.#claim.member.addr);
-    const isOriginal = node.Address !== own.address && node.Address === claimedAt;
-    if (hasOtherId || isOriginal) this.#owner = node;
+    const isAlive = node !== undefined && health?.Status === "passing";
+    this.#owner = isAlive && (await this.#isOfOtherAgent(node, own)) ? node : undefined;
+  }
+
+  async #isOfOtherAgent(node: Node, own: NodeInfo): Promise<boolean> {
+    if (node.ID !== "" && foldCase(node.ID) !== foldCase(own.id)) return true;
+    if (node.Address === own.address) return false;
+
+    // A clone has the same ID. Another address alone proves nothing, because any caller of the
+    // catalog can write one, so the pool must have a member with this name there.
+    const isClaimed = (): boolean =>
+      this.#claim !== undefined && ipText(this.#claim.member.addr) === node.Address;
+    if (isClaimed()) return true;
+
+    // An agent can know a server before it knows all members, for example during its join. It would
+    // then overwrite the node of the original, so it first gets the complete list.
+    const knowsAllMembers = await this.#pullMembers();
+    return !knowsAllMembers || isClaimed();
+  }
+
+  /** Merges the members that another server knows. Returns false if none of the servers answers. */
+  async #pullMembers(): Promise<boolean> {
+    const lan = this.#lan;
+    if (lan === undefined) return true;
+    const servers = serverGossipAddresses(lan.members().filter(({ name }) => name !== this.#name));
+    for (const address of servers) {
+      const joinedCount = await lan.join([address], { oldEvents: "ignore" }).catch(() => 0);
+      if (joinedCount > 0) return true;
+    }
+    return servers.length === 0;
   }
 
   /** Starts to examine claims, also one that arrived while the pool started. Ends with the pool. */

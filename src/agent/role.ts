@@ -76,6 +76,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
 export interface ServerModule {
   readonly startServer: typeof server.startServer;
   readonly prepareImport: typeof server.prepareImport;
+  readonly inspectDataDir: typeof server.inspectDataDir;
   readonly ExternalNodes: typeof external.ExternalNodes;
 }
 
@@ -88,11 +89,11 @@ let serverModule: ServerModule | undefined;
  */
 export async function loadServer(): Promise<ServerModule> {
   if (serverModule !== undefined) return serverModule;
-  const [{ startServer, prepareImport }, { ExternalNodes }] = await Promise.all([
+  const [{ startServer, prepareImport, inspectDataDir }, { ExternalNodes }] = await Promise.all([
     import("../server/index.ts"),
     import("../server/external/index.ts"),
   ]);
-  serverModule = { startServer, prepareImport, ExternalNodes };
+  serverModule = { startServer, prepareImport, inspectDataDir, ExternalNodes };
   return serverModule;
 }
 

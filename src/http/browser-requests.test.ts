@@ -56,6 +56,11 @@ test("accepts every Host header on other addresses", () => {
   browserRequests({}, ["0.0.0.0"]).checkHost("a.example:8500", LOOPBACK);
 });
 
+function writeWithoutToken(requests: BrowserRequests, headers: Record<string, string>): void {
+  const refusal = requests.checkWrite("PUT", headers);
+  if (refusal !== undefined) throw refusal;
+}
+
 const OWN = { host: "127.0.0.1:8500" };
 const CORS = {
   responseHeaders: {
@@ -72,7 +77,7 @@ test.each<[string, Record<string, string>, Http?]>([
   ["a sandboxed page", { ...OWN, origin: "null" }],
   ["an origin without CORS", { ...OWN, origin: "https://evil.example" }, CORS],
 ])("rejects a write from %s", (_, headers, http) => {
-  expect(() => browserRequests(http).checkWrite("PUT", headers)).toThrow("of another origin");
+  expect(() => writeWithoutToken(browserRequests(http), headers)).toThrow("of another origin");
 });
 
 // The page at http://evil.example:8500 resolves its name to the agent's address: DNS rebinding.
@@ -83,9 +88,9 @@ test.each(["evil.example:8500", "evil.example", "evil.example:80"])(
     const page = { host, origin: `http://${host}` };
     const text = `unknown name in the Host header: "${host}". To allow it, add the name to http_config.allowed_hosts`;
     for (const headers of [page, { ...page, "sec-fetch-site": "same-origin" }]) {
-      expect(() => requests.checkWrite("PUT", headers)).toThrow(text);
+      expect(() => writeWithoutToken(requests, headers)).toThrow(text);
     }
-    requests.checkWrite("PUT", { host });
+    writeWithoutToken(requests, { host });
   },
 );
 
@@ -112,7 +117,7 @@ test.each<[string, Record<string, string>, Http?]>([
     CORS,
   ],
 ])("accepts a write from %s", (_, headers, http) => {
-  browserRequests(http).checkWrite("PUT", headers);
+  writeWithoutToken(browserRequests(http), headers);
 });
 
 test("rejects a form that a web page sends, but not its reads", async () => {

@@ -6,11 +6,16 @@
  * - DNS rebinding: a page resolves its own name to 127.0.0.1, so that the browser takes the agent for the page's server. The `Host`
  *   header contains this name. Writes of browsers are therefore accepted only for known names, on all listeners. On a loopback address,
  *   reads are checked too, but only with the agent's port: a reverse proxy that forwards the `Host` of its clients forwards its own port.
+ *
+ * A write with a secret token needs no known name, because a hostile page does not have that token.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { goQuote, parseIp } from "../go/index.ts";
+import { ANONYMOUS_SECRET } from "../model/index.ts";
+import { headerTokenOf } from "./query-options.ts";
+import type { HttpRequest } from "./request.ts";
 
 /** Names of the host's loopback interface in containers of Docker and Podman. */
 const CONTAINER_HOST_NAMES = ["host.docker.internal", "host.containers.internal"];
@@ -58,27 +63,42 @@ export class BrowserRequests {
     this.#acceptedHosts.add(host);
   }
 
-  /** @throws {RollcallError} `request/forbidden` for a write from a web page of another origin, or with an unknown name */
-  checkWrite(method: string, headers: IncomingHttpHeaders): void {
+  /**
+   * Examines the headers of a write.
+   * @returns the error for a page with an unknown name, which applies unless `hasSecretToken`;
+   *   undefined if the write is accepted
+   * @throws {RollcallError} `request/forbidden` for a write from a web page of another origin
+   */
+  checkWrite(method: string, headers: IncomingHttpHeaders): RollcallError | undefined {
     const { host, origin } = headers;
     const site = headers["sec-fetch-site"];
     // Only browsers send these headers.
-    if (origin === undefined && site === undefined) return;
+    if (origin === undefined && site === undefined) return undefined;
     // As for any request with a preflight, the configuration must allow both the origin and the method.
     const { origin: allowedOrigin, methods } = this.#cors;
     const isAllowed = allowedOrigin === "*" || (origin !== undefined && allowedOrigin === origin);
-    if (isAllowed && (methods.has(method) || methods.has("*"))) return;
-    if (host !== undefined && !this.#isAllowedName(HOST.exec(host)?.[1])) {
-      throw new RollcallError(
+    if (isAllowed && (methods.has(method) || methods.has("*"))) return undefined;
+
+    if (site === undefined ? this.#isOwnOrigin(origin, headers) : OWN_SITES.has(site)) {
+      if (host === undefined || this.#isAllowedName(HOST.exec(host)?.[1])) return undefined;
+      return new RollcallError(
         "request/forbidden",
         `Rejected a write from a web page with an unknown name in the Host header: ${goQuote(host)}. To allow it, add the name to http_config.allowed_hosts`,
       );
     }
-    if (site === undefined ? this.#isOwnOrigin(origin, headers) : OWN_SITES.has(site)) return;
-    throw new RollcallError(
+
+    // Without Sec-Fetch-Site, the agent's own page looks foreign behind a proxy that replaces Host.
+    const mayBeProxied = site === undefined;
+    const advice = mayBeProxied
+      ? "If a proxy serves this agent under that name, add the name to http_config.allowed_hosts. To allow another page"
+      : "To allow it";
+    const error = new RollcallError(
       "request/forbidden",
-      `Rejected a write from a web page of another origin: ${goQuote(origin ?? "")}. To allow it, set Access-Control-Allow-Origin and Access-Control-Allow-Methods in http_config.response_headers`,
+      `Rejected a write from a web page of another origin: ${goQuote(origin ?? "")}. ${advice}, set Access-Control-Allow-Origin and Access-Control-Allow-Methods in http_config.response_headers`,
     );
+    // Any page can send a POST without a preflight, and a proxy may add a token to it.
+    if (!mayBeProxied || method === "POST") throw error;
+    return error;
   }
 
   #isAllowedHost(host: string): boolean {
@@ -111,6 +131,34 @@ export class BrowserRequests {
       hosts.some((host) => host === address || host === name) || this.#configuredNames.has(name)
     );
   }
+}
+
+/**
+ * Returns whether a header of the request has a valid token that a hostile page cannot know.
+ *
+ * Through DNS rebinding, a page can read with the default token and with the anonymous token. Each
+ * of them can read its own secret, and with `acl:write` the secrets of all tokens.
+ */
+export async function hasSecretToken(request: HttpRequest): Promise<boolean> {
+  const { permissions } = request.context;
+  const secret = headerTokenOf(request);
+  if (permissions === undefined || secret === "") return false;
+
+  const findToken = async (one: string) => {
+    try {
+      return await permissions.resolve(one);
+    } catch (error) {
+      if (error instanceof RollcallError && error.code === "request/forbidden") return undefined;
+      throw error;
+    }
+  };
+  const secrets = [secret, request.config.tokens.default, ANONYMOUS_SECRET];
+  const [caller, ...publicTokens] = await Promise.all(secrets.map(findToken));
+  // While no server responds, any secret resolves, but without an accessor.
+  if (caller === undefined || caller.accessor === "") return false;
+  return !publicTokens.some(
+    (token) => token?.accessor === caller.accessor || token?.authorizer.allows("acl", "", "write"),
+  );
 }
 
 /** Values of `Sec-Fetch-Site` for requests of the agent's own pages, and of the user. */

@@ -27,7 +27,7 @@ import {
 import { AbandonedWrites } from "./abandoned-writes.ts";
 import { withAudit } from "./audit.ts";
 import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
-import { BrowserRequests } from "./browser-requests.ts";
+import { BrowserRequests, hasSecretToken } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { responseCounter, useOfRequest } from "./count-response.ts";
 import { legacyError } from "./legacy-api.ts";
@@ -240,10 +240,20 @@ export class Dispatcher {
       if (!settings.allowsWriteFrom(peer.host)) {
         throw new RollcallError("request/forbidden", "Access is restricted");
       }
-      settings.browserRequests.checkWrite(method, headers);
+      const refusal = settings.browserRequests.checkWrite(method, headers);
+      if (refusal !== undefined) {
+        return hasSecretToken(request).then((isTrusted) => {
+          if (!isTrusted) throw refusal;
+          return this.#runOperation(operation, request);
+        });
+      }
     }
     if (method === "GET" && Number(headers["content-length"] ?? 0) > 0)
       this.#logIgnoredBody(logged);
+    return this.#runOperation(operation, request);
+  }
+
+  #runOperation(operation: Operation, request: HttpRequest): HttpResponse | Promise<HttpResponse> {
     refuseOtherScopes(request, operation);
     const { counter, permission } = operation;
     if (typeof permission === "function" && this.#context.permissions !== undefined) {

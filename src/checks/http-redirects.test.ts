@@ -162,7 +162,6 @@ describe("a redirect", () => {
   test.each([
     ["another host", ["http://other.test/1"], "other.test"],
     ["a host whose name ends alike", ["http://mysite.test/1"], "mysite.test"],
-    ["another port", ["http://site.test:8080/1"], "site.test:8080"],
     ["another host, after one on the same host", ["/1", "http://other.test/2"], "other.test"],
     ["the first host, through another", ["http://other.test/1", "http://site.test/2"], "site.test"],
   ])("to %s does not carry credentials", async (_where, locations, host) => {
@@ -178,6 +177,7 @@ describe("a redirect", () => {
   test.each([
     ["the same host", "/1"],
     ["the same host and port", "http://SITE.test:80/1"],
+    ["another port", "http://site.test:8080/1"],
     ["a subdomain", "http://sub.site.test/1"],
   ])("to %s carries credentials", async (_where, location) => {
     expect(await headersAfter([location])).toMatchObject({
@@ -186,6 +186,36 @@ describe("a redirect", () => {
       "x-consul-token": "secret",
       referer: "http://site.test/0?token=secret",
     });
+  });
+
+  const NOTE = "(the agent did not send these headers after the redirect to";
+  test.each([
+    ["http://a.test", "https://a.test", "200 OK Output: "],
+    ["https://a.test", "https://a.test", "200 OK Output: "],
+    [
+      "https://a.test",
+      "http://a.test",
+      `401 Unauthorized ${NOTE} http://a.test: X-Api-Key) Output: `,
+    ],
+    [
+      "http://a.test",
+      "http://b.test",
+      `401 Unauthorized ${NOTE} http://b.test: X-Api-Key) Output: `,
+    ],
+  ])("from %s to %s, which needs a key, gives %s", async (from, to, expected) => {
+    const { platform } = await withServer(({ url, headers }, response) => {
+      if (url === "/from") response.writeHead(307, { location: `${to}/to?token=secret` }).end();
+      else response.writeHead(headers["x-api-key"] === "k" ? 200 : 401).end();
+    });
+    // One server without TLS answers for all hosts and schemes.
+    const connect = platform.network.connect.bind(platform.network);
+    platform.network.connect = (_to, { signal }) =>
+      connect({ host: "127.0.0.1", port: 80 }, { signal });
+    for (const name of ["a.test", "b.test"]) platform.network.addName(name, "127.0.0.1");
+
+    const Header = { "X-Api-Key": ["k"], "X-Other": ["1"], Host: ["a.test"] };
+    const { report } = await firstReport(platform, { HTTP: `${from}/from`, Header });
+    expect(report).toContain(`${from}/from: ${expected}`);
   });
 });
 

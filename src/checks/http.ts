@@ -60,14 +60,19 @@ export function startHttp(context: CheckContext): RunningCheck {
   const method = Method === "" ? "GET" : Method;
 
   async function run(signal: AbortSignal): Promise<CheckResult> {
-    const response = await sendWithRedirects(context, buildRequest(context, method), signal);
-    if (typeof response === "string") return { status: "critical", output: response };
+    const first = buildRequest(context, method);
+    if (typeof first === "string") return { status: "critical", output: first };
+    const { request, response } = await sendWithRedirects(context, first, signal);
+    const removal = describeRemovedHeaders(first, request);
+    if (typeof response === "string") return { status: "critical", output: response + removal };
+
     const { statusCode, statusText, body, bodyProblem } = response;
     if (bodyProblem !== undefined) {
       logger.warn("Check error while reading body", { check: checkId, error: bodyProblem });
     }
-    const output = `HTTP ${method} ${url}: ${statusCode} ${statusText} Output: ${textOf(body)}`;
-    return { status: checkStatusOf(statusCode), output };
+    const status = checkStatusOf(statusCode);
+    const summary = `${statusCode} ${statusText}${status === "passing" ? "" : removal}`;
+    return { status, output: `HTTP ${method} ${url}: ${summary} Output: ${textOf(body)}` };
   }
 
   return startActiveCheck(context, {
@@ -110,14 +115,25 @@ function buildRequest(
   };
 }
 
-/** @returns the last response, or an error message */
+/** Returns a remark that names the headers of the definition that a redirect has removed, or "". */
+function describeRemovedHeaders(first: OutgoingRequest, { headers, url }: OutgoingRequest): string {
+  const names = (first.writtenNames ?? []).filter(
+    (name) => name.toLowerCase() in first.headers && !(name.toLowerCase() in headers),
+  );
+  if (names.length === 0) return "";
+  const site = `${url.scheme}://${url.authority}`;
+  return ` (the agent did not send these headers after the redirect to ${site}: ${names.join(", ")})`;
+}
+
+/** Returns the last request, with its response or an error message. */
 async function sendWithRedirects(
   context: CheckContext,
-  first: OutgoingRequest | string,
+  first: OutgoingRequest,
   signal: AbortSignal,
-): Promise<HttpResponse | string> {
+): Promise<{ readonly request: OutgoingRequest; readonly response: HttpResponse | string }> {
   let request = first;
-  for (let redirects = 0; typeof request !== "string"; redirects++) {
+  const endWith = (response: HttpResponse | string) => ({ request, response });
+  for (let redirects = 0; ; redirects++) {
     const { method, url } = request;
     let response: HttpResponse;
     try {
@@ -130,18 +146,22 @@ async function sendWithRedirects(
         followsRedirects: !context.definition.DisableRedirects,
       });
     } catch (error) {
-      return clientError(method, showUrl(url), signal.aborted ? TIMEOUT : messageOf(error));
+      return endWith(
+        clientError(method, showUrl(url), signal.aborted ? TIMEOUT : messageOf(error)),
+      );
     }
-    if (!isRedirect(response) || context.definition.DisableRedirects) return response;
+    if (!isRedirect(response) || context.definition.DisableRedirects) return endWith(response);
+
     const next = followRedirect(request, response);
-    if (typeof next === "string") return clientError(method, showUrl(url), next);
+    if (typeof next === "string") return endWith(clientError(method, showUrl(url), next));
     if (redirects === REDIRECTS_MAX - 1) {
       const problem = `stopped after ${REDIRECTS_MAX} redirects`;
-      return clientError(next.method, response.location ?? "", problem);
+      return endWith(clientError(next.method, response.location ?? "", problem));
     }
-    request = await restrictRedirect(context, first as OutgoingRequest, next);
+    const restricted = await restrictRedirect(context, first, next);
+    if (typeof restricted === "string") return endWith(restricted);
+    request = restricted;
   }
-  return request;
 }
 
 const READ_METHODS = new Set(["GET", "HEAD"]);
@@ -203,8 +223,8 @@ function followRedirect(
 }
 
 /**
- * Returns whether `url` has the scheme, port and host of `previous`, or a subdomain of that host. Another port is
- * another site, as in Consul 1.8.
+ * Returns whether `url` may get the credentials of `previous`: it has the same host or a subdomain
+ * of that host, with any port, and does not give up TLS.
  */
 function isSameSite(url: HttpUrl, previous: HttpUrl): boolean {
   const [next, last] = [endpointOf(url), endpointOf(previous)];
@@ -212,7 +232,6 @@ function isSameSite(url: HttpUrl, previous: HttpUrl): boolean {
   const [host, lastHost] = [next.host.toLowerCase(), last.host.toLowerCase()];
   // The zone of an IPv6 address can end like a subdomain.
   const isSubdomain = !host.includes(":") && host.endsWith(`.${lastHost}`);
-  return (
-    url.scheme === previous.scheme && next.port === last.port && (host === lastHost || isSubdomain)
-  );
+  const losesTls = previous.scheme === "https" && url.scheme !== "https";
+  return !losesTls && (host === lastHost || isSubdomain);
 }

@@ -39,7 +39,8 @@ const TEXTS: Readonly<Record<Pool, string>> = {
   replies:
     "Too many large replies at the same time. The request was executed; repeat it only if it is a read.",
   mesh: "The proxies of this agent need too much memory",
-  local: "The services and checks of this agent need too much memory",
+  local:
+    "The services and checks of this agent need too much memory. Raise limits.memory_max_bytes and restart the agent, or register them with several agents.",
   raft: "Too many large Raft messages at the same time",
 };
 

@@ -18,7 +18,7 @@ test("a full agent refuses new registrations, but accepts repeated ones, and new
   expect(statuses).toEqual([200, 200, 507, 200]);
   expect(await put("check/register", { Name: "d", ...check })).toMatchObject({
     status: 507,
-    body: expect.stringContaining("(limit: memory_local)"),
+    body: expect.stringMatching(/Raise limits\.memory_max_bytes.*\(limit: memory_local\)/),
   });
   await put("service/deregister/b");
   expect(await register("c")).toBe(200);

@@ -16,7 +16,6 @@ export async function findApiProxy(
   { origin, remote, tls }: ApiConfig,
   { host, network }: Platform,
 ): Promise<ApiProxy | undefined> {
-  // As in the commands of Consul 1.16, HTTP_PROXY does not apply to an address with TLS.
   const variable = tls === undefined ? "HTTP_PROXY" : "HTTPS_PROXY";
   if ("path" in remote || !(host.env(variable) || host.env(variable.toLowerCase()))) {
     return undefined;

@@ -20,6 +20,8 @@ test.each([
   ["1:2:3:4:5:6:7:8:9", undefined],
   ["1::2::3", undefined],
   [":1", undefined],
+  ["1.2.3.4::", undefined],
+  ["1:1.2.3.4::5", undefined],
   ["fe80::1%eth0", undefined],
   ["12345::", undefined],
   ["web.service.consul", undefined],

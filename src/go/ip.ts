@@ -64,6 +64,8 @@ function parseIpv4(text: string): IpBytes | undefined {
 function parseIpv6(text: string): Uint8Array | undefined {
   const halves = text.split("::");
   if (halves.length > 2) return undefined;
+  // An IPv4 address can only be the end of the whole address.
+  if (halves.length === 2 && halves[0]?.includes(".")) return undefined;
   const [head, tail] = halves.map(groupsOf);
   if (head === undefined) return undefined;
   if (halves.length === 1) return head.length === 16 ? Uint8Array.from(head) : undefined;

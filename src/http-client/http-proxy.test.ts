@@ -38,8 +38,7 @@ test.each([
   ["http://a.test/", "HTTP_PROXY=%zz", "direct"],
   ["http://a.test/", "HTTPS_PROXY=http://p", "direct"],
   ["https://a.test/", "HTTPS_PROXY=http://p HTTP_PROXY=http://q", "http://p"],
-  // Go 1.16 and later connect directly.
-  ["https://a.test/", "HTTP_PROXY=http://q", "http://q"],
+  ["https://a.test/", "HTTP_PROXY=http://q", "direct"],
   ["http://localhost/", "HTTP_PROXY=http://p", "direct"],
   ["http://127.9.9.9/", "HTTP_PROXY=http://p", "direct"],
   ["http://[::1]:80/", "HTTP_PROXY=http://p", "direct"],

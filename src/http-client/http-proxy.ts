@@ -1,8 +1,8 @@
 /**
- * Proxies of HTTP requests, by the rules of the Go release that Consul 1.8 is built with.
+ * Proxies of HTTP requests, by the rules of Consul 1.16.
  *
- * HTTPS_PROXY applies to https URLs; HTTP_PROXY to all others, and to https URLs if HTTPS_PROXY is not set. Loopback
- * addresses and servers in NO_PROXY are contacted directly. Lower-case names of the variables work too.
+ * HTTPS_PROXY applies to https URLs, and HTTP_PROXY to http URLs. Loopback addresses and servers in
+ * NO_PROXY are contacted directly. Lower-case names of the variables work too.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
@@ -23,8 +23,7 @@ export function selectProxy(
   env: Environment,
 ): HttpUrl | undefined {
   const readEither = (name: string): string => env(name) || env(name.toLowerCase()) || "";
-  const httpsProxy = scheme === "https" ? parseProxy(readEither("HTTPS_PROXY")) : undefined;
-  const proxy = httpsProxy ?? parseProxy(readEither("HTTP_PROXY"));
+  const proxy = parseProxy(readEither(scheme === "https" ? "HTTPS_PROXY" : "HTTP_PROXY"));
   const host = endpoint.host.toLowerCase();
   if (proxy === undefined || host === "localhost") return undefined;
   const direct = [...LOOPBACK, ...readEither("NO_PROXY").toLowerCase().split(",")];

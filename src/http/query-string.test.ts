@@ -2,8 +2,8 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseQuery } from "./query-string.ts";
 
-test("accepts repeated names, missing values and semicolons", () => {
-  const query = parseQuery("tag=a&tag=b;stale&x=1=2&=y&&pl+us=%C3%A9+z");
+test("accepts repeated names and missing values", () => {
+  const query = parseQuery("tag=a&tag=b&stale&x=1=2&=y&&pl+us=%C3%A9+z");
   expect(query?.all("tag")).toEqual(["a", "b"]);
   expect(query?.has("stale")).toBe(true);
   expect(query?.get("stale")).toBe("");
@@ -13,7 +13,7 @@ test("accepts repeated names, missing values and semicolons", () => {
   expect(query?.has("nothing")).toBe(false);
 });
 
-test.each(["a=%zz", "%", "a=1&b=%2", "a%g1=1"])("rejects %s", (raw) => {
+test.each(["a=%zz", "%", "a=1&b=%2", "a%g1=1", "tag=b;stale"])("rejects %s", (raw) => {
   expect(parseQuery(raw)).toBeUndefined();
 });
 

@@ -1,6 +1,6 @@
 /**
- * Query strings, parsed as by url.ParseQuery of Go 1.14: pairs end at `&` or `;`, `+` is a space, a name without `=`
- * has an empty value, and names can repeat. Use `has` for flags (`?stale`).
+ * Query strings, parsed as by Consul 1.16: pairs end at `&`, `+` is a space, a name without `=` has
+ * an empty value, and names can repeat. Use `has` for flags (`?stale`).
  */
 import { escapeQuery, percentDecodeKey } from "../go/index.ts";
 
@@ -52,17 +52,18 @@ export function partOf(url: string, part: string): string {
   return url.length <= LONG_CHARS ? part : (JSON.parse(JSON.stringify(part)) as string);
 }
 
-/** Returns why `parseQuery` has refused a query; "" for an invalid escape, for which Consul has no text. */
+/** Returns why `parseQuery` has refused a query; "" where Consul has no text. */
 export const describeInvalidQuery = (raw: string): string =>
-  raw.split(/[&;]+/, PAIRS_MAX + 1).length > PAIRS_MAX
+  raw.split(/&+/, PAIRS_MAX + 1).length > PAIRS_MAX
     ? `The URL has more than ${PAIRS_MAX} parameters`
     : "";
 
-/** @returns undefined if a `%` is not followed by two hex digits, or if there are too many pairs */
+/** @returns undefined for an unescaped `;`, a `%` without two hex digits, or too many pairs */
 export function parseQuery(raw: string): Query | undefined {
   if (raw === "") return EMPTY_QUERY;
+  if (raw.includes(";")) return undefined;
   const pairs: Array<readonly [string, string]> = [];
-  for (const part of raw.split(/[&;]/)) {
+  for (const part of raw.split("&")) {
     if (part === "") continue;
     const equals = part.indexOf("=");
     const name = unescapeQuery(equals === -1 ? part : part.slice(0, equals));

@@ -14,6 +14,7 @@ const serverOf = (apiCompatibility: ApiGeneration) =>
     }),
     handlers: {
       "KVS.Get": () => ({ value: { Entries: [] }, meta: { ...META, IsFilteredByAcls: true } }),
+      "Session.Get": () => ({ value: { Sessions: [] }, meta: META }),
       "Txn.Read": () => ({ value: { Results: [], Errors: null }, meta: META }),
     },
     config: { http: { ...TEST_CONFIG.http, apiCompatibility } },
@@ -51,6 +52,13 @@ describe.each([
   ["PUT", "/v1/agent/check/pass/c", undefined, [200, ""], [404, /Unknown check ID "c"/]],
   ["PUT", "/v1/agent/check/register", CHECK, [500, "does not exist"], [404, "does not exist"]],
   ["DELETE", "/v1/operator/raft/peer", undefined, [400, /^Bad request: Must/], [400, /^Must/]],
+  [
+    "GET",
+    "/v1/session/info/nope",
+    undefined,
+    [500, "failed session lookup: index error: UUID must be 36 characters"],
+    [200, "[]"],
+  ],
   ["PUT", "/v1/txn", OPERATIONS, [413, "(65 > 64)"], [200, "Results"]],
 ] as const)("%s %s", (method, path, body, old, current) => {
   test.each([

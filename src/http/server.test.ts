@@ -1,4 +1,4 @@
-/** Behavior that all endpoints share. The expected responses are from Consul 1.8.7. */
+/** Behavior that all endpoints share. The expected responses are those of Consul 1.16.4. */
 import { testConfig } from "../config/testkit.ts";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { nodePlatform } from "../platform/node/index.ts";
@@ -45,20 +45,31 @@ async function responseLines(request: WireRequest, from = server): Promise<strin
   return [String(status), ...shown, body];
 }
 
-const VARY = "Vary: Accept-Encoding";
+const COMMON = ["Vary: Accept-Encoding", "X-Consul-Default-Acl-Policy: allow"];
+const BACKEND = "X-Consul-Query-Backend: blocking-query";
 const TEXT = "Content-Type: text/plain; charset=utf-8";
 const JSON_TYPE = "Content-Type: application/json";
-const INDEX = ["X-Consul-Index: 7", "X-Consul-Knownleader: true", "X-Consul-Lastcontact: 0"];
+const INDEX = [
+  "X-Consul-Index: 7",
+  "X-Consul-Knownleader: true",
+  "X-Consul-Lastcontact: 0",
+  BACKEND,
+];
+const NO_ENDPOINT = "Invalid URL path: not a recognized HTTP API endpoint\n";
+const NO_API =
+  "Invalid URL path: if attempting to use the HTTP API, ensure the path starts with '/v1/'\n";
+const NO_UI =
+  "Consul Agent: UI disabled. To enable, set ui_config.enabled=true in the agent configuration and restart.";
 const NAMESPACES = " - Namespaces are a Consul Enterprise feature";
 
 test.each<[string, WireRequest, string[]]>([
-  ["unknown path", { path: "/v1/nope?a=%zz" }, ["404", ""]],
-  ["unknown path outside of /v1", { path: "/nope" }, ["404", ""]],
-  ["slash after an exact endpoint", { path: "/v1/agent/self/" }, ["404", ""]],
-  ["the root", { path: "/" }, ["200", TEXT, "Consul Agent"]],
-  ["robots", { path: "/robots.txt" }, ["404", ""]],
+  ["unknown path", { path: "/v1/nope?a=%zz" }, ["404", TEXT, NO_ENDPOINT]],
+  ["unknown path outside of /v1", { path: "/nope" }, ["404", TEXT, NO_API]],
+  ["slash after an exact endpoint", { path: "/v1/agent/self/" }, ["404", TEXT, NO_ENDPOINT]],
+  ["the root", { path: "/" }, ["200", TEXT, NO_UI]],
+  ["robots", { path: "/robots.txt" }, ["404", TEXT, NO_API]],
   ["unprintable", { path: "/v1/kv/fx%01" }, ["400", ""]],
-  ["invalid query", { path: "/v1/kv/fx?a=%zz" }, ["500", VARY, ""]],
+  ["invalid query", { path: "/v1/kv/fx?a=%zz" }, ["500", ...COMMON, ""]],
   [
     "unclean path",
     { path: "/v1/kv//a" },
@@ -74,37 +85,37 @@ test.each<[string, WireRequest, string[]]>([
   [
     "wrong method",
     { path: "/v1/kv/a", method: "POST", body: "v" },
-    ["405", "Allow: OPTIONS,GET,PUT,DELETE", TEXT, VARY, "method POST not allowed"],
+    ["405", "Allow: OPTIONS,GET,PUT,DELETE", TEXT, ...COMMON, "method POST not allowed"],
   ],
   [
     "rare method",
     { path: "/v1/kv/a", method: "M-SEARCH" },
-    ["405", "Allow: OPTIONS,GET,PUT,DELETE", TEXT, VARY, "method M-SEARCH not allowed"],
+    ["405", "Allow: OPTIONS,GET,PUT,DELETE", TEXT, ...COMMON, "method M-SEARCH not allowed"],
   ],
   [
     "HEAD",
     { path: "/v1/status/leader", method: "HEAD" },
-    ["405", "Allow: OPTIONS,GET", TEXT, VARY, ""],
+    ["405", "Allow: OPTIONS,GET", TEXT, ...COMMON, ""],
   ],
   [
     "OPTIONS",
     { path: "/v1/kv/x", method: "OPTIONS" },
-    ["200", "Allow: OPTIONS,GET,PUT,DELETE", VARY, ""],
+    ["200", "Allow: OPTIONS,GET,PUT,DELETE", ...COMMON, ""],
   ],
   ["OPTIONS *", { path: "*", method: "OPTIONS" }, ["200", ""]],
   ["GET *", { path: "*" }, ["400", ""]],
-  ["JSON", { path: "/v1/status/leader" }, ["200", JSON_TYPE, VARY, '"127.0.0.1:8300"']],
+  ["JSON", { path: "/v1/status/leader" }, ["200", JSON_TYPE, ...COMMON, '"127.0.0.1:8300"']],
   [
     "pretty",
     { path: "/v1/kv/?keys&pretty" },
-    ["200", JSON_TYPE, VARY, ...INDEX, '[\n    "a",\n    "b"\n]\n'],
+    ["200", JSON_TYPE, ...COMMON, ...INDEX, '[\n    "a",\n    "b"\n]\n'],
   ],
   [
     "encoded slash of an endpoint",
     { path: "/v1%2Fstatus%2Fleader" },
-    ["200", JSON_TYPE, VARY, '"127.0.0.1:8300"'],
+    ["200", JSON_TYPE, ...COMMON, '"127.0.0.1:8300"'],
   ],
-  ["not found", { path: "/v1/kv/none" }, ["404", VARY, ...INDEX, ""]],
+  ["not found", { path: "/v1/kv/none" }, ["404", ...COMMON, ...INDEX, ""]],
   [
     "raw value",
     { path: "/v1/kv/a?raw" },
@@ -112,35 +123,36 @@ test.each<[string, WireRequest, string[]]>([
       "200",
       "Content-Security-Policy: sandbox",
       "Content-Type: text/plain",
-      VARY,
+      ...COMMON,
       ...INDEX,
       "X-Content-Type-Options: nosniff",
       "hello",
     ],
   ],
-  ["failure", { path: "/v1/status/peers" }, ["500", TEXT, VARY, "No path to datacenter"]],
+  ["failure", { path: "/v1/status/peers" }, ["500", TEXT, ...COMMON, "No path to datacenter"]],
   [
     "failed read of the catalog",
     { path: "/v1/catalog/services" },
     [
       "500",
       TEXT,
-      VARY,
+      ...COMMON,
       "X-Consul-Index: 1",
       "X-Consul-Knownleader: false",
       "X-Consul-Lastcontact: 0",
+      BACKEND,
       "No path to datacenter",
     ],
   ],
   [
     "namespace",
     { path: "/v1/kv/x?ns=default" },
-    ["400", TEXT, VARY, `Bad request: Invalid query parameter: "ns"${NAMESPACES}`],
+    ["400", TEXT, ...COMMON, `Invalid query parameter: "ns"${NAMESPACES}`],
   ],
   [
     "namespace header",
     { path: "/v1/kv/x?ns=y", headers: { "X-Consul-Namespace": "x" } },
-    ["400", TEXT, VARY, `Bad request: Invalid header: "X-Consul-Namespace"${NAMESPACES}`],
+    ["400", TEXT, ...COMMON, `Invalid header: "X-Consul-Namespace"${NAMESPACES}`],
   ],
 ])("%s", async (_, request, expected) => {
   expect(await responseLines(request)).toEqual(expected);
@@ -150,7 +162,7 @@ test("returns the entry of a key, with headers in Go's letter case", async () =>
   expect(await responseLines({ path: "/v1/kv/web/%C3%A9" })).toEqual([
     "200",
     JSON_TYPE,
-    VARY,
+    ...COMMON,
     ...INDEX,
     '[{"LockIndex":0,"Key":"web/Ã©","Flags":0,"Value":"aGVsbG8=","CreateIndex":7,"ModifyIndex":7}]',
   ]);
@@ -250,7 +262,7 @@ describe("with restrictions in the configuration", () => {
           maxHeaderBytes: 1 << 20,
           disableUnprintableCharFilter: true,
           useCache: true,
-          apiCompatibility: "1.8",
+          apiCompatibility: "current",
         },
       },
     });
@@ -289,7 +301,7 @@ describe("with restrictions in the configuration", () => {
   });
 
   test("unknown paths have no configured headers", async () => {
-    expect(await responseLines({ path: "/v1/nope" }, strict)).toEqual(["404", ""]);
+    expect(await responseLines({ path: "/v1/nope" }, strict)).toEqual(["404", TEXT, NO_ENDPOINT]);
   });
 
   test("logs requests and errors without tokens", async () => {
@@ -377,7 +389,7 @@ test("rejects values above the limit, with and without a declared length", async
       },
     },
   });
-  const see = "See https://www.consul.io/docs/agent/options.html#kv_max_value_size.";
+  const see = "See https://www.consul.io/docs/agent/config/config-files#kv_max_value_size.";
   const put = { method: "PUT", path: "/v1/kv/x" };
   const large = await strict.send({ ...put, body: "x".repeat(101) });
   expect(large.status).toBe(413);

@@ -161,10 +161,9 @@ export function recordingLogger(lines: LoggedLine[]): Logger {
   return logger;
 }
 
-/** Follows Consul 1.8, because most expected responses in the tests were recorded with it. */
+/** The configuration of a test server, unless a test overrides it. */
 export const TEST_CONFIG: RuntimeConfig = {
   ...testConfig,
-  http: { ...testConfig.http, apiCompatibility: "1.8" },
   devMode: false,
   bootstrap: true,
   nodeName: "node-a",

@@ -144,9 +144,9 @@ describe("/v1/agent/connect/authorize", () => {
 
   test.each([
     ["pay", "jwt", false, "because JWT needs Envoy"],
-    ["pay", "peer", false, "DENY default/* => default/peer"],
-    ["web", "peer", true, "ALLOW default/web => default/peer"],
-    ["pay", "extension", true, "ALLOW default/pay => default/extension"],
+    ["pay", "peer", false, "default/* => default/peer (Precedence: 8, Action: DENY)"],
+    ["web", "peer", true, "default/web => default/peer (Precedence: 9, Action: ALLOW)"],
+    ["pay", "extension", true, "default/pay => default/extension (Precedence: 9, Action: ALLOW)"],
   ])("decides about %s => %s", async (source, target, Authorized, reason) => {
     expect(await authorize(source, recorded(`Intention.Match ${target}`))).toEqual({
       Authorized,
@@ -167,8 +167,8 @@ describe("/v1/agent/connect/authorize", () => {
     [{ Permissions: [{ HTTP: { Header: [{ Future: true }] } }] }, false, "Future is not"],
     [{ SourceSamenessGroup: "g" }, false, "SourceSamenessGroup is not"],
     [{ Future: { Limit: 0n, List: [] }, SourcePartition: "default" }, true, "Matched"],
-    [{ SourcePartition: "other" }, true, "allowed by default"],
-    [{ SourceNS: "other" }, true, "allowed by default"],
+    [{ SourcePartition: "other" }, true, "Default behavior"],
+    [{ SourceNS: "other" }, true, "Default behavior"],
   ])("decides about an intention with %o", async (fields, Authorized, reason) => {
     expect(await authorize("pay", withFields(fields))).toEqual({
       Authorized,

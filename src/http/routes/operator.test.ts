@@ -49,6 +49,6 @@ test.each([
 ])("rejects %s", async (body, error) => {
   const response = await server.send({ method: "PUT", path: PATH, body });
   expect(response.status).toBe(400);
-  expect(response.body).toBe(`Bad request: Error parsing autopilot config: json: ${error}`);
+  expect(response.body).toBe(`Error parsing autopilot config: json: ${error}`);
   expect(stored).toBe(DEFAULT_AUTOPILOT);
 });

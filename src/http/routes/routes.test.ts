@@ -1,4 +1,4 @@
-/** Parameters, RPC arguments and responses of the endpoints. The expected texts are from Consul 1.8.7. */
+/** Parameters, RPC arguments and responses of the endpoints. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { nodePlatform } from "../../platform/node/index.ts";
 import {
@@ -173,7 +173,6 @@ test.each([
   ["/v1/health/checks/", "400 Missing service name"],
   ["/v1/health/state/", "400 Missing check state"],
   ["/v1/session/info/", "400 Missing session"],
-  ["/v1/session/info/nope", "500 failed session lookup: index error: UUID must be 36 characters"],
   ["/v1/session/node/", "400 Missing node name"],
   ["/v1/status/leader?index=a", "400 Invalid index"],
   ["/v1/status/leader?ns=default", '200 ""'],
@@ -186,8 +185,8 @@ test.each([
   ["/v1/agent/members?wan=1&segment=x", "400 Cannot provide a segment with wan=true"],
   ["/v1/agent/members?wan=1", "200 []"],
   ['/v1/agent/members?filter=Tags.role!="consul"', "200 []"],
-  ["/v1/agent/health/service/id/", "500 Bad request: Missing serviceID"],
-  ["/v1/agent/health/service/name/", "500 Bad request: Missing service Name"],
+  ["/v1/agent/health/service/id/", "500 Missing serviceID"],
+  ["/v1/agent/health/service/name/", "500 Missing service Name"],
   ["/v1/kv/?keys", "200 []"],
   ["/v1/kv/x?keys", "404 "],
   ["/v1/kv/db/?keys&search=A", '200 ["db/Ab","db/a"]'],
@@ -481,6 +480,10 @@ describe("passes arguments", () => {
     [put("/v1/agent/reload"), ["reload"]],
     [put("/v1/agent/leave"), ["leave"]],
   ])("to the agent: %o", async (request, expected) => {
+    for (const ID of ["a/b", "x"]) {
+      agent.localServices.set(ID, { service: { ...aService, ID }, contentHash: "" });
+    }
+    agent.localChecks.set("c", { ...aCheck, CheckID: "c" });
     const response = await server.send(request);
     expect(response).toMatchObject({ status: 200, body: "" });
     expect(headerOf(response, "Content-Type")).toBeUndefined();
@@ -584,7 +587,7 @@ describe("services of the agent", () => {
 
   test("returns a service with its hash", async () => {
     const response = await server.send({ path: "/v1/agent/service/web1" });
-    expect(response.body).toBe(`{${web1},"ContentHash":"00112233445566aa"}`);
+    expect(response.body).toBe(`{${web1},"ContentHash":"00112233445566aa","Datacenter":"dc1"}`);
     expect(headerOf(response, "X-Consul-Contenthash")).toBe("00112233445566aa");
     expect(agent.log).toEqual([]);
   });
@@ -602,7 +605,7 @@ describe("services of the agent", () => {
 
   test("returns all services, or those that match a filter", async () => {
     expect(await responseOf({ path: "/v1/agent/services?filter=ID==web1" })).toBe(
-      `200 {"web1":{${web1}}}`,
+      `200 {"web1":{${web1},"Datacenter":"dc1"}}`,
     );
     expect(await responseOf({ path: "/v1/agent/services" })).toContain('"Connect":{"Native":true}');
     expect(await responseOf({ path: "/v1/agent/services?filter=Nope==1" })).toBe(

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { CheckServiceNode, NodeService } from "../../model/index.ts";
 import { overviewOf } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { aCheck, aNode, aService, META, startTestServer } from "../testkit.ts";
+import { aCheck, aNode, aService, META, startTestServer, TEST_CONFIG } from "../testkit.ts";
 
 function instance(service: Partial<NodeService>, statuses: readonly string[]): CheckServiceNode {
   const Checks = statuses.map((Status, i) => ({ ...aCheck, CheckID: `c${i}`, Status }));
@@ -10,7 +10,7 @@ function instance(service: Partial<NodeService>, statuses: readonly string[]): C
 }
 
 // The expected response is from Consul 1.8.7 with the same registrations.
-test("summarizes services", async () => {
+test("summarizes services as Consul 1.8 does, with api_compatibility", async () => {
   const Nodes = [
     instance(
       {
@@ -32,6 +32,7 @@ test("summarizes services", async () => {
   await using server = await startTestServer({
     platform: simPlatform({ seed: 1 }),
     handlers: { "Internal.ServiceDump": () => ({ value: { Nodes }, meta: META }) },
+    config: { http: { ...TEST_CONFIG.http, apiCompatibility: "1.8" } },
   });
   const { body } = await server.send({ path: "/v1/internal/ui/services" });
   expect(body).toBe(

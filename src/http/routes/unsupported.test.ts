@@ -15,8 +15,8 @@ afterAll(() => server[Symbol.asyncDispose]());
 const STATE = "/v1/internal/federation-state";
 test.each<[string, string, number, string]>([
   ["PUT", `${STATE}s`, 405, "method PUT not allowed"],
-  ["GET", "/v1/federation-states", 404, ""],
-  ["GET", "/v1/discovery-chain/", 400, "Bad request: Missing chain name"],
+  ["GET", "/v1/federation-states", 404, "Invalid URL path: not a recognized HTTP API endpoint\n"],
+  ["GET", "/v1/discovery-chain/", 400, "Missing chain name"],
   ["DELETE", "/v1/config/zz/web", 400, "invalid config entry kind: zz"],
   ["DELETE", "/v1/config/web", 404, "Must provide both a kind and name to delete"],
 ])("%s %s: %d %s", async (method, path, status, body) => {

@@ -150,7 +150,7 @@ export const HTTP_API: Rows = {
       "Requests that a web page sends from a browser, and requests that reach a loopback address under another host name",
     consul: "The agent accepts them",
     rollcall:
-      "The agent [refuses them](#requests-from-web-pages), unless `http_config` allows the page or the host name",
+      "The agent [refuses them](#requests-from-web-pages), unless `http_config` allows the page or the host name. The agent's own pages may also write with a secret ACL token",
     reason: "A malicious page could use an operator's browser to reach the agent",
     noDetector: BY_REQUESTS,
   },
@@ -365,6 +365,22 @@ export const AGENTS: Rows = {
     reason: "A checked service must not be able to make the agent call its own API",
     noDetector: "Only the checked service knows whether it redirects",
   },
+  "check-credentials": {
+    subject: "An HTTP check with credentials in its headers is redirected",
+    consul:
+      "The agent removes `Authorization` and `Cookie` for another host, and sends headers such as `X-Api-Key` to any host",
+    rollcall:
+      "For another host, and from HTTPS to HTTP, the agent removes all headers whose names suggest credentials. Another port or a subdomain of the same host gets them. The output of a failed check names the removed headers",
+    reason: "A redirect must not reveal a secret to another host, or send it without encryption",
+    noDetector: "Only the checked service knows whether it redirects",
+  },
+  "only-server-age": {
+    subject: "The only server of a cluster was stopped for longer than `server_rejoin_age_max`",
+    consul: "The server refuses to start",
+    rollcall: "The server starts, unless it has addresses to join",
+    reason: "No other server can have newer data",
+    noDetector: "It concerns only later starts of the server",
+  },
   systemd: {
     subject:
       "The moment at which an agent tells a systemd unit with `Type=notify` that it is ready",
@@ -411,7 +427,7 @@ export const AGENTS: Rows = {
     consul:
       "Each check is critical until its first run, which happens at a random time within its interval",
     rollcall:
-      "Each check keeps the status that it has in the catalog. A check that was healthy runs again within a second",
+      "Each check keeps the status that it has in the catalog, unless the node has failed or rebooted. A check that was healthy runs again within a second",
     reason: "The restart of an agent must not remove healthy instances from DNS",
     noDetector: EVERYWHERE,
   },

@@ -94,8 +94,13 @@ interface Tag {
   readonly skip?: true;
 }
 
+/** Vitest loads this file again for each project, and the checks start several programs. */
+const shared = globalThis as { requirementTags?: Tag[] };
+
 /** Returns the tags for the configuration of vitest. */
-export function requirementTags(): Tag[] {
+export const requirementTags = (): Tag[] => (shared.requirementTags ??= checkRequirements());
+
+function checkRequirements(): Tag[] {
   const programs = [...COMMANDS, ...TREES, ...SYSTEMD_TREES, ...ENVOYS];
   const missing = [
     ...programs.filter((name) => findProgram(name) === undefined),

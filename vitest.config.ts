@@ -60,7 +60,7 @@ export default defineConfig({
     // The sources of the client, not its last build.
     alias: { "@rollcall/client": fileURLToPath(new URL("client/src/index.ts", import.meta.url)) },
     tags: [
-      { name: "slow", description: "Needs half a second or more, or root. `npm test` omits it." },
+      { name: "slow", description: "Needs half a second, or more than Node. `npm test` omits it." },
       {
         name: "gate",
         description: "`.ci/run` runs it, but leaves the rest of its folder to the scheduled suite.",

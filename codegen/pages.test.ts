@@ -29,7 +29,7 @@ const findAll = (text: string, pattern: RegExp): string[] =>
 function listFiles(folder: string): string[] {
   return readdirSync(root + folder, { withFileTypes: true }).flatMap((entry) => {
     const path = posix.join(folder, entry.name);
-    if (!entry.isDirectory()) return [path];
+    if (!entry.isDirectory()) return entry.isFile() ? [path] : [];
     const isSource =
       folder === ""
         ? SOURCE_FOLDERS.split(" ").includes(entry.name)

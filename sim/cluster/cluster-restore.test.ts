@@ -1,5 +1,8 @@
-// Restoring a snapshot in a cluster that continues to write, on a slow network: all servers end with the restored
-// state.
+/**
+ * Restoring a snapshot in a cluster that continues to write, on a slow network: all servers end
+ * with the restored state.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { SimRandom } from "../../src/platform/sim/index.ts";
 import { Cluster } from "./cluster.ts";

@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { expect, test, vi } from "vitest";
 import { Journal } from "../../src/server/history/journal.ts";
 import { runHistory, type HistoryCounts } from "./history-run.ts";

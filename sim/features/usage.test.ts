@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { expect, test, vi } from "vitest";
 import { ServerRuns } from "../../src/server/usage/server-runs.ts";
 import { ServerUsage } from "../../src/server/usage/server-usage.ts";

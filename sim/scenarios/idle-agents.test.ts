@@ -1,4 +1,8 @@
-// An idle agent spends its processor time on waking up, for timers and for packets. So their number must not grow unnoticed.
+/**
+ * An idle agent spends its processor time on waking up, for timers and for packets. So their number
+ * must not grow unnoticed.
+ * @module-tag slow
+ */
 import { expect, test, vi } from "vitest";
 import { HostClock } from "../../src/platform/sim/process-platform.ts";
 import type { SimAgent } from "../harness/simulated-agent.ts";

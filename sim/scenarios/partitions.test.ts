@@ -1,4 +1,8 @@
-// Three complete servers and one partition: what Consul's clients rely on while it lasts and after it.
+/**
+ * Three complete servers and one partition: what Consul's clients rely on while it lasts and after
+ * it.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { headerOf } from "../../src/http/testkit.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";

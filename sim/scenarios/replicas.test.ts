@@ -1,4 +1,8 @@
-// Three complete servers and a client agent: a server with wrong or missing state is found, and answers nobody with it.
+/**
+ * Three complete servers and a client agent: a server with wrong or missing state is found, and
+ * answers nobody with it.
+ * @module-tag slow
+ */
 import { describe, expect, test } from "vitest";
 import { testMemory } from "../../src/limits/testkit.ts";
 import type { Verification } from "../../src/model/index.ts";

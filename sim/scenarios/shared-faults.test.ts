@@ -1,4 +1,8 @@
-// A fault that all servers share starts no repair and no loop of elections: no other server would do better.
+/**
+ * A fault that all servers share starts no repair and no loop of elections: no other server would
+ * do better.
+ * @module-tag slow
+ */
 import { describe, expect, onTestFinished, test } from "vitest";
 import { SimRandom, type SimClock, type SimDisk } from "../../src/platform/sim/index.ts";
 import { Clients } from "../cluster/cluster-clients.ts";

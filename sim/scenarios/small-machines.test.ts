@@ -1,4 +1,7 @@
-// Servers that get little processor time.
+/**
+ * Servers that get little processor time.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { every } from "../../src/platform/index.ts";
 import type { SimAgent } from "../harness/simulated-agent.ts";

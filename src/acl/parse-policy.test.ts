@@ -123,7 +123,7 @@ function fuzzText(random: SimRandom, i: number): string {
   return i % 4 === 1 ? text : mutate(text, random, 2);
 }
 
-test("no random or mutated rule text crashes the parser", { tags: "fuzz" }, () => {
+test("no random or mutated rule text crashes the parser", { tags: ["fuzz", "slow"] }, () => {
   const random = new SimRandom("acl rules");
   let rejected = 0;
   for (let i = 0; i < RUNS; i++) {

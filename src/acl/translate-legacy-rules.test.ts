@@ -61,7 +61,7 @@ test("translated rules grant the same permissions", { tags: "slow" }, () => {
   expect(count).toBeGreaterThan(300);
 });
 
-test("translates a block with more items than a call has arguments", () => {
+test("translates a block with more items than a call has arguments", { tags: "slow" }, () => {
   const translated = translateLegacyRules(`a {\n${"b=1\n".repeat(130_000)}}`);
   expect(translated.match(/b = 1/g)).toHaveLength(130_000);
 });

@@ -1,4 +1,7 @@
-/** Complete agents: reloads, a server's restart, and an idle cluster. */
+/**
+ * Complete agents: reloads, a server's restart, and an idle cluster.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { loadConfig } from "../config/index.ts";
 import { lineLogger, noLogger } from "../platform/index.ts";

@@ -1,4 +1,7 @@
-/** One client cannot stop the synchronization of an agent's other services with the catalog. */
+/**
+ * One client cannot stop the synchronization of an agent's other services with the catalog.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import { startCpuTimer } from "../platform/testkit.ts";

@@ -1,4 +1,7 @@
-/** Each file of a data directory beside the Raft log and its snapshots, under each kind of damage. */
+/**
+ * Each file of a data directory beside the Raft log and its snapshots, under each kind of damage.
+ * @module-tag slow
+ */
 import { dirname } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { messageOf } from "../errors/index.ts";

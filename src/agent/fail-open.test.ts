@@ -1,4 +1,8 @@
-/** Services that fail open, on a client agent in virtual time. interop/cluster/fail-open.test.ts has the table of the rule. */
+/**
+ * Services that fail open, on a client agent in virtual time. interop/cluster/fail-open.test.ts has
+ * the table of the rule.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { query, showMessage } from "../dns/testkit.ts";
 import { headerOf } from "../http/testkit.ts";

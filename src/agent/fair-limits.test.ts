@@ -1,4 +1,7 @@
-/** `limits.request_limits` during a flood, through complete client agents, followers and the leader. */
+/**
+ * `limits.request_limits` during a flood, through complete client agents, followers and the leader.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { testMemory } from "../limits/testkit.ts";
 import { ZERO_KV_ENTRY } from "../model/index.ts";

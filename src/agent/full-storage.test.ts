@@ -1,4 +1,7 @@
-/** A cluster whose storage is full, as its clients see it. */
+/**
+ * A cluster whose storage is full, as its clients see it.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import { startAgentCluster, startTestAgent, writeFile, type ClusterAgent } from "./testkit.ts";

@@ -1,4 +1,7 @@
-/** The effect of each setting of the gossip pools, in complete agents on a simulated network. */
+/**
+ * The effect of each setting of the gossip pools, in complete agents on a simulated network.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { loadConfig } from "../config/index.ts";
 import { LAN_PROFILE } from "../gossip/index.ts";

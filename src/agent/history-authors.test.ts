@@ -1,4 +1,7 @@
-/** A caller cannot choose whether its changes are recorded, or whether they have an author. */
+/**
+ * A caller cannot choose whether its changes are recorded, or whether they have an author.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { encodeTags } from "../gossip/serf/wire/index.ts";
 import { encodeGossipMessage } from "../gossip/wire/index.ts";

@@ -1,4 +1,7 @@
-/** A complete agent refuses requests beyond the limits of requests and replies, and counts them. */
+/**
+ * A complete agent refuses requests beyond the limits of requests and replies, and counts them.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { LIMITS, type LimitName } from "../limits/index.ts";
 import { publicJwk, signJwt, startProvider } from "../server/login/testkit.ts";

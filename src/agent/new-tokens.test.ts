@@ -1,4 +1,7 @@
-/** Tokens and permissions work as soon as their creation has returned. */
+/**
+ * Tokens and permissions work as soon as their creation has returned.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import { startAgentCluster, startTestAgent, type ClusterAgent } from "./testkit.ts";

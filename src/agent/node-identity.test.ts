@@ -1,4 +1,8 @@
-/** Clients that restart with another address, disk or name can rejoin, and the catalog lists them only once. */
+/**
+ * Clients that restart with another address, disk or name can rejoin, and the catalog lists them
+ * only once.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { readText, startTestAgent, writeFile, type TestAgent } from "./testkit.ts";

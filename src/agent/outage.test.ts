@@ -1,4 +1,7 @@
-/** Settings that exist for the time when servers are unreachable, with ACLs that deny. */
+/**
+ * Settings that exist for the time when servers are unreachable, with ACLs that deny.
+ * @module-tag slow
+ */
 import { describe, expect, test } from "vitest";
 import { query, showMessage } from "../dns/testkit.ts";
 import { headerOf } from "../http/testkit.ts";

@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { expect, test } from "vitest";
 import { VERSION } from "../model/index.ts";
 import { startTestAgent } from "./testkit.ts";

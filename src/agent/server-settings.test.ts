@@ -1,4 +1,7 @@
-/** The effect of each setting of servers, in complete agents on a simulated network. */
+/**
+ * The effect of each setting of servers, in complete agents on a simulated network.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import type { BackupStatus } from "../model/index.ts";
 import { noLogger } from "../platform/index.ts";

@@ -1,4 +1,7 @@
-/** The effect of the `tls` block on each port of a complete agent. */
+/**
+ * The effect of the `tls` block on each port of a complete agent.
+ * @module-tag slow
+ */
 import { once } from "node:events";
 import { expect, test, vi } from "vitest";
 import { loadConfig } from "../config/index.ts";

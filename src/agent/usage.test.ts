@@ -1,4 +1,7 @@
-/** `/v1/usage` in complete agents. */
+/**
+ * `/v1/usage` in complete agents.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { requestText } from "../http/testkit.ts";
 import { DAY_MS, type UsageReport } from "../model/index.ts";

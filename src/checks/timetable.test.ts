@@ -5,36 +5,40 @@ import { BUCKET_MS, repeat, Timetable } from "./timetable.ts";
 
 const INTERVAL_MS = 10_000;
 
-test("spreads any number of checks evenly over the interval, whenever they are added", async () => {
-  await fc.assert(
-    fc.asyncProperty(
-      fc.nat(),
-      fc.integer({ min: 1, max: 300 }),
-      fc.integer({ min: 0, max: 77 }),
-      async (seed, count, pauseMs) => {
-        const { clock, scheduler, random } = simPlatform({ seed });
-        const timetable = new Timetable({ clock, scheduler }, random);
-        const startsMs: number[] = [];
-        for (let i = 0; i < count; i++) {
-          const delayMs = timetable.firstDelayMs(INTERVAL_MS);
-          expect(delayMs).toBeGreaterThanOrEqual(0);
-          expect(delayMs).toBeLessThanOrEqual(INTERVAL_MS);
-          startsMs.push((clock.now() + delayMs) % INTERVAL_MS);
-          await clock.run(pauseMs);
-        }
-        const bySize = startsMs.toSorted((a, b) => a - b);
-        const gapsMs = bySize.map(
-          (at, i) => (bySize[i + 1] ?? (bySize[0] ?? 0) + INTERVAL_MS) - at,
-        );
-        const evenMs = INTERVAL_MS / count;
-        // Three-gap theorem: at golden section distances, no gap exceeds 1.9 times the even one.
-        expect(Math.max(...gapsMs)).toBeLessThanOrEqual(1.9 * evenMs);
-        if (count > 1) expect(Math.min(...gapsMs)).toBeGreaterThan(0.4 * evenMs);
-      },
-    ),
-    { numRuns: 50 },
-  );
-});
+test(
+  "spreads any number of checks evenly over the interval, whenever they are added",
+  { tags: "slow" },
+  async () => {
+    await fc.assert(
+      fc.asyncProperty(
+        fc.nat(),
+        fc.integer({ min: 1, max: 300 }),
+        fc.integer({ min: 0, max: 77 }),
+        async (seed, count, pauseMs) => {
+          const { clock, scheduler, random } = simPlatform({ seed });
+          const timetable = new Timetable({ clock, scheduler }, random);
+          const startsMs: number[] = [];
+          for (let i = 0; i < count; i++) {
+            const delayMs = timetable.firstDelayMs(INTERVAL_MS);
+            expect(delayMs).toBeGreaterThanOrEqual(0);
+            expect(delayMs).toBeLessThanOrEqual(INTERVAL_MS);
+            startsMs.push((clock.now() + delayMs) % INTERVAL_MS);
+            await clock.run(pauseMs);
+          }
+          const bySize = startsMs.toSorted((a, b) => a - b);
+          const gapsMs = bySize.map(
+            (at, i) => (bySize[i + 1] ?? (bySize[0] ?? 0) + INTERVAL_MS) - at,
+          );
+          const evenMs = INTERVAL_MS / count;
+          // Three-gap theorem: at golden section distances, no gap exceeds 1.9 times the even one.
+          expect(Math.max(...gapsMs)).toBeLessThanOrEqual(1.9 * evenMs);
+          if (count > 1) expect(Math.min(...gapsMs)).toBeGreaterThan(0.4 * evenMs);
+        },
+      ),
+      { numRuns: 50 },
+    );
+  },
+);
 
 test("starts at a different position on each agent", () => {
   const first = (seed: number): number => {

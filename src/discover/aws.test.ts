@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import { signAwsRequest } from "./aws-signature.ts";

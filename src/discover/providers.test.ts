@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { generateKeyPairSync, verify } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

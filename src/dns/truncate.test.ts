@@ -1,4 +1,8 @@
-/** Tests the selection of answers with an independent parser: limits, subsets, TC, and uniform random selection. */
+/**
+ * Tests the selection of answers with an independent parser: limits, subsets, TC, and uniform
+ * random selection.
+ * @module-tag slow
+ */
 import * as dnsPacket from "dns-packet";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";

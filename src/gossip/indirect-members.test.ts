@@ -1,4 +1,7 @@
-/** Members that a node reaches only through others, or only over TCP. */
+/**
+ * Members that a node reaches only through others, or only over TCP.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { noLogger } from "../platform/index.ts";
 import { hostAt, SimCluster } from "./testkit.ts";

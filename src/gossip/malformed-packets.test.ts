@@ -1,4 +1,8 @@
-/** A node that receives mutated, replayed and forged packets. scripts/hostile/hostile-inputs.mjs sends a million to running servers. */
+/**
+ * A node that receives mutated, replayed and forged packets. scripts/hostile/hostile-inputs.mjs
+ * sends a million to running servers.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import type { Meter } from "../platform/index.ts";
 import {

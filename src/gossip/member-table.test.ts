@@ -103,47 +103,51 @@ test("picks distinct suitable members, at most as many as exist", () => {
   }
 });
 
-test("a table with shared members behaves like a filled one, and does not modify them", () => {
-  const names = ["self", "a", "b", "c", "d", "e"];
-  const name = fc.constantFrom(...names, "new", "newer");
-  const state = fc.constantFrom(
-    "alive" as const,
-    "suspect" as const,
-    "dead" as const,
-    "left" as const,
-  );
-  const step = fc.record({
-    about: name,
-    state,
-    afterMs: fc.constantFrom(0, 10, TO_THE_DEAD_MS + 1, 24 * 3_600_000 + 1),
-    probes: fc.integer({ min: 0, max: 8 }),
-  });
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 30 }), fc.integer(), (steps, seed) => {
-      const known = names.map((each) => member(each));
-      const cache = new SharedMemberCache(known, NOW);
-      const before = structuredClone(cache.entries);
-      const withShared = new MemberTable("self", new SimRandom(seed), cache);
-      const filled = new MemberTable("self", new SimRandom(seed));
-      for (const each of known) filled.put(each, NOW);
-      let now: number = NOW;
-      const seen = (table: MemberTable, { about, state, probes }: (typeof steps)[number]) => {
-        const fits = ({ member: other }: { member: GossipMember }) => other.state !== "left";
-        return {
-          isStored: table.put(member(about, state), now as Instant),
-          probed: Array.from({ length: probes }, () => probe(table, now as Instant)),
-          picked: table.pickRandom(2, fits),
-          members: table.members(),
-          byName: [...names, "new", "newer"].map((each) => table.get(each)),
-          counts: [table.size, table.aliveCount],
+test(
+  "a table with shared members behaves like a filled one, and does not modify them",
+  { tags: "slow" },
+  () => {
+    const names = ["self", "a", "b", "c", "d", "e"];
+    const name = fc.constantFrom(...names, "new", "newer");
+    const state = fc.constantFrom(
+      "alive" as const,
+      "suspect" as const,
+      "dead" as const,
+      "left" as const,
+    );
+    const step = fc.record({
+      about: name,
+      state,
+      afterMs: fc.constantFrom(0, 10, TO_THE_DEAD_MS + 1, 24 * 3_600_000 + 1),
+      probes: fc.integer({ min: 0, max: 8 }),
+    });
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 30 }), fc.integer(), (steps, seed) => {
+        const known = names.map((each) => member(each));
+        const cache = new SharedMemberCache(known, NOW);
+        const before = structuredClone(cache.entries);
+        const withShared = new MemberTable("self", new SimRandom(seed), cache);
+        const filled = new MemberTable("self", new SimRandom(seed));
+        for (const each of known) filled.put(each, NOW);
+        let now: number = NOW;
+        const seen = (table: MemberTable, { about, state, probes }: (typeof steps)[number]) => {
+          const fits = ({ member: other }: { member: GossipMember }) => other.state !== "left";
+          return {
+            isStored: table.put(member(about, state), now as Instant),
+            probed: Array.from({ length: probes }, () => probe(table, now as Instant)),
+            picked: table.pickRandom(2, fits),
+            members: table.members(),
+            byName: [...names, "new", "newer"].map((each) => table.get(each)),
+            counts: [table.size, table.aliveCount],
+          };
         };
-      };
-      for (const each of steps) {
-        now += each.afterMs;
-        expect(seen(withShared, each)).toEqual(seen(filled, each));
-      }
-      expect(cache.entries).toEqual(before);
-    }),
-    { numRuns: 500 },
-  );
-});
+        for (const each of steps) {
+          now += each.afterMs;
+          expect(seen(withShared, each)).toEqual(seen(filled, each));
+        }
+        expect(cache.entries).toEqual(before);
+      }),
+      { numRuns: 500 },
+    );
+  },
+);

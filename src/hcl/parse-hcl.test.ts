@@ -118,7 +118,7 @@ test("parses the object that it printed", { tags: "slow" }, () => {
   );
 });
 
-test("parses JSON like JSON.parse", () => {
+test("parses JSON like JSON.parse", { tags: "slow" }, () => {
   fc.assert(
     fc.property(object, fc.nat({ max: 3 }), (map, indent) => {
       const document = JSON.stringify(map, null, indent);
@@ -203,7 +203,7 @@ function mutate(sample: string, chance: SimRandom): string {
 
 test.each(["hcl", "json"] as const)(
   "no mutated document crashes the %s parser",
-  { tags: "fuzz" },
+  { tags: ["fuzz", "slow"] },
   (format) => {
     const parse = format === "hcl" ? parseHcl : parseJson;
     const chance = new SimRandom("fuzz");

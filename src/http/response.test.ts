@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { int, jsonEncoder, list, struct, text, type Static } from "../model/index.ts";

@@ -1,4 +1,8 @@
-/** A new codec interprets its schema, and a codec that was used often runs generated code. Both must behave alike. */
+/**
+ * A new codec interprets its schema, and a codec that was used often runs generated code. Both must
+ * behave alike.
+ * @module-tag slow
+ */
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { messageOf } from "../errors/index.ts";

@@ -150,39 +150,49 @@ describe("snapshots on disk", () => {
     expect(names?.map((name) => name.slice(0, 3))).toEqual(["1-3", "1-4"]);
   });
 
-  test("are complete after a power failure at any call, and incomplete ones are deleted", async () => {
-    const directory = "/raft";
-    let calls = 0;
-    for (let seed = 0; seed < 5; seed += 1) {
-      for (let callsLeft = 0; callsLeft <= Math.max(calls, 10); callsLeft += 1) {
-        platform = simPlatform({ seed });
-        const { clock } = platform;
-        await takeSnapshot(await openOnDisk(), metaOf(1, 1), state("before"));
-        await takeSnapshot(await openOnDisk(), metaOf(1, 2), state("then"));
-        const disk = new StoppingDisk(platform.disk, callsLeft);
-        const taking = openSnapshotStore({ disk, clock, logger: noLogger, directory }).then(
-          (store) =>
-            takeSnapshot(store, metaOf(1, 3), state("after "), platform.random.bytes(SLICE_BYTES)),
-        );
-        const outcome = await Promise.race([taking, disk.stopped]);
-        platform.disk.crash();
-        calls = disk.calls.length;
-        const { newest } = await openOnDisk();
-        const names = (await platform.disk.list("/raft/snapshots"))?.map(({ name }) => name) ?? [];
-        if (outcome !== "stopped") expect(newest).toEqual(outcome);
-        expect([2, 3]).toContain(newest?.index);
-        expect(names).toContain(newest?.id);
-        const expected = newest?.index === 3 ? 6 + SLICE_BYTES : 4;
-        expect(newest?.sizeBytes).toBe(expected);
-        const store = await openOnDisk();
-        expect(await contentOf(store.read(newest as StoredSnapshot))).toHaveLength(expected);
-        expect(names.length).toBeLessThanOrEqual(3);
-        await takeSnapshot(store, metaOf(1, 4), state("later"));
-        expect((await platform.disk.list("/raft/snapshots")) ?? []).toHaveLength(2);
+  test(
+    "are complete after a power failure at any call, and incomplete ones are deleted",
+    { tags: "slow" },
+    async () => {
+      const directory = "/raft";
+      let calls = 0;
+      for (let seed = 0; seed < 5; seed += 1) {
+        for (let callsLeft = 0; callsLeft <= Math.max(calls, 10); callsLeft += 1) {
+          platform = simPlatform({ seed });
+          const { clock } = platform;
+          await takeSnapshot(await openOnDisk(), metaOf(1, 1), state("before"));
+          await takeSnapshot(await openOnDisk(), metaOf(1, 2), state("then"));
+          const disk = new StoppingDisk(platform.disk, callsLeft);
+          const taking = openSnapshotStore({ disk, clock, logger: noLogger, directory }).then(
+            (store) =>
+              takeSnapshot(
+                store,
+                metaOf(1, 3),
+                state("after "),
+                platform.random.bytes(SLICE_BYTES),
+              ),
+          );
+          const outcome = await Promise.race([taking, disk.stopped]);
+          platform.disk.crash();
+          calls = disk.calls.length;
+          const { newest } = await openOnDisk();
+          const names =
+            (await platform.disk.list("/raft/snapshots"))?.map(({ name }) => name) ?? [];
+          if (outcome !== "stopped") expect(newest).toEqual(outcome);
+          expect([2, 3]).toContain(newest?.index);
+          expect(names).toContain(newest?.id);
+          const expected = newest?.index === 3 ? 6 + SLICE_BYTES : 4;
+          expect(newest?.sizeBytes).toBe(expected);
+          const store = await openOnDisk();
+          expect(await contentOf(store.read(newest as StoredSnapshot))).toHaveLength(expected);
+          expect(names.length).toBeLessThanOrEqual(3);
+          await takeSnapshot(store, metaOf(1, 4), state("later"));
+          expect((await platform.disk.list("/raft/snapshots")) ?? []).toHaveLength(2);
+        }
       }
-    }
-    expect(calls).toBeGreaterThan(8);
-  });
+      expect(calls).toBeGreaterThan(8);
+    },
+  );
 
   test("with corrupt data are detected", async () => {
     const store = await openOnDisk();

@@ -474,7 +474,7 @@ test("closes a connection that was unused for 2 minutes", async () => {
   expect(clock.timerCount).toBe(0);
 });
 
-test("reuses streams, and closes surplus ones", async () => {
+test("reuses streams, and closes surplus ones", { tags: "slow" }, async () => {
   const streams = new Set<StreamEvents>();
   let opened = 0;
   const { clock, call } = await startPool(undefined, (own, connection) =>

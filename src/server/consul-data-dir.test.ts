@@ -1,4 +1,8 @@
-/** Whole agents on the data directories of Consul. import/ has the tests of the formats, the refusals and the crashes. */
+/**
+ * Whole agents on the data directories of Consul. import/ has the tests of the formats, the
+ * refusals and the crashes.
+ * @module-tag slow
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { startTestAgent } from "../agent/testkit.ts";

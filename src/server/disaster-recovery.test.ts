@@ -1,4 +1,7 @@
-/** Disaster recovery from the remaining data directories of a cluster. */
+/**
+ * Disaster recovery from the remaining data directories of a cluster.
+ * @module-tag slow
+ */
 import { beforeEach, describe, expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
 import { testMemory } from "../limits/testkit.ts";

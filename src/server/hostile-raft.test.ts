@@ -1,4 +1,7 @@
-/** Raft messages to port 8300 from a host that is no server, or from a hostile server of the pool. */
+/**
+ * Raft messages to port 8300 from a host that is no server, or from a hostile server of the pool.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
 import { testMemory } from "../limits/testkit.ts";

@@ -1,4 +1,8 @@
-/** Logs of clusters with servers of Consul 1.16.4 and of Rollcall, each between two snapshots of a Consul server. */
+/**
+ * Logs of clusters with servers of Consul 1.16.4 and of Rollcall, each between two snapshots of a
+ * Consul server.
+ * @module-tag slow
+ */
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";

@@ -1,4 +1,7 @@
-/** Metrics of servers, with the names that Consul dashboards use. */
+/**
+ * Metrics of servers, with the names that Consul dashboards use.
+ * @module-tag slow
+ */
 import { readFileSync } from "node:fs";
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";

@@ -261,26 +261,30 @@ function keysOf(server: Server) {
   return { write, indexOf };
 }
 
-test("thousands of tombstones are reaped by several commands, and newer ones stay", async () => {
-  const { platform, server } = await start();
-  const { write, indexOf } = keysOf(server);
-  await write("set", "p/stays");
-  const beforeDeletes = await indexOf("p/");
-  await write("set", "q/stays");
-  for (let number = 0; number < 3000; number += 1) {
-    await write("set", `p/${number}`);
-    await write("delete", `p/${number}`);
-  }
-  await platform.clock.run(TOMBSTONE_TTL_MS - 1000);
-  await write("set", "q/new");
-  await write("delete", "q/new");
-  const { lastIndex } = server.consensus;
-  await platform.clock.run(32_000);
-  expect(server.consensus.lastIndex).toBe(lastIndex + 3);
-  expect(await indexOf("p/")).toBe(beforeDeletes);
-  expect(await indexOf("q/")).toBe(lastIndex);
-  await server[Symbol.asyncDispose]();
-});
+test(
+  "thousands of tombstones are reaped by several commands, and newer ones stay",
+  { tags: "slow" },
+  async () => {
+    const { platform, server } = await start();
+    const { write, indexOf } = keysOf(server);
+    await write("set", "p/stays");
+    const beforeDeletes = await indexOf("p/");
+    await write("set", "q/stays");
+    for (let number = 0; number < 3000; number += 1) {
+      await write("set", `p/${number}`);
+      await write("delete", `p/${number}`);
+    }
+    await platform.clock.run(TOMBSTONE_TTL_MS - 1000);
+    await write("set", "q/new");
+    await write("delete", "q/new");
+    const { lastIndex } = server.consensus;
+    await platform.clock.run(32_000);
+    expect(server.consensus.lastIndex).toBe(lastIndex + 3);
+    expect(await indexOf("p/")).toBe(beforeDeletes);
+    expect(await indexOf("q/")).toBe(lastIndex);
+    await server[Symbol.asyncDispose]();
+  },
+);
 
 test("tombstones keep a prefix's index until they are reaped", async () => {
   const { platform, server } = await start();

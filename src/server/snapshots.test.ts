@@ -1,4 +1,7 @@
-/** Snapshots of a single server, with a data directory and in memory. */
+/**
+ * Snapshots of a single server, with a data directory and in memory.
+ * @module-tag slow
+ */
 import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";

@@ -1,6 +1,7 @@
 /**
  * Each query parameter and request header of Consul 1.16.4, for each operation, is in one of three classes. It is refused, it is
  * harmless for a reason, or it has an effect: two requests that differ only in it get different results.
+ * @module-tag slow
  */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

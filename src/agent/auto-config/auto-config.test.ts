@@ -1,4 +1,7 @@
-// Client agents with `auto_config`, and a server that authorizes them, in virtual time.
+/**
+ * Client agents with `auto_config`, and a server that authorizes them, in virtual time.
+ * @module-tag slow
+ */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { DAMAGE_KINDS, simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { pemOf, signJwt } from "../../server/login/testkit.ts";

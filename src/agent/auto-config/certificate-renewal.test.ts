@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
 import { issueCertificate } from "../../connect/ca/certificate.ts";

@@ -1,4 +1,8 @@
-/** The watch against a stand-in of the Docker Engine API. interop/platforms/docker-registrar.test.ts has the real engines. */
+/**
+ * The watch against a stand-in of the Docker Engine API. interop/platforms/docker-registrar.test.ts
+ * has the real engines.
+ * @module-tag slow
+ */
 import { createServer, type ServerResponse } from "node:http";
 import { expect, test, vi } from "vitest";
 import { ServiceDefinition, zeroValue } from "../../model/index.ts";

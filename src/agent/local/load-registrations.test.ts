@@ -8,53 +8,57 @@ import { FILE_FORMATS } from "./registration-codec.ts";
 
 const API = { origin: "api", replaceExistingChecks: false } as const;
 
-test("acknowledged registrations survive repeated power failures, and no service loses its checks", async () => {
-  const step = fc.record({ id: fc.constantFrom("a", "b"), isRegistered: fc.boolean() });
-  await fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { maxLength: 8 }),
-      fc.nat({ max: 12 }),
-      fc.integer(),
-      async (steps, turnsBeforeCrash, seed) => {
-        const machine = simPlatform({ seed });
-        const first = await startRegistrations(machine);
-        const answered = new Map<string, boolean>();
-        const ids = new Set<string>();
-        const running = steps.map(async ({ id, isRegistered }, at) => {
-          ids.add(id);
-          const done = isRegistered
-            ? first.services.registerService(
-                service({ Name: id, Port: at + 1, Check: check({ TTL: MINUTE }) }),
-                API,
-              )
-            : first.services.deregisterService(id);
-          await done.then(
-            () =>
-              at === steps.findLastIndex((other) => other.id === id) &&
-              answered.set(id, isRegistered),
-            () => undefined,
-          );
-        });
-        for (let turn = 0; turn < turnsBeforeCrash; turn += 1) await Promise.resolve();
-        const acknowledged = new Map(answered);
-        machine.disk.crash();
-        await Promise.all(running);
-        await first.stop();
+test(
+  "acknowledged registrations survive repeated power failures, and no service loses its checks",
+  { tags: "slow" },
+  async () => {
+    const step = fc.record({ id: fc.constantFrom("a", "b"), isRegistered: fc.boolean() });
+    await fc.assert(
+      fc.asyncProperty(
+        fc.array(step, { maxLength: 8 }),
+        fc.nat({ max: 12 }),
+        fc.integer(),
+        async (steps, turnsBeforeCrash, seed) => {
+          const machine = simPlatform({ seed });
+          const first = await startRegistrations(machine);
+          const answered = new Map<string, boolean>();
+          const ids = new Set<string>();
+          const running = steps.map(async ({ id, isRegistered }, at) => {
+            ids.add(id);
+            const done = isRegistered
+              ? first.services.registerService(
+                  service({ Name: id, Port: at + 1, Check: check({ TTL: MINUTE }) }),
+                  API,
+                )
+              : first.services.deregisterService(id);
+            await done.then(
+              () =>
+                at === steps.findLastIndex((other) => other.id === id) &&
+                answered.set(id, isRegistered),
+              () => undefined,
+            );
+          });
+          for (let turn = 0; turn < turnsBeforeCrash; turn += 1) await Promise.resolve();
+          const acknowledged = new Map(answered);
+          machine.disk.crash();
+          await Promise.all(running);
+          await first.stop();
 
-        let accessCount = 0;
-        while (await failsWhileStarting(machine, accessCount)) accessCount += 1;
-        const next = await startRegistrations(machine);
-        for (const id of ids) {
-          const isRegistered = next.state.services.has(id);
-          if (acknowledged.has(id)) expect(isRegistered).toBe(acknowledged.get(id));
-          if (isRegistered) expect(next.state.checks.has(`service:${id}`)).toBe(true);
-        }
-        await next.stop();
-      },
-    ),
-    { numRuns: 60 },
-  );
-});
+          let accessCount = 0;
+          while (await failsWhileStarting(machine, accessCount)) accessCount += 1;
+          const next = await startRegistrations(machine);
+          for (const id of ids) {
+            const isRegistered = next.state.services.has(id);
+            if (acknowledged.has(id)) expect(isRegistered).toBe(acknowledged.get(id));
+            if (isRegistered) expect(next.state.checks.has(`service:${id}`)).toBe(true);
+          }
+          await next.stop();
+        },
+      ),
+      { numRuns: 60 },
+    );
+  },
+);
 
 /** Crashes the machine after `accessCount` disk accesses of the start. Returns false if the start needs fewer. */
 async function failsWhileStarting(machine: SimPlatform, accessCount: number): Promise<boolean> {

@@ -41,31 +41,37 @@ test("without a leader, neither the start nor a reload waits for each registrati
 });
 
 // The restarted server syncs as soon as there is a leader. Its own store is outdated then: it has not applied its log.
-test("a restarted server keeps the tags that EnableTagOverride allowed others to set", async () => {
-  await using cluster = await startAgentCluster(3, "");
-  const { clock } = cluster.world;
-  const leader = await cluster.leader();
-  const follower = cluster.agents.find((agent) => agent !== leader) ?? leader;
-  const put = async (path: string, body: object): Promise<void> => {
-    const request = { method: "PUT", path, body: JSON.stringify(body) };
-    const { status } = await clock.until(follower.send(request, follower.host));
-    expect(status).toBe(200);
-  };
-  const tags = async (): Promise<unknown> => {
-    const request = { path: "/v1/catalog/service/web" };
-    const { body } = await clock.until(leader.send(request, leader.host));
-    return (JSON.parse(body) as { ServiceTags: string[] }[]).map(({ ServiceTags }) => ServiceTags);
-  };
-  const web = { ID: "web", EnableTagOverride: true };
-  await put("/v1/agent/service/register", { ...web, Name: "web", Tags: ["mine"] });
-  await put("/v1/catalog/register", {
-    Node: follower.name,
-    Address: follower.host,
-    SkipNodeUpdate: true,
-    Service: { ...web, Service: "web", Tags: ["theirs"] },
-  });
-  expect(await tags()).toEqual([["theirs"]]);
-  await cluster.restart(follower);
-  await clock.run(10_000);
-  expect(await tags()).toEqual([["theirs"]]);
-});
+test(
+  "a restarted server keeps the tags that EnableTagOverride allowed others to set",
+  { tags: "slow" },
+  async () => {
+    await using cluster = await startAgentCluster(3, "");
+    const { clock } = cluster.world;
+    const leader = await cluster.leader();
+    const follower = cluster.agents.find((agent) => agent !== leader) ?? leader;
+    const put = async (path: string, body: object): Promise<void> => {
+      const request = { method: "PUT", path, body: JSON.stringify(body) };
+      const { status } = await clock.until(follower.send(request, follower.host));
+      expect(status).toBe(200);
+    };
+    const tags = async (): Promise<unknown> => {
+      const request = { path: "/v1/catalog/service/web" };
+      const { body } = await clock.until(leader.send(request, leader.host));
+      return (JSON.parse(body) as { ServiceTags: string[] }[]).map(
+        ({ ServiceTags }) => ServiceTags,
+      );
+    };
+    const web = { ID: "web", EnableTagOverride: true };
+    await put("/v1/agent/service/register", { ...web, Name: "web", Tags: ["mine"] });
+    await put("/v1/catalog/register", {
+      Node: follower.name,
+      Address: follower.host,
+      SkipNodeUpdate: true,
+      Service: { ...web, Service: "web", Tags: ["theirs"] },
+    });
+    expect(await tags()).toEqual([["theirs"]]);
+    await cluster.restart(follower);
+    await clock.run(10_000);
+    expect(await tags()).toEqual([["theirs"]]);
+  },
+);

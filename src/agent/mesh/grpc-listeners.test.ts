@@ -1,4 +1,7 @@
-/** Envoys that get their configuration from a complete agent, on a simulated machine. */
+/**
+ * Envoys that get their configuration from a complete agent, on a simulated machine.
+ * @module-tag slow
+ */
 import { connect } from "node:http2";
 import { expect, test } from "vitest";
 import { decodeMessage, encodeDecoded } from "../../connect/xds/messages.ts";

@@ -1,4 +1,8 @@
-/** Proxies whose services exceed a limit. They keep their clusters and routes, and still get intentions. */
+/**
+ * Proxies whose services exceed a limit. They keep their clusters and routes, and still get
+ * intentions.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import type { ResourceSet } from "../../connect/xds/index.ts";
 import { sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";

@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";

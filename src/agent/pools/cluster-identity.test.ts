@@ -1,4 +1,7 @@
-/** Two clusters stay apart, and one cluster never splits. Complete agents in virtual time. */
+/**
+ * Two clusters stay apart, and one cluster never splits. Complete agents in virtual time.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { withChecksum } from "../../platform/index.ts";
 import { recoverAsSingleServer } from "../../server/index.ts";

@@ -1,4 +1,7 @@
-/** Two agents with one name. Complete agents in virtual time. */
+/**
+ * Two agents with one name. Complete agents in virtual time.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { simulatedMachines } from "./testkit.ts";
 

@@ -1,4 +1,7 @@
-/** `rollcall connect proxy` beside a complete agent, on a simulated machine. */
+/**
+ * `rollcall connect proxy` beside a complete agent, on a simulated machine.
+ * @module-tag slow
+ */
 import type { Duplex } from "node:stream";
 import { beforeAll, expect, test } from "vitest";
 import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";

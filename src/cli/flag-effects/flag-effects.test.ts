@@ -1,6 +1,7 @@
 /**
  * Each flag and variable of the commands of Consul 1.16.4 is in one of three classes. It is refused, it is harmless for a reason,
  * or it has an effect: two runs that differ only in it do different things.
+ * @module-tag slow
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -1,4 +1,8 @@
-/** Earlier versions and the undo of policies, roles and binding rules, with real agents and ACLs that deny. */
+/**
+ * Earlier versions and the undo of policies, roles and binding rules, with real agents and ACLs
+ * that deny.
+ * @module-tag slow
+ */
 import { generateKeyPairSync } from "node:crypto";
 import { Client } from "@rollcall/client";
 import { beforeAll, expect, test } from "vitest";

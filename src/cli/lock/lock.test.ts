@@ -1,4 +1,7 @@
-/** `rollcall lock` over time: session renewal, temporary errors, and lost locks. */
+/**
+ * `rollcall lock` over time: session renewal, temporary errors, and lost locks.
+ * @module-tag slow
+ */
 import { beforeAll, expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import type { DirEntry, Session } from "../../model/index.ts";

@@ -1,4 +1,8 @@
-/** The steps, the output and the errors of `migrate check`. differences/table.test.ts has its findings. */
+/**
+ * The steps, the output and the errors of `migrate check`. differences/table.test.ts has its
+ * findings.
+ * @module-tag slow
+ */
 import { buffer } from "node:stream/consumers";
 import { describe, expect, test } from "vitest";
 import { writeArchive } from "../../server/snapshot/index.ts";

@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { createHash } from "node:crypto";
 import protojson from "protobufjs/ext/protojson.js";
 import { expect, test } from "vitest";

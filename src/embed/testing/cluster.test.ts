@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";

@@ -1,4 +1,7 @@
-/** Fuzz test: after arbitrary messages a node still works, and its memory is bounded. */
+/**
+ * Fuzz test: after arbitrary messages a node still works, and its memory is bounded.
+ * @module-tag slow
+ */
 import * as fc from "fast-check";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { noMeter } from "../../platform/index.ts";

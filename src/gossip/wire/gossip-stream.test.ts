@@ -68,7 +68,7 @@ test("decodes a message from any chunks, and only when it is complete", () => {
   );
 });
 
-test("does not decode a push/pull again for every chunk", () => {
+test("does not decode a push/pull again for every chunk", { tags: "slow" }, () => {
   const nodes = Array.from({ length: 2000 }, (_, i) => ({ ...NODE, Name: `node-${i}` }));
   const sent: StreamMessage = {
     kind: "pushPull",

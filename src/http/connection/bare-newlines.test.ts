@@ -74,14 +74,18 @@ test.each([
   expect(handled).toEqual(expected);
 });
 
-test("responds to pipelined requests, wherever they are split into packets", async () => {
-  const text = `PUT /v1/kv/a ${HEAD}Content-Length: 3\n\na\nb${GET_B}GET /v1/kv/c HTTP/1.1\r\nHost: x\r\n\r\n`;
-  for (let cut = 1; cut < text.length; cut++) {
-    handled = [];
-    expect(await statusesOf(text.slice(0, cut), text.slice(cut))).toEqual(["200", "200", "200"]);
-    expect(handled).toEqual(["PUT a=a\nb", "GET b", "GET c"]);
-  }
-});
+test(
+  "responds to pipelined requests, wherever they are split into packets",
+  { tags: "slow" },
+  async () => {
+    const text = `PUT /v1/kv/a ${HEAD}Content-Length: 3\n\na\nb${GET_B}GET /v1/kv/c HTTP/1.1\r\nHost: x\r\n\r\n`;
+    for (let cut = 1; cut < text.length; cut++) {
+      handled = [];
+      expect(await statusesOf(text.slice(0, cut), text.slice(cut))).toEqual(["200", "200", "200"]);
+      expect(handled).toEqual(["PUT a=a\nb", "GET b", "GET c"]);
+    }
+  },
+);
 
 test.each([
   [

@@ -1,4 +1,7 @@
-/** The fast path and Node's HTTP server send the same responses, and pipelining works on both. */
+/**
+ * The fast path and Node's HTTP server send the same responses, and pipelining works on both.
+ * @module-tag slow
+ */
 import { once } from "node:events";
 import type { Duplex } from "node:stream";
 import * as fc from "fast-check";

@@ -203,10 +203,14 @@ test("closes a connection that sends a body in frames of one byte", async () => 
   expect(server.delegate.calls).toEqual([]);
 });
 
-test("accepts any number of requests with small bodies on one connection", async () => {
-  for (let i = 0; i < 600; i++) await responseTo({ method: "PUT", path: "/v1/kv/a", body: "v" });
-  expect(written).toHaveLength(600);
-});
+test(
+  "accepts any number of requests with small bodies on one connection",
+  { tags: "slow" },
+  async () => {
+    for (let i = 0; i < 600; i++) await responseTo({ method: "PUT", path: "/v1/kv/a", body: "v" });
+    expect(written).toHaveLength(600);
+  },
+);
 
 test("at shutdown, blocking queries end at once, and other requests get their response", async () => {
   const blocking = start(BLOCKING);

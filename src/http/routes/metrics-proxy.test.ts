@@ -1,4 +1,7 @@
-/** The proxy for metrics, with the keys below `ui_config` that configure it. */
+/**
+ * The proxy for metrics, with the keys below `ui_config` that configure it.
+ * @module-tag slow
+ */
 import { createServer } from "node:http";
 import { expect, test } from "vitest";
 import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";

@@ -137,18 +137,22 @@ test("keeps the connection open after the archive", async () => {
   expect(twice.split("HTTP/1.1 200 OK")).toHaveLength(3);
 });
 
-test("restores an archive of any size, with and without a declared length", async () => {
-  const large = "x".repeat(20 * 1024 * 1024);
-  const { server: running, archives } = await startServer();
-  expect(await running.send({ method: "PUT", path: "/v1/snapshot", body: large })).toMatchObject({
-    status: 200,
-    body: "",
-  });
-  const head = "PUT /v1/snapshot HTTP/1.1\r\nHost: a\r\nConnection: close\r\n";
-  await running.exchange(`${head}Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n`);
-  await running.send({ method: "PUT", path: "/v1/snapshot", body: "short" });
-  expect(archives.map((bytes) => bytes.length)).toEqual([large.length, 5, 5]);
-});
+test(
+  "restores an archive of any size, with and without a declared length",
+  { tags: "slow" },
+  async () => {
+    const large = "x".repeat(20 * 1024 * 1024);
+    const { server: running, archives } = await startServer();
+    expect(await running.send({ method: "PUT", path: "/v1/snapshot", body: large })).toMatchObject({
+      status: 200,
+      body: "",
+    });
+    const head = "PUT /v1/snapshot HTTP/1.1\r\nHost: a\r\nConnection: close\r\n";
+    await running.exchange(`${head}Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n`);
+    await running.send({ method: "PUT", path: "/v1/snapshot", body: "short" });
+    expect(archives.map((bytes) => bytes.length)).toEqual([large.length, 5, 5]);
+  },
+);
 
 test("sends an error to a client that reads only after it has sent the whole body", async () => {
   const { server: running } = await startServer({

@@ -311,7 +311,7 @@ const records = fc
     Checks: checks.map((check) => ({ ...ZERO_CHECK, ...check })),
   }));
 
-test("returns the same result as a naive evaluation", () => {
+test("returns the same result as a naive evaluation", { tags: "slow" }, () => {
   fc.assert(
     fc.property(expressions(validMatch), records, (expression, record) => {
       const filter = compileFilter(printExpression(expression), CheckServiceNode);
@@ -472,7 +472,7 @@ test("reads the keys of a large map once for all operators", () => {
   expect(ownKeys).toHaveBeenCalledTimes(1);
 });
 
-test("counts the start of each regular expression, also for empty texts", () => {
+test("counts the start of each regular expression, also for empty texts", { tags: "slow" }, () => {
   const matches = compileFilter(Array(800).fill("Output matches z").join(" or "), HealthCheck);
   expect(() => Array(2000).fill(ZERO_CHECK).filter(matches)).toThrow("too many operators");
 });

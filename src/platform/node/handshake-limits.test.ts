@@ -241,7 +241,7 @@ describe("HandshakeReader", () => {
     expect(() => reader.read(record(22, [0]))).toThrow("more than 10 certificates");
   });
 
-  test("accepts or refuses damaged messages, with an error of TLS", async () => {
+  test("accepts or refuses damaged messages, with an error of TLS", { tags: "slow" }, async () => {
     const [socket, server] = await connectedPair();
     connect({ socket, ecdhCurve: "X25519" }).on("error", () => {});
     await firstRecordType(server, signal);

@@ -3,6 +3,7 @@
  * never reported as corruption. Method: random operations that are not awaited, batches across many sectors that
  * are torn in the middle, bodies of zeros that look like unwritten sectors, and finally a bit flip. `SEED=7`
  * selects other runs, `RUNS=10000` more.
+ * @module-tag slow
  */
 import process from "node:process";
 import { expect, test } from "vitest";

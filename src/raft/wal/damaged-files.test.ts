@@ -1,4 +1,8 @@
-/** Any zeroed block, truncation or lost file either loses no entry, or is reported. durability-suite.ts flips the bits. */
+/**
+ * Any zeroed block, truncation or lost file either loses no entry, or is reported.
+ * durability-suite.ts flips the bits.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform, type Damage } from "../../platform/sim/index.ts";

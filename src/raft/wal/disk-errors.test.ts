@@ -136,17 +136,21 @@ test("deletes a segment later if the first attempt fails, and never restores its
   expect(await segmentsIn()).toHaveLength(1);
 });
 
-test("rejects appends beyond the queue limit without appending anything", async () => {
-  const wal = await openWal({ ...platform, directory: "/wal", logger: noLogger });
-  platform.disk.pace = () => new Promise(() => {});
-  const body = "x".repeat(16 * 1024 * 1024);
-  for (let index = 1; index <= 4; index += 1) void wal.append([entry(index, 1, body)]);
-  await expect(wal.append([entry(5, 1)])).rejects.toMatchObject({
-    code: "disk/failed",
-    message: /67108864 bytes are waiting/,
-  });
-  expect(wal.lastIndex).toBe(4);
-});
+test(
+  "rejects appends beyond the queue limit without appending anything",
+  { tags: "slow" },
+  async () => {
+    const wal = await openWal({ ...platform, directory: "/wal", logger: noLogger });
+    platform.disk.pace = () => new Promise(() => {});
+    const body = "x".repeat(16 * 1024 * 1024);
+    for (let index = 1; index <= 4; index += 1) void wal.append([entry(index, 1, body)]);
+    await expect(wal.append([entry(5, 1)])).rejects.toMatchObject({
+      code: "disk/failed",
+      message: /67108864 bytes are waiting/,
+    });
+    expect(wal.lastIndex).toBe(4);
+  },
+);
 
 describe("corruption of an open log", () => {
   /** The log is reopened, so that no entry is cached. */

@@ -20,7 +20,7 @@ test("refuses a reply with millions of maps", { tags: "slow" }, () => {
   expect(() => decodeMaps(2_100_000)).toThrow("(limit: reply_size)");
 });
 
-test("refuses a reply with millions of free-form lists", () => {
+test("refuses a reply with millions of free-form lists", { tags: "slow" }, () => {
   expect(decodeMaps(100_000, 0x90)).toBe(100_000);
   expect(() => decodeMaps(2_100_000, 0x90)).toThrow("(limit: reply_size)");
 });

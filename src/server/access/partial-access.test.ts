@@ -194,14 +194,18 @@ test("a registration that only skips its node needs permission for it", async ()
   await expect(delegate.call("Catalog.Register", request)).rejects.toThrow("Permission denied");
 });
 
-test("refuses a transaction without permissions whose names are long as JSON", async () => {
-  const { delegate } = await aclUnderTest();
-  const long = "\x01".repeat(3900);
-  const Ops = Array.from({ length: 1000 }, (_, at) => {
-    const Check = { ...ZERO_CHECK, Node: `ж${long}`, CheckID: `${long}${1000 + at}` };
-    return { KV: null, Node: null, Service: null, Check: { Verb: "delete", Check } };
-  });
-  const { Errors } = await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
-  expect(Errors).toHaveLength(1000);
-  expect(JSON.stringify(Errors).length).toBeLessThan(2_000_000);
-});
+test(
+  "refuses a transaction without permissions whose names are long as JSON",
+  { tags: "slow" },
+  async () => {
+    const { delegate } = await aclUnderTest();
+    const long = "\x01".repeat(3900);
+    const Ops = Array.from({ length: 1000 }, (_, at) => {
+      const Check = { ...ZERO_CHECK, Node: `ж${long}`, CheckID: `${long}${1000 + at}` };
+      return { KV: null, Node: null, Service: null, Check: { Verb: "delete", Check } };
+    });
+    const { Errors } = await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
+    expect(Errors).toHaveLength(1000);
+    expect(JSON.stringify(Errors).length).toBeLessThan(2_000_000);
+  },
+);

@@ -1,4 +1,7 @@
-/** Scheduled backups in virtual time, in a directory and in a stand-in of S3. */
+/**
+ * Scheduled backups in virtual time, in a directory and in a stand-in of S3.
+ * @module-tag slow
+ */
 import { createHash } from "node:crypto";
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";

@@ -1,4 +1,7 @@
-/** The verification of backups: it loads all records, and holds only a few of them. */
+/**
+ * The verification of backups: it loads all records, and holds only a few of them.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { scanBackup } from "./scan-backup.ts";

@@ -1,4 +1,8 @@
-/** The provider against the API of Vault 1.11 and later, and of OpenBao, in virtual time. interop/mesh/vault-ca.test.ts has a real Vault. */
+/**
+ * The provider against the API of Vault 1.11 and later, and of OpenBao, in virtual time.
+ * interop/mesh/vault-ca.test.ts has a real Vault.
+ * @module-tag slow
+ */
 import { generateKeyPairSync, X509Certificate, type KeyObject } from "node:crypto";
 import { expect, test } from "vitest";
 import {

@@ -208,17 +208,21 @@ test("an agent of Consul 1.8 creates, changes and deletes intentions by ID in an
   expect(server.store.view().intentions.all()).toMatchObject([{ SourceName: "api" }]);
 });
 
-test("single writes do not grow an entry beyond one log command, or the rules of Envoy", async () => {
-  const server = migratedServer(entryOf([{ Name: "web", Action: "allow" }]));
-  const write = (count: number, Action: "allow" | "deny") => {
-    const path = { PathExact: "", PathPrefix: "/".repeat(9000), PathRegex: "" };
-    const HTTP = { ...path, Header: null, Methods: null };
-    const Permissions = Array.from({ length: count }, () => ({ Action, HTTP, JWT: null }));
-    return apply(server, "upsert", { ...allow("a", "b"), Action: "", Permissions });
-  };
-  await expect(write(1000, "deny")).rejects.toThrow("limit: command_size");
-  await expect(write(100, "allow")).rejects.toThrow("limit: intention_rules_size");
-});
+test(
+  "single writes do not grow an entry beyond one log command, or the rules of Envoy",
+  { tags: "slow" },
+  async () => {
+    const server = migratedServer(entryOf([{ Name: "web", Action: "allow" }]));
+    const write = (count: number, Action: "allow" | "deny") => {
+      const path = { PathExact: "", PathPrefix: "/".repeat(9000), PathRegex: "" };
+      const HTTP = { ...path, Header: null, Methods: null };
+      const Permissions = Array.from({ length: count }, () => ({ Action, HTTP, JWT: null }));
+      return apply(server, "upsert", { ...allow("a", "b"), Action: "", Permissions });
+    };
+    await expect(write(1000, "deny")).rejects.toThrow("limit: command_size");
+    await expect(write(100, "allow")).rejects.toThrow("limit: intention_rules_size");
+  },
+);
 
 test("refuses an intention that would be too large to delete from the table of Consul 1.8", async () => {
   const large = { ...allow("a", "b"), DefaultAddr: "x".repeat(4_500_000) };

@@ -299,20 +299,29 @@ test.each([
   ["Health.ServiceNodes", (Near: string) => ({ ...OF_WEB, Status: "passing", Near })],
   ["Catalog.ServiceNodes", (Near: string) => ({ ...OF_WEB, MergeCentralConfig: true, Near })],
   ["Internal.NodeInfo", (Node: string) => ({ Node })],
-] as const)("the cache counts the copies in the results of %s", async (method, argsOf) => {
-  const { apply, delegate } = endpointsUnderTest(1, new Store(undefined, 64 * 1024));
-  const Config = { list: Array.from({ length: 10_000 }, () => "a") };
-  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "db", Config };
-  const service: Partial<NodeService> = { ID: "web", Service: "web", Kind: "connect-proxy", Proxy };
-  const checks = Array.from({ length: 10_000 }, (_, at) => ({ CheckID: `c${at}` }));
-  apply({ type: "Register", body: registration("node", { service, checks }) });
-  // The cache key of a node has its spelling, and that of `Near` does not.
-  const names =
-    method === "Internal.NodeInfo" ? ["Node", "nOde", "noDe", "nodE"] : ["a", "b", "c", "d"];
-  const read = async (name: string): Promise<object> =>
-    (await delegate.call(method, query(argsOf(name)) as never)).value;
-  const first = await read("node");
-  expect((await read("node")) === first).toBe(true);
-  for (const name of names) await read(name);
-  expect((await read("node")) === first).toBe(false);
-});
+] as const)(
+  "the cache counts the copies in the results of %s",
+  { tags: "slow" },
+  async (method, argsOf) => {
+    const { apply, delegate } = endpointsUnderTest(1, new Store(undefined, 64 * 1024));
+    const Config = { list: Array.from({ length: 10_000 }, () => "a") };
+    const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "db", Config };
+    const service: Partial<NodeService> = {
+      ID: "web",
+      Service: "web",
+      Kind: "connect-proxy",
+      Proxy,
+    };
+    const checks = Array.from({ length: 10_000 }, (_, at) => ({ CheckID: `c${at}` }));
+    apply({ type: "Register", body: registration("node", { service, checks }) });
+    // The cache key of a node has its spelling, and that of `Near` does not.
+    const names =
+      method === "Internal.NodeInfo" ? ["Node", "nOde", "noDe", "nodE"] : ["a", "b", "c", "d"];
+    const read = async (name: string): Promise<object> =>
+      (await delegate.call(method, query(argsOf(name)) as never)).value;
+    const first = await read("node");
+    expect((await read("node")) === first).toBe(true);
+    for (const name of names) await read(name);
+    expect((await read("node")) === first).toBe(false);
+  },
+);

@@ -1,4 +1,7 @@
-/** Subscriptions without a network: how much work they share, and how they end. */
+/**
+ * Subscriptions without a network: how much work they share, and how they end.
+ * @module-tag slow
+ */
 import protobuf from "protobufjs/light.js";
 import { afterEach, expect, test, vi } from "vitest";
 import { messageOf, RollcallError } from "../../errors/index.ts";

@@ -1,4 +1,7 @@
-/** A full journal: the heaviest writer loses its data first. */
+/**
+ * A full journal: the heaviest writer loses its data first.
+ * @module-tag slow
+ */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { noLogger, noMeter } from "../../platform/index.ts";

@@ -1,4 +1,7 @@
-/** Keys with a TTL, on a server in virtual time. */
+/**
+ * Keys with a TTL, on a server in virtual time.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { ZERO_KV_ENTRY } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";

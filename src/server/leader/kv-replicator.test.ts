@@ -1,4 +1,7 @@
-/** KV replication between two stores, over a WAN with delays and outages, in virtual time. */
+/**
+ * KV replication between two stores, over a WAN with delays and outages, in virtual time.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import { aclUnderTest } from "../access/testkit.ts";
 import { endpointsUnderTest, kvs } from "../endpoints/testkit.ts";

@@ -44,7 +44,7 @@ test("writes the same tar as Consul", async () => {
   expect(gunzipSync(await archiveOf(meta, state, modifiedMs)).equals(tar)).toBe(true);
 });
 
-test("reads any state that it wrote", async () => {
+test("reads any state that it wrote", { tags: "slow" }, async () => {
   const { meta } = await read(backup);
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 2000 }), async (state) => {

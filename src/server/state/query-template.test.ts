@@ -139,7 +139,7 @@ function renderLong(text: string): string {
   return renderTemplate(parseTemplate(text), scope);
 }
 
-test("evaluates a long calculation", () => {
+test("evaluates a long calculation", { tags: "slow" }, () => {
   expect(renderLong(`\${1${" + 1".repeat(100_000)}}`)).toBe("100001");
 });
 

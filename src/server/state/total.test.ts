@@ -71,7 +71,7 @@ test(
   },
 );
 
-test("rewrites the same records with each operation of a transaction", () => {
+test("rewrites the same records with each operation of a transaction", { tags: "slow" }, () => {
   const store = new Store();
   register(store, "n", { checks: listOf(1000, (at) => ({ CheckID: `c${at}` })) });
   const ops = listOf(63, (at) => nodeOp("set", at % 2 === 0 ? "N" : "n", `10.0.1.${at}`));

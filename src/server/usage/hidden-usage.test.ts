@@ -159,25 +159,29 @@ function reportsOf(
   });
 }
 
-test(`for ${POLICIES} random policies, hidden records and uses change no report`, () => {
-  let useCount = 0;
-  for (let seed = 1; seed <= POLICIES; seed += 1) {
-    const random = new SimRandom(seed);
-    const rules = drawRules(random);
-    const authorizer = createAuthorizer(
-      [{ id: "p", name: "p", rules: parsePolicy(rules) }],
-      random.chance(0.2) ? "allow" : "deny",
-    );
-    const requiresKeyList = random.chance(0.3);
-    const reports = reportsOf(seed, authorizer, requiresKeyList, false);
-    expect(reportsOf(seed, authorizer, requiresKeyList, true), `${seed}: ${rules}`).toEqual(
-      reports,
-    );
-    useCount += reports.join().split('"Via"').length - 1;
-  }
-  // Empty reports would pass the check.
-  expect(useCount).toBeGreaterThan(3 * POLICIES);
-});
+test(
+  `for ${POLICIES} random policies, hidden records and uses change no report`,
+  { tags: "slow" },
+  () => {
+    let useCount = 0;
+    for (let seed = 1; seed <= POLICIES; seed += 1) {
+      const random = new SimRandom(seed);
+      const rules = drawRules(random);
+      const authorizer = createAuthorizer(
+        [{ id: "p", name: "p", rules: parsePolicy(rules) }],
+        random.chance(0.2) ? "allow" : "deny",
+      );
+      const requiresKeyList = random.chance(0.3);
+      const reports = reportsOf(seed, authorizer, requiresKeyList, false);
+      expect(reportsOf(seed, authorizer, requiresKeyList, true), `${seed}: ${rules}`).toEqual(
+        reports,
+      );
+      useCount += reports.join().split('"Via"').length - 1;
+    }
+    // Empty reports would pass the check.
+    expect(useCount).toBeGreaterThan(3 * POLICIES);
+  },
+);
 
 test("an unknown question, which only port 8300 can carry, needs acl:read", () => {
   const caller = { accessor: "caller", authorizer: createAuthorizer([], "deny") };

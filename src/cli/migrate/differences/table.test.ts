@@ -1,4 +1,7 @@
-/** Each row of the table has a detector with an example here, or a reason. */
+/**
+ * Each row of the table has a detector with an example here, or a reason.
+ * @module-tag slow
+ */
 import { inspect } from "node:util";
 import { afterEach, expect, test, vi } from "vitest";
 import { precedenceOf } from "../../../connect/intentions/index.ts";

@@ -504,7 +504,7 @@ export interface Settings {
   readonly http_config?: {
     /** Networks that may send HTTP requests that write. Empty: all networks. */
     readonly allow_write_http_from?: readonly string[];
-    /** Host names that are accepted in addition to `localhost` and the node's name: in writes from web pages, and in requests to a loopback address. */
+    /** Host names that are accepted in addition to `localhost` and the node's name: in writes from web pages without a secret token, and in requests to a loopback address. */
     readonly allowed_hosts?: readonly string[];
     /** Prefixes of paths, such as `/v1/kv`, for which the agent refuses all HTTP requests with status 403. */
     readonly block_endpoints?: readonly string[];
@@ -684,7 +684,7 @@ export interface Settings {
   readonly server?: boolean;
   /** With `enable_agent_tls_for_checks`, the name that health checks expect in the certificates of their targets. Default: `node_name`. */
   readonly server_name?: string;
-  /** A server that was stopped for longer does not start, since its cluster may have been replaced. At least `6h`. Default: "168h". */
+  /** A server that was stopped for longer does not start, since its cluster may have been replaced. The only server of a cluster starts anyway if it has no addresses to join. At least `6h`. Default: "168h". */
   readonly server_rejoin_age_max?: string;
   /** Registers a service instance that runs on this node. The block may occur more than once. */
   readonly service?: {

@@ -1,7 +1,7 @@
 # Each change runs the gate on Node 24, the npm packages and the embedded agent on Node 20.19, and a smoke test of the executables
-# for Windows and macOS. Each night and each release also run every part of the scheduled suite, with Consul 1.16.4,
+# for Windows and macOS. Each night and each release also run every part of the scheduled suite,
 # a mutation test of the central modules, and a comparison of the pinned Node programs with the signed lists of the Node project.
-# In the gate and in the parts, a test fails if its program is missing. The only exception is Consul 1.16.4 in the gate.
+# In the gate and in the parts, a test fails if its program is missing. The gate's tests with Consul 1.16.4 have a job of their own.
 name: test
 on:
   push:
@@ -36,6 +36,21 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/prepare
       - run: .ci/run
+
+  # The job above skips these tests, because they do not fit into its budget of time.
+  gate-with-consul:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    container:
+      image: node:24-bookworm
+      options: --privileged --init --volume /tmp
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+        with:
+          fetch-depth: 0
+      - uses: ./.github/actions/prepare
+      - uses: ./.github/actions/download-consul
+      - run: node scripts/test/run-suite.mjs consul
 
   # Agents and unit tests always run on the Node 24 in .cache/. Only programs that import the packages use the installed Node.
   node-20:
@@ -130,21 +145,12 @@ jobs:
     container:
       image: node:24-bookworm
       options: --privileged --init --volume /tmp
-    env:
-      CONSUL_1_16: /opt/consul-1.16/consul
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
         with:
           fetch-depth: 0
       - uses: ./.github/actions/prepare
-      - name: Download Consul 1.16.4, the last release under the MPL
-        working-directory: /tmp
-        run: |
-          release=https://releases.hashicorp.com/consul/1.16.4
-          curl --fail --silent --show-error --remote-name-all \
-            "$release/consul_1.16.4_linux_amd64.zip" "$release/consul_1.16.4_SHA256SUMS"
-          sha256sum --check --ignore-missing consul_1.16.4_SHA256SUMS
-          unzip consul_1.16.4_linux_amd64.zip consul -d /opt/consul-1.16
+      - uses: ./.github/actions/download-consul
       - run: npm run test:part ${{ matrix.part }}
 
   # The seed is the date. The tests detect about 73 % of such a sample, so the minimum only notices a clear decline.

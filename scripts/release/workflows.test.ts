@@ -35,3 +35,12 @@ test("a release attests all files after the build, and before it publishes one",
     with: { "subject-path": "release/*" },
   });
 });
+
+test("each change runs the tests that need Consul 1.16.4", () => {
+  const job = readJobs("workflows/test.yml")["gate-with-consul"];
+  expect(job).not.toHaveProperty("if");
+  expect(job?.steps?.slice(-2)).toEqual([
+    { uses: "./.github/actions/download-consul" },
+    { run: "node scripts/test/run-suite.mjs consul" },
+  ]);
+});

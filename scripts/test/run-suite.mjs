@@ -16,6 +16,7 @@ const USAGE = `usage: node scripts/test/run-suite.mjs SUITE
 
   quick    unit tests, short simulations and one real cluster; needs only Node and npm
   longer   the rest of the gate: types, lint, slow unit tests, real programs and simulations
+  consul   only the tests of the gate that need Consul 1.16.4, whose path is in CONSUL_1_16
   part …   the given parts of the scheduled suite; without a name, it lists them
   file …   the given test files or folders, without other checks; flags are passed to vitest`;
 
@@ -118,6 +119,14 @@ async function runLongerSuite(stages) {
   }
 }
 
+/** @param {Stages} stages */
+async function runConsulSuite(stages) {
+  if (!(await stages.run(script("build")))) return;
+  await installPrograms(stages, "--gate");
+  const args = ["--project=interop", ...GATE_FOLDERS];
+  await stages.run(vitest("consul", args, { tagFilter: "consul-1_16" }));
+}
+
 /** @type {(stages: Stages, names: string[]) => Promise<void>} */
 async function runParts(stages, names) {
   const parts = names.map(findPart);
@@ -144,6 +153,8 @@ if (suite === "quick") {
   await runSuite(runQuickSuite, { minutes: 3, listedFiles: 5 });
 } else if (suite === "longer") {
   await runSuite(runLongerSuite, { minutes: 22, listedFiles: 30 });
+} else if (suite === "consul") {
+  await runSuite(runConsulSuite, { minutes: 20, listedFiles: 20 });
 } else if (suite === "part" && words.length === 0) {
   for (const { name } of PARTS) console.log(name);
 } else if (suite === "part") {

@@ -1,5 +1,6 @@
 /** Blocking queries, in virtual time. */
 import { describe, expect, test, vi } from "vitest";
+import type { Command } from "../../model/index.ts";
 import type { Store } from "../state/index.ts";
 import { endpointsUnderTest, kvs, query, registration, session } from "./testkit.ts";
 
@@ -270,4 +271,54 @@ test("the cache counts the long arguments that its results contain", { tags: "sl
     delegate.call("KVS.ListKeys", query({ Prefix: "x".repeat(length), Seperator: "" }));
   for (let i = 0; i < 1000; i++) await list(200_000 + i);
   expect(store.watchedDependencyCount).toBeLessThan(400);
+});
+
+describe("a blocking query of the list of services", () => {
+  const register = (ID: string, Port: number, Service = "a"): Command => ({
+    type: "Register",
+    body: registration("n1", { service: { ID, Service, Port } }),
+  });
+  const deregister: Command = {
+    type: "Deregister",
+    body: { Datacenter: "dc1", Node: "n1", ServiceID: "a2", CheckID: "" },
+  };
+
+  function watchServices(MaxQueryTimeMs = WAIT_MS) {
+    const { delegate, apply, platform } = startEndpoints();
+    for (const id of ["a1", "a2"]) apply(register(id, 8000));
+    const indexes: number[] = [];
+    const args = query({ NodeMetaFilters: {}, MinQueryIndex: 2, MaxQueryTimeMs });
+    void delegate.call("Catalog.ListServices", args).then(({ meta }) => indexes.push(meta.Index));
+    return { apply, clock: platform.clock, indexes };
+  }
+
+  test.each([
+    ["gets another port", register("a1", 8002)],
+    ["is added", register("a3", 8000)],
+    ["is removed", deregister],
+  ])("returns within a second if an instance %s", async (_, command) => {
+    const { apply, clock, indexes } = watchServices();
+    await clock.run(2000);
+    apply(command);
+    await clock.run(1000);
+    expect(indexes).toEqual([3]);
+    expect(clock.timerCount).toBe(0);
+  });
+
+  test("combines changes of instances, but returns at once for a new service", async () => {
+    const { apply, clock, indexes } = watchServices();
+    for (const command of [register("a1", 1), register("a1", 2), register("b1", 1, "b")]) {
+      apply(command);
+      await clock.run(10);
+    }
+    expect(indexes).toEqual([5]);
+    expect(clock.timerCount).toBe(0);
+  });
+
+  test("does not combine changes beyond its wait time", async () => {
+    const { apply, clock, indexes } = watchServices(100);
+    apply(register("a1", 1));
+    await clock.run(110);
+    expect(indexes).toEqual([3]);
+  });
 });

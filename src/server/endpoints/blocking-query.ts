@@ -22,6 +22,11 @@ export interface Query<T extends object> {
   readonly evaluate: (view: ReadView) => T;
   /** Returns the current index of this value; 0 is reported as 1. */
   readonly index: (indexes: IndexView, value: T) => number;
+  /**
+   * A table whose changes end a blocking query even if its value stays equal, because clients take
+   * the higher index as the sign to read that table again. The value must depend on nothing else.
+   */
+  readonly watchedTable?: "services" | undefined;
 }
 
 /** Joins the parts of a cache key so that different parts never result in the same key. */
@@ -152,7 +157,11 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   readonly #reject: (reason: unknown) => void;
   readonly #restoreCount: number;
   #current: Evaluated<T>;
+  /** The result that has this query as a waiter. */
+  #watched: CachedResult<object>;
   #timeout: TimerBucket | undefined;
+  /** Set while the query combines the changes of its `watchedTable`. */
+  #delay: TimerBucket | undefined;
   #isDue = false;
 
   constructor(
@@ -169,6 +178,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     this.#reject = reject;
     this.#restoreCount = context.store.restoreCount;
     this.#current = first;
+    this.#watched = first.result;
   }
 
   get priority(): "watch" {
@@ -184,7 +194,18 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     const { delayMs, grainMs } = timeoutOf(this.#context, options.MaxQueryTimeMs);
     this.#timeout = this.#context.timeouts.add(this, delayMs, grainMs);
     signal?.addEventListener("abort", this);
-    this.#current.result.addWaiter(this);
+    this.#wait();
+  }
+
+  #wait(): void {
+    const { watchedTable } = this.#request.query;
+    this.#watched =
+      watchedTable === undefined || this.#delay !== undefined
+        ? this.#current.result
+        : this.#context.store.read(cacheKeyOf("table", watchedTable), (view) => ({
+            size: view.table(watchedTable).size,
+          }));
+    this.#watched.addWaiter(this);
   }
 
   /** Called when the cached result is stale. */
@@ -200,7 +221,8 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
 
   run(): void {
     // A result that wakes its waiters has removed them.
-    if (this.#isDue) this.#current.result.removeWaiter(this);
+    if (this.#isDue) this.#watched.removeWaiter(this);
+    const previous = this.#current.result;
     try {
       this.#current = evaluate(this.#context, this.#request.query);
     } catch (error) {
@@ -210,10 +232,15 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     }
     // After a restore, Consul ends all blocking queries, whatever their index.
     const isRestored = this.#context.store.restoreCount !== this.#restoreCount;
-    if (this.#isDue || isRestored || this.#hasNewIndex()) {
+    const hasNewIndex = this.#hasNewIndex();
+    if (this.#isDue || isRestored || (hasNewIndex && this.#current.result !== previous)) {
       this.stop();
       this.#resolve(toAnswer(this.#context, this.#current));
-    } else this.#current.result.addWaiter(this);
+      return;
+    }
+
+    if (hasNewIndex) this.#delay ??= this.#context.timeouts.add(this, COMBINE_MS, COMBINE_GRAIN_MS);
+    this.#wait();
   }
 
   /** Called when the signal aborts. */
@@ -230,11 +257,19 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
 
   stop(): void {
     this.#timeout?.remove(this);
+    this.#delay?.remove(this);
     this.#request.signal?.removeEventListener("abort", this);
-    this.#current.result.removeWaiter(this);
+    this.#watched.removeWaiter(this);
     this.#context.platform.scheduler.delete(this);
   }
 }
+
+/**
+ * The delay of an answer that has only a higher index. Without it, a deployment would send the same
+ * list to each watcher once for each instance.
+ */
+const COMBINE_MS = 900;
+const COMBINE_GRAIN_MS = 100;
 
 /** Timeouts are extended by up to this fraction, so that many queries do not end at once. */
 const JITTER_FRACTION = 1 / 16;

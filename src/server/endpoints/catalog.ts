@@ -172,6 +172,9 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         Filter,
         reader === undefined ? "" : permissionKeyOf(reader),
       ),
+      // Gateways such as APISIX learn of a moved instance only from the index of this list. With a
+      // filter, the value itself depends on all instances.
+      watchedTable: hasMetaFilter || Filter !== "" ? undefined : "services",
       evaluate: (view) => {
         if (!hasMetaFilter && Filter === "") return { Services: view.tagsByService() };
         const nodes = hasMetaFilter

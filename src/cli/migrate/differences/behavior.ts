@@ -53,8 +53,9 @@ export const HTTP_API: Rows = {
   "service-list-wakes": {
     subject: "A blocking query of `/v1/catalog/services`",
     consul: "The query returns at every change of any service",
-    rollcall: "The query returns only when the name, the kind or a tag of a service changes",
-    reason: "Other changes do not affect the result",
+    rollcall:
+      "The query returns too, but up to a second later if the names, kinds and tags of all services stay the same",
+    reason: "The changes of many instances then need only one response",
     noDetector: BY_REQUESTS,
   },
   "removed-node": {

@@ -102,6 +102,17 @@ describe("the unit of the deb", () => {
     expect(await fails("systemctl restart rollcall")).toBe(true);
   });
 
+  test("fails to reload with a key that the agent may not read", async () => {
+    await restartWith("");
+    await shell(`mkdir /etc/keys; cd /etc/keys; rollcall tls ca create; rollcall tls cert create -server
+      chmod 644 dc1-server-consul-0.pem`);
+    const name = "/etc/keys/dc1-server-consul-0";
+    const tls = `tls { https { cert_file = "${name}.pem" key_file = "${name}-key.pem" } }`;
+    await write("/etc/rollcall.d/rollcall.hcl", SINGLE_SERVER + tls);
+    expect(await fails("systemctl reload rollcall")).toBe(true);
+    await shell(`chown rollcall ${name}-key.pem; systemctl reload rollcall`);
+  });
+
   test("probes external nodes with ping", { tags: ["iptables"] }, async () => {
     await restartWith("");
     const { box } = machines;

@@ -1,4 +1,5 @@
 /** The agent as a process: output, signals and exit codes, as in Consul 1.8.7. */
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { startTestAgent } from "../agent/testkit.ts";
 import { loadServer } from "../agent/index.ts";
@@ -168,6 +169,36 @@ test("SIGHUP is not lost while the agent reads its configuration", async () => {
   };
   await waitUntilRunning();
   expect(output.stdout).toContain("agent: Reloading configuration...");
+  signals.get("SIGTERM")?.();
+  await exitCode();
+});
+
+test("the reload of the systemd unit has the agent's result, and needs no token", async () => {
+  const unit = readFileSync(new URL("../../packaging/rollcall.service", import.meta.url), "utf8");
+  const platform = createPlatform();
+  for (const [, name = "", value = ""] of unit.matchAll(/^Environment=(\w+)=(.*)$/gm))
+    platform.host.setEnv(name, value);
+  const acl = 'acl { enabled = true default_policy = "deny" }';
+  const write = (text: string) =>
+    platform.disk.replace("/etc/rollcall.d/a.hcl", Buffer.from(`data_dir = "/d" ${acl} ${text}`));
+  await platform.disk.makeDirectory("/etc/rollcall.d");
+  await write("");
+  const { signals, exitCode, waitUntilRunning } = start(platform, "-config-dir=/etc/rollcall.d");
+  await waitUntilRunning();
+
+  const reload = async () => {
+    const { host, output } = createTestHost(platform);
+    const argv = /^ExecReload=.*?\/rollcall (.*)$/m.exec(unit)?.[1]?.split(" ") ?? [];
+    return [await platform.clock.until(runCli(argv, host)), output.stderr];
+  };
+  const read = platform.disk.read.bind(platform.disk);
+  const denied = new RollcallError("disk/failed", "open /new.key: permission denied");
+  platform.disk.read = (path) => (path.startsWith("/new.") ? Promise.reject(denied) : read(path));
+  await write('tls { defaults { cert_file = "/new.pem" key_file = "/new.key" } }');
+  expect(await reload()).toEqual([1, expect.stringContaining("permission denied")]);
+  await write("");
+  expect(await reload()).toEqual([0, ""]);
+
   signals.get("SIGTERM")?.();
   await exitCode();
 });

@@ -24,6 +24,7 @@ import {
   type Platform,
 } from "../platform/index.ts";
 import type { CliHost, Command, CommandContext } from "./command.ts";
+import { openReloadSocket } from "./reload-socket.ts";
 import { openSyslog, type Syslog } from "./syslog.ts";
 
 /** Maximum time to stop the agent before the process exits. */
@@ -174,6 +175,8 @@ async function runLogged(
     if (hasPidFile) await removePid(platform, config.pidFile, log);
     return { code: 1, isStopped: true };
   }
+  const started = running;
+  await using _reloads = await openReloadSocket(platform, log, () => reload(started, log));
   output.print(banner(running));
   output.startLog();
   output.print("==> Rollcall agent running!");
@@ -377,12 +380,15 @@ type StopSignal = "SIGINT" | "SIGTERM";
 const leavesOn = (name: StopSignal, config: RuntimeConfig): boolean =>
   name === "SIGINT" ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate;
 
-async function reload(running: Agent, log: LineLogger): Promise<void> {
+/** Returns the text of the error, or undefined if the agent has applied its configuration. */
+async function reload(running: Agent, log: LineLogger): Promise<string | undefined> {
   log.info("Reloading configuration...");
   try {
     await running.reload();
+    return undefined;
   } catch (error) {
     log.error("Failed to reload config", { error: messageOf(error) });
+    return messageOf(error);
   }
 }
 

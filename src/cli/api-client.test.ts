@@ -117,3 +117,26 @@ test("reuses one connection for sequential requests", async () => {
   expect(await api.fetch("PUT", "/v1/x", { body: "b" })).toBe("/p/v1/x?dc=a");
   expect(connectionCount).toBe(1);
 });
+
+test.each([
+  ["GET", 301, "/new", "GET /new secret "],
+  ["PUT", 307, "/new", "PUT /new secret value"],
+  ["DELETE", 308, "http://agent/new", "DELETE /new secret value"],
+  ["PUT", 301, "/new", "301 (the request had no effect, because it was redirected to /new"],
+  ["DELETE", 302, "/new", "302 (the request had no effect"],
+  ["POST", 303, "/new", "303 (the request had no effect"],
+  ["PUT", 307, "http://agent.evil/new", "redirects to another host"],
+] as const)("%s with the redirect %i to %s: %s", async (method, status, location, expected) => {
+  const platform = simPlatform({ seed: 1 });
+  const server = createServer((request, response) => {
+    if (request.url !== "/new") return void response.writeHead(status, { location }).end();
+    response.write(`${request.method} /new ${String(request.headers["x-consul-token"])} `);
+    request.pipe(response);
+  });
+  await using _listener = await platform.network.listen(remote, (stream) => {
+    server.emit("connection", stream);
+  });
+  using api = new ApiClient(config, platform);
+  const request = { token: "secret", body: method === "GET" ? "" : "value" };
+  expect(await api.fetch(method, "/v1/x", request).catch(String)).toContain(expected);
+});

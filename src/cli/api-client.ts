@@ -51,21 +51,18 @@ export class ApiClient implements Disposable {
   }
 
   /**
-   * Returns the response, whatever its status. Follows redirects, unless the body is a stream.
-   * @throws {RollcallError} if there is no response
+   * Returns the response, whatever its status. Follows redirects on the same host.
+   * @throws {RollcallError} if there is no response, or if a redirect would drop a write
    */
   async send(request: ApiRequest): Promise<ApiResponse> {
     return this.#withUrlInErrors(request, async (target) => {
       let response = await this.#open(request, target);
       let body = await readText(response);
-      // A redirect leads to a GET, whose success would be taken for that of an upload.
-      const isUpload = typeof request.body === "object" && !(request.body instanceof Uint8Array);
       for (let hop = 0; isRedirect(response.status); hop += 1) {
-        if (isUpload) break;
         if (hop === REDIRECTS_MAX) throw failed(`stopped after ${REDIRECTS_MAX} redirects`);
-        const { signal } = request;
-        const next = { method: "GET", ...(signal ? { signal } : {}) } as const;
-        response = await this.#open(next, redirectTarget(response));
+        const next = redirectTarget(response, this.#config.origin);
+        requireRepeatable(request, response.status, next);
+        response = await this.#open(request, next);
         body = await readText(response);
       }
       return { status: response.status, body, index: indexOf(response), headers: response.headers };
@@ -281,14 +278,27 @@ function indexOf({ headers }: HttpResponse): bigint {
   return /^\d{1,20}$/.test(index) ? BigInt(index) : 0n;
 }
 
-const isRedirect = (status: number): boolean => [301, 302, 303].includes(status);
+const isRedirect = (status: number): boolean => [301, 302, 303, 307, 308].includes(status);
+
+/**
+ * Refuses a redirect that would drop a write. Only 307 and 308 ask for the same method again, and a
+ * body that is a stream cannot be sent twice.
+ */
+function requireRepeatable({ method, body }: ApiRequest, status: number, target: string): void {
+  const isUpload = typeof body === "object" && !(body instanceof Uint8Array);
+  if (method === "GET" || (status >= 307 && !isUpload)) return;
+  const advice = "Set -http-addr or CONSUL_HTTP_ADDR to an address that is not redirected";
+  const text = `the request had no effect, because it was redirected to ${target}. ${advice}`;
+  throw unexpectedStatus(status, text);
+}
 
 /**
  * Agents redirect paths such as `/v1/kv/a//b`. Redirects to other hosts are refused: they would receive the ACL token.
  */
-function redirectTarget({ status, headers }: HttpResponse): string {
-  const location = headers.get("location");
-  if (location === undefined) throw failed(`${status} response missing Location header`);
+function redirectTarget({ status, headers }: HttpResponse, origin: string): string {
+  const given = headers.get("location");
+  if (given === undefined) throw failed(`${status} response missing Location header`);
+  const location = given.startsWith(`${origin}/`) ? given.slice(origin.length) : given;
   if (!location.startsWith("/") || location.startsWith("//") || /[^\x21-\x7e]/.test(location)) {
     throw failed(`${status} response redirects to another host: ${location}`);
   }

@@ -64,6 +64,7 @@ test("a restart and a new leader continue the schedule", async () => {
   expect(first.status).toMatchObject({ Healthy: true, LastError: "" });
   const second = scheduleOn(platform, { ownId: B });
   using _leading = second.start();
+  await eventually(platform, () => second.status.Index, 101);
   await platform.clock.run(20 * MINUTE_MS);
   expect(second.status).toMatchObject({ Healthy: true, Index: 101 });
   expect(await filesOn(platform)).toEqual(["101-aaaaaaaa.snap"]);
@@ -131,6 +132,25 @@ test("a backup that was stored although its write failed does not count as verif
   await platform.clock.run(5 * MINUTE_MS);
   await eventually(platform, () => schedule.status.Healthy, true);
   expect(await filesOn(platform)).toEqual(["102-aaaaaaaa.snap"]);
+});
+
+test("a new leader replaces a damaged backup that its predecessor could not verify", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const { disk } = platform;
+  const rename = disk.rename.bind(disk);
+  const leading = scheduleOn(platform).start();
+  disk.rename = (from, to) => {
+    disk.rename = rename;
+    disk.damage(from, { kind: "flipped bit", offset: disk.peek(from).length >> 1, bit: 0 });
+    leading[Symbol.dispose]();
+    return rename(from, to);
+  };
+  await eventually(platform, () => filesOn(platform), ["101-aaaaaaaa.snap"]);
+
+  const next = scheduleOn(platform, { ownId: B });
+  using _leading = next.start();
+  await eventually(platform, () => next.status.Healthy, true);
+  expect(next.status.Newest).toMatch(/-bbbbbbbb\.snap$/);
 });
 
 const LARGE_ARCHIVE = await buffer(archiveOf(101, { keyCount: 55 }));

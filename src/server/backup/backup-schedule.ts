@@ -47,6 +47,7 @@ export class BackupSchedule {
   readonly #options: BackupScheduleOptions;
   /** Backups that could not be verified. They may still be in the storage. */
   readonly #unverified = new Set<string>();
+  /** The newest backup that this process has verified. */
   #newest: BackupName | undefined;
   #lastError = "";
 
@@ -109,14 +110,19 @@ export class BackupSchedule {
   async #backUpIfDue(storage: BackupStorage, signal: AbortSignal): Promise<number> {
     const { platform, datacenter, intervalMs, retain, ownId, serverIds } = this.#options;
     const servers = new Set(serverIds().map(serverTag));
-    const stored = (await storage.list()).filter(
+    let stored = (await storage.list()).filter(
       (backup) =>
         backup.datacenter === datacenter &&
         servers.has(backup.server) &&
         !this.#unverified.has(backup.text),
     );
-    this.#newest = newestBackup(stored);
-    let delayMs = untilNextMs(this.#newest, { wallMs: platform.clock.wallMs(), intervalMs });
+    const newest = newestBackup(stored);
+    let delayMs = 0;
+    if (newest === undefined || (await this.#isIntact(storage, newest, signal))) {
+      this.#newest = newest;
+      delayMs = untilNextMs(newest, { wallMs: platform.clock.wallMs(), intervalMs });
+    } else stored = stored.filter((backup) => backup !== newest);
+
     if (delayMs === 0) {
       this.#newest = await this.#backUp(storage, signal);
       stored.push(this.#newest);
@@ -129,28 +135,47 @@ export class BackupSchedule {
     return delayMs;
   }
 
+  /**
+   * Verifies a backup that this leader has found, because its writer may have lost the leadership
+   * before its own verification. The backup is never deleted here, since only the read may have
+   * failed.
+   */
+  async #isIntact(storage: BackupStorage, name: BackupName, signal: AbortSignal): Promise<boolean> {
+    if (name.text === this.#newest?.text) return true;
+    try {
+      await this.#verify(storage, name, signal);
+      return true;
+    } catch (error) {
+      signal.throwIfAborted();
+      this.#unverified.add(name.text);
+      const fields = { name: name.text, error: messageOf(error) };
+      this.#options.logger.warn("cannot verify the newest backup; making another one", fields);
+      return false;
+    }
+  }
+
+  /** Returns the size of a backup in bytes. @throws {Error} if it is unreadable or damaged */
+  async #verify(storage: BackupStorage, name: BackupName, signal: AbortSignal): Promise<number> {
+    let sizeBytes = 0;
+    const slices = whileLeading(storage.read(name), signal, (bytes) => (sizeBytes += bytes));
+    const index = await scanBackup(slices, this.#options.platform);
+    if (index !== name.index) throw refused(`it has index ${index}, not ${name.index}`);
+    return sizeBytes;
+  }
+
   /** @throws {Error} if the backup cannot be written or read, or is damaged; it is deleted then */
   async #backUp(storage: BackupStorage, signal: AbortSignal): Promise<BackupName> {
     const { platform, logger, datacenter, ownId, capture } = this.#options;
     const { index, archive } = capture();
     const server = serverTag(ownId);
     const name = backupName({ datacenter, wallMs: platform.clock.wallMs(), index, server });
-    let sizeBytes = 0;
-    async function* whileLeading(slices: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-      sizeBytes = 0;
-      for await (const slice of slices) {
-        signal.throwIfAborted();
-        sizeBytes += slice.length;
-        yield slice;
-      }
-    }
+    let sizeBytes: number;
     let isWritten = false;
     try {
       // A write that fails can still have stored the backup, for example if only its reply was lost.
-      await storage.write(name, whileLeading(archive));
+      await storage.write(name, whileLeading(archive, signal));
       isWritten = true;
-      const storedIndex = await scanBackup(whileLeading(storage.read(name)), platform);
-      if (storedIndex !== index) throw refused(`it has index ${storedIndex}, not ${index}`);
+      sizeBytes = await this.#verify(storage, name, signal);
     } catch (error) {
       signal.throwIfAborted();
       this.#unverified.add(name.text);
@@ -160,5 +185,17 @@ export class BackupSchedule {
     }
     logger.info("saved and verified a backup", { name: name.text, bytes: sizeBytes });
     return name;
+  }
+}
+
+async function* whileLeading(
+  slices: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+  count?: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  for await (const slice of slices) {
+    signal.throwIfAborted();
+    count?.(slice.length);
+    yield slice;
   }
 }

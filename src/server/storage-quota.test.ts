@@ -500,6 +500,35 @@ test("checks that copy the newer tags of their service exceed the quota only a l
   expect(store.sizeBytes).toBeLessThan(330_000);
 });
 
+const LONG_TAGS = register("n1", { service: { ...WEB, Tags: ["x".repeat(50_000)] } });
+const numberedCheck = (i: number) => withCheck({ CheckID: `c${i}` });
+
+test.each([
+  ["new checks of a stored service", false, numberedCheck],
+  ["new checks of a service that is not applied yet", true, numberedCheck],
+  ["new checks in transactions", true, (i: number) => txn(checkOp({ CheckID: `c${i}` }))],
+  ["statuses", true, (i: number) => withCheck({ CheckID: `old${i}`, Status: "critical" })],
+])("counts the copies of long tags in a burst of %s", async (name, isPending, commandOf) => {
+  const { store, settings, commit, apply } = quotaUnderTest();
+  settings.quotaBytes = 2_000_000;
+  for (let i = 0; i < 200; i += 1) commit(withCheck({ CheckID: `old${i}` }, WEB));
+
+  const registered = apply(LONG_TAGS);
+  if (!isPending) await registered;
+  await Promise.allSettled(Array.from({ length: 200 }, (_, i) => apply(commandOf(i))));
+  expect(store.sizeBytes).toBeGreaterThan(1_000_000);
+  expect(store.sizeBytes).toBeLessThan(name === "statuses" ? 2_330_000 : 2_000_000);
+});
+
+test("no longer counts the tags of a service after they were replaced", async () => {
+  const { settings, apply, store } = quotaUnderTest();
+  settings.quotaBytes = 2_000_000;
+  await apply(LONG_TAGS);
+  await apply(register("n1", { service: WEB }));
+  await Promise.all(Array.from({ length: 200 }, (_, i) => apply(numberedCheck(i))));
+  expect(store.view().checksOfNode("n1")).toHaveLength(200);
+});
+
 test("a full storage accepts another port together with a longer output", async () => {
   const { store, apply } = fullStorage();
   await apply(withCheck(FAILED, { ...WEB, Port: 81 }));

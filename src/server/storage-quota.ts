@@ -9,11 +9,17 @@
  * that its leader commits, and only warns.
  */
 import { LimitError } from "../limits/index.ts";
-import { DATA_SHARE, isNearlyFull, quotaOf, type StorageUsage } from "../model/index.ts";
+import {
+  DATA_SHARE,
+  isNearlyFull,
+  quotaOf,
+  type Command,
+  type StorageUsage,
+} from "../model/index.ts";
 import { RepeatLimit, type Clock, type Logger } from "../platform/index.ts";
 import type { EndpointContext } from "./endpoints/index.ts";
 import { ReserveShares } from "./reserve-shares.ts";
-import { sizeOfCommand, storageDemandsOf, withShortOutputs } from "./state/index.ts";
+import { CopiedTags, sizeOfCommand, storageDemandsOf, withShortOutputs } from "./state/index.ts";
 import type { StorageDemand, Store } from "./state/index.ts";
 
 /** A full cluster grows a little beyond its quota, and its own snapshot must still be restorable. */
@@ -55,6 +61,7 @@ export class StorageQuota {
   readonly #options: StorageQuotaOptions;
   readonly #warnings: RepeatLimit;
   readonly #shares = new ReserveShares();
+  readonly #copiedTags = new CopiedTags();
   #sizeBytes = 0;
   /** The size of the commands that were accepted, but are not applied yet. */
   #pendingBytes = 0;
@@ -111,20 +118,22 @@ export class StorageQuota {
     const { store, hasAcls } = this.#options;
     const apply: EndpointContext["apply"] = (command, origin) => {
       if (origin?.isDelete === true) return propose(command, origin);
-      const bytes = sizeOfCommand(command);
-      if (bytes <= this.#dataRoomBytes) return this.#track(propose(command, origin), bytes, bytes);
+      const copies = this.#copiedTags.demandsOf(command, store.tables);
+      const bytes = sizeOfCommand(command) + sumOf(copies);
+      if (bytes <= this.#dataRoomBytes)
+        return this.#track(command, propose(command, origin), bytes, bytes);
       const withoutOutputs = this.#hasRoomForStatuses(bytes)
         ? undefined
         : withShortOutputs(command, store.tables, 0);
       if (withoutOutputs !== undefined) return apply(withoutOutputs, origin);
       const written = storageDemandsOf(command, store.tables);
-      const growing = written.filter((demand) => demand.bytes > 0);
+      const growing = [...written, ...copies].filter((demand) => demand.bytes > 0);
       const hasRoom = this.#hasRoomForStatuses(sumOf(growing));
       const demands = growing.filter(({ use }) => use !== "status" || !hasRoom);
       const growthBytes = sumOf(demands);
       const refusal = this.#admit(demands, growthBytes, hasAcls ? (origin?.token ?? "") : "");
       if (refusal === undefined)
-        return this.#track(propose(command, origin), bytes, growthBytes, written);
+        return this.#track(command, propose(command, origin), bytes, growthBytes, written);
       const shortened = withShortOutputs(command, store.tables);
       if (shortened !== undefined) return apply(shortened, origin);
       const { SizeBytes, QuotaBytes } = this.usage;
@@ -165,10 +174,17 @@ export class StorageQuota {
   }
 
   /** Counts a command as pending until it is applied or has failed. */
-  #track<T>(result: Promise<T>, bytes: number, growth: number, demands?: readonly StorageDemand[]) {
+  #track<T>(
+    command: Command,
+    result: Promise<T>,
+    bytes: number,
+    growth: number,
+    demands?: readonly StorageDemand[],
+  ) {
     const count = (step: 1 | -1): void => {
       this.#pendingBytes += step * bytes;
       this.#pendingGrowthBytes += step * growth;
+      this.#copiedTags.countPending(command, step);
       if (demands) this.#shares.countPending(demands, step, this.#options.store.tables);
     };
     const release = (): void => count(-1);

@@ -63,6 +63,7 @@ export { faultOfCheckKey, missingRecordText } from "./txn-write.ts";
 export { indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./key-page.ts";
 export type { ApplyEffects, RecordChange } from "./write-tx.ts";
 export { systemMetadataCommand } from "./system-metadata-write.ts";
+export { CopiedTags } from "./copied-tags.ts";
 export { sizeOfCommand } from "./record-size.ts";
 export type { StorageDemand } from "./storage-demand.ts";
 export { withShortOutputs } from "./with-short-outputs.ts";

@@ -175,12 +175,10 @@ function demandsOfCheck(given: model.HealthCheck, view: ReadView, use: Use): Sto
     ...(ServiceID !== "" && { ServiceName: "", ServiceTags: null }),
   });
   if (known?.ServiceID === ServiceID) {
-    const growthOfTags = (tags?: object | null) => growthOf(tags ?? [], known.ServiceTags ?? []);
     return [
       { use, bytes: growthOf(comparable(given), comparable(known)) },
-      // The state machine copies the current tags of the service, and stores the given tags if the service has none.
-      { use: "status", bytes: growthOfTags(view.service(Node, ServiceID)?.Service.Tags) },
-      { use, bytes: growthOfTags(given.ServiceTags) },
+      // The state machine stores the given tags if the service has none. See also `CopiedTags`.
+      { use, bytes: growthOf(given.ServiceTags ?? [], known.ServiceTags ?? []) },
     ];
   }
   const isMaintenance = ServiceID

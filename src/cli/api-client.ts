@@ -320,6 +320,10 @@ function failed(message: string, cause?: unknown): RollcallError {
   return new RollcallError("net/dial", message, { cause });
 }
 
+/** Returns whether the agent has refused a path because it has an unprintable character. */
+export const isPathRefused = ({ status, body }: ApiResponse): boolean =>
+  status === 400 && body === "";
+
 export function unexpectedStatus(status: number, body: string): RollcallError {
   const text = `Unexpected response code: ${status} (${body.trim()})`;
   return refused(text);

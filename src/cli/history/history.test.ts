@@ -67,6 +67,23 @@ test("history prints each difference, also of values that were replaced since", 
   expect(JSON.parse(json.output)).toMatchObject({ Changes: { length: 3 } });
 });
 
+test.each(["\u001b", "\n", "\u00a0"])("history and undo read a key with %j", async (character) => {
+  await using lab = await start();
+  for (const value of ["old", "new"]) {
+    const { body } = kvs("set", `app/${character}`, { Value: Buffer.from(value) });
+    await lab.fixture.delegate.call("KVS.Apply", body);
+  }
+  expect((await lab.run("history -diff")).output).toContain("  - old\n  + new\n");
+  expect(await lab.run(`undo -yes ${await lab.lastIndex()}`)).toMatchObject({ exitCode: 0 });
+  expect((await lab.run("history -diff -limit=1")).output).toContain("  - new\n  + old\n");
+});
+
+test("history lists a config entry with a control character, which no URL can name", async () => {
+  await using lab = await start({ hasMesh: true });
+  await lab.run("config write -", JSON.stringify({ Kind: "service-defaults", Name: "a\u0001" }));
+  expect((await lab.run("history -diff")).output).toContain("(the new value is not known)");
+});
+
 test("history and undo print the difference of an intention", async () => {
   await using lab = await start({ hasMesh: true });
   const entry = (action: string): string =>

@@ -10,7 +10,7 @@ import {
   HistoryPurge,
   type StateChange,
 } from "../../model/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, isPathRefused, unexpectedStatus, type ApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
   checkArgumentCount,
@@ -247,12 +247,15 @@ async function readCurrent(
     const { entry } = await readKey(api, Name);
     return entry && { ...entry, Index: entry.ModifyIndex };
   }
-  const json = await api.fetchIfFound(
+  const path =
     Kind === "acl"
       ? `/v1/acl/${Name.split("/")[0]}/${ID}`
-      : `/v1/config/${Kind === "intention" ? "service-intentions/" : ""}${Name}`,
-  );
-  if (json === undefined) return undefined;
+      : `/v1/config/${Kind === "intention" ? "service-intentions/" : ""}${Name}`;
+  const response = await api.send({ method: "GET", path });
+  const { status, body: json } = response;
+  if (status === 404 || isPathRefused(response)) return undefined;
+  if (status !== 200) throw unexpectedStatus(status, json);
+
   const { ModifyIndex } = JSON.parse(json) as { readonly ModifyIndex: number };
   // A development agent indents its responses.
   const compact = json.replaceAll(/\n\s*|("[^"\\]*(?:\\.[^"\\]*)*")| /g, "$1");

@@ -10,6 +10,7 @@ import {
   text,
 } from "../../model/index.ts";
 import {
+  isPathRefused,
   unexpectedStatus,
   type ApiClient,
   type ApiRequest,
@@ -133,11 +134,12 @@ export async function readKey(
   key: string,
   options: ReadOptions = {},
 ): Promise<{ readonly entry: DirEntry | undefined; readonly index: bigint }> {
-  if (isRedirectedKey(key)) {
+  const response = isRedirectedKey(key) ? undefined : await api.send(readRequest(key, [], options));
+  // A transaction can name any key, but cannot wait for a change.
+  if (response === undefined || (isPathRefused(response) && options.lastIndex === undefined)) {
     const entries = await runKeyOperation(api, { Verb: "get", Key: key });
     return { entry: entries?.[0], index: 0n };
   }
-  const response = await api.send(readRequest(key, [], options));
   return { entry: decodeFound(response, decodeEntries)?.[0], index: response.index };
 }
 

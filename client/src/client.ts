@@ -60,6 +60,11 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /** Maximum number of attempts, if a retry is safe. Default 4. */
   readonly attempts?: number;
+  /**
+   * Marks all reads as visits, which `rollcall usage` does not count as uses of their services and
+   * keys. Set it in a tool with which people browse. Default false.
+   */
+  readonly isVisit?: boolean;
   /** Replaces clock, random numbers and network in tests. */
   readonly runtime?: Runtime;
 }
@@ -99,7 +104,10 @@ export class Client {
       serviceFetch: (url, init) => runtime.fetch(url, init),
       address,
       token: options.token ?? readTokenEnvironment(runtime),
-      headers: basicAuthOf(runtime.env("CONSUL_HTTP_AUTH")),
+      headers: {
+        ...basicAuthOf(runtime.env("CONSUL_HTTP_AUTH")),
+        ...(options.isVisit && { "X-Rollcall-Visit": "true" }),
+      },
       datacenter: options.datacenter,
       timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS,
       attempts: options.attempts ?? DEFAULT_ATTEMPTS,

@@ -113,6 +113,7 @@ describe("usage in the web UI", () => {
   });
 
   test("names the users of a service, and marks the user's own token", async () => {
+    for (const name of [HUB, SERVICES.at(-1)]) await cluster.send(`GET catalog/service/${name}`);
     await using opened = await cluster.visit(`services/${HUB}`);
     const { page } = opened;
     await page.getByRole("link", { name: "Used by" }).click();
@@ -124,6 +125,11 @@ describe("usage in the web UI", () => {
     await expect.poll(() => rowsOf(page, "Uses").count()).toBe(2);
     await page.goto(cluster.urlOf(`services/${SERVICES.at(-1)}/usage`));
     await page.getByText(/those of your own token\. That does not prove/).waitFor();
+
+    // A visit alone is no use.
+    await page.goto(cluster.urlOf(`services/${SERVICES.at(-2)}`));
+    await page.getByRole("link", { name: "Used by" }).click();
+    await page.getByText(/^It is unknown whether it was used/).waitFor();
   });
 
   test("draws the lookups of a service outside of the mesh, with a limit of cards", async () => {

@@ -116,6 +116,43 @@ test("tells from which client agent a token has read which keys, also after its 
   ]);
 });
 
+test("a visit in the web UI is a use of its token, but not of what it reads", async () => {
+  await using cluster = await startAgentCluster(1, `${FAST} ${ACL}`);
+  const { clock } = cluster.world;
+  const server = await cluster.leader();
+  const client = await cluster.addClient(`${FAST} ${ACL}`);
+  await clock.run(5000);
+  const rules = `${READ_ALL} key_prefix "app/" { policy = "write" }`;
+  const person = await createToken(server, "person", rules);
+  await fill(server, ["web"], ["app/read/a", "app/written/a"]);
+
+  const headers = { "X-Consul-Token": person.SecretID, "X-Rollcall-Visit": "true" };
+  for (const at of [server, client]) {
+    for (const [method, path] of [
+      ["GET", "/v1/health/service/web"],
+      ["GET", "/v1/health/service/web?index=999999&wait=2s"],
+      ["GET", "/v1/catalog/service/web"],
+      ["GET", "/v1/kv/app/read/a"],
+      ["GET", "/v1/kv/app/read/?keys"],
+      ["PUT", "/v1/kv/app/written/a"],
+    ] as const)
+      await clock.until(at.send({ method, path, headers }, at.host));
+  }
+
+  expect(verdictsOf(await ask(server, "list"))).toMatchObject({
+    person: "used",
+    web: "unused",
+    "app/read/": "unused",
+    "app/written/": "used",
+  });
+  expect((await ask(server, "service/web")).Uses).toEqual([]);
+  expect((await ask(server, "graph")).Edges).toEqual([]);
+  // The thief of a token must not be able to hide what the token has read.
+  expect(usesOf(await ask(server, `token/${person.AccessorID}`))).toEqual(
+    expect.arrayContaining(["c1 API key app/read/", "s1 API key app/read/"]),
+  );
+});
+
 test("counts the feeds, cached answers and DNS queries of a client agent", async () => {
   await using cluster = await startAgentCluster(1, FAST);
   const { clock } = cluster.world;

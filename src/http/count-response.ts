@@ -62,6 +62,7 @@ export const useOfRequest = (route: Route, request: HttpRequest): UsingCall => (
   datacenter: request.query.get("dc"),
   subjects: [subjectOfRequest(route, request)],
   isDns: false,
+  isVisit: request.isVisit,
   isWaiting: route.prefix.startsWith("/v1/watch/") || Number(request.query.get("index")) > 0,
 });
 

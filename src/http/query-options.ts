@@ -134,6 +134,11 @@ export const DATACENTERS_PARAMETERS: Parameters = {
 
 /** @throws {RollcallError} `request/bad` with Consul's text */
 export function queryOptions(request: HttpRequest): QueryOptions {
+  const options = parseQueryOptions(request);
+  return request.isVisit ? { ...options, IsVisit: true } : options;
+}
+
+function parseQueryOptions(request: HttpRequest): QueryOptions {
   const { query } = request;
   if (query.isEmpty && request.headers["cache-control"] === undefined) return plainOptions(request);
   const consistency = consistencyOf(request);

@@ -90,6 +90,10 @@ export class HttpRequest {
   get wantsCached(): boolean {
     return this.query.has("cached") && this.config.http.useCache;
   }
+  /** Whether this is a read of the web UI, or of another tool with which people browse. */
+  get isVisit(): boolean {
+    return this.headers["x-rollcall-visit"] === "true" && this.#exchange.method === "GET";
+  }
   get headers(): IncomingHttpHeaders {
     return this.#exchange.headers;
   }

@@ -113,7 +113,8 @@ export class FeedDelegate implements Delegate, Disposable {
       config.maxQueryTimeMs,
     );
     const isWatch = query.MinQueryIndex > 0 && waitMs >= WAIT_MIN_MS;
-    return isWatch && hasFeed(method, query, config.datacenter)
+    // A subscription counts as a use of its service, and a visit must not.
+    return isWatch && !query.IsVisit && hasFeed(method, query, config.datacenter)
       ? this.#watch(method, query, waitMs, options)
       : next.call(method, args, options);
   };

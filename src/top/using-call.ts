@@ -12,6 +12,8 @@ export interface UsingCall {
   /** Such as `service web`, `query nearest-db`, `key app/config/`, or `prefix app/` for all keys with a shorter prefix. */
   subjects: readonly string[];
   readonly isDns: boolean;
+  /** Whether a person reads in the web UI. A visit is a use of its token, but not of its subjects. */
+  readonly isVisit?: boolean;
   /** Whether it is a blocking query or a subscription. */
   readonly isWaiting: boolean;
 }
@@ -56,6 +58,7 @@ interface Args {
   readonly Token?: unknown;
   readonly Datacenter?: unknown;
   readonly MinQueryIndex?: number;
+  readonly IsVisit?: unknown;
   readonly PeerName?: string;
   readonly Status?: string;
   readonly ServiceName?: string;
@@ -100,6 +103,7 @@ export function useOfRpc(
     subjects: subjectsOfArgs(method, args),
     // Only the DNS server of a Rollcall agent asks for this status.
     isDns: args.Status === "not-critical",
+    isVisit: args.IsVisit === true,
     isWaiting: method === "Health.Feed" || Number(args.MinQueryIndex) > 0,
   };
 }

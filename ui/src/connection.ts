@@ -22,6 +22,7 @@ export const client = computed(
       datacenter: datacenter.value,
       token: token.value,
       attempts: 1,
+      isVisit: true,
     }),
 );
 

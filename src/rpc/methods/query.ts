@@ -28,6 +28,8 @@ export interface QueryOptions {
   readonly Filter: string;
   /** Sorts nodes, services and checks by their distance from this node, nearest first. */
   readonly Near?: string;
+  /** Whether a person looks at the result in the web UI, which `rollcall usage` does not count. */
+  readonly IsVisit?: boolean;
 }
 export const DEFAULT_QUERY: QueryOptions = {
   Datacenter: "",
@@ -118,6 +120,7 @@ export const QUERY_OPTIONS = {
   Datacenter: text(),
   AllowStale: bool(),
   Filter: text(),
+  IsVisit: extension(bool()),
   MaxAge: duration(),
   MaxQueryTime: duration(),
   MaxStaleDuration: duration(),
@@ -159,7 +162,7 @@ export const emptyNodeFields = (): Values<typeof NODE_QUERY> => ({
 
 export function toQuery(wire: WireQuery): QueryOptions {
   const { Datacenter, Token, MinQueryIndex, MaxQueryTime, MaxStaleDuration, Filter } = wire;
-  return {
+  const options: QueryOptions = {
     Datacenter,
     Token,
     MinQueryIndex,
@@ -168,6 +171,7 @@ export function toQuery(wire: WireQuery): QueryOptions {
     MaxStaleMs: MaxStaleDuration > 0 ? MaxStaleDuration / MILLISECOND : undefined,
     Filter,
   };
+  return wire.IsVisit ? { ...options, IsVisit: true } : options;
 }
 
 /** @param datacenter replaces an empty one in the query */
@@ -176,6 +180,7 @@ export function fromQuery(query: QueryOptions, datacenter: string): WireQuery {
     Datacenter: datacenterOr(query.Datacenter, datacenter),
     AllowStale: query.Consistency === "stale",
     Filter: query.Filter,
+    IsVisit: query.IsVisit === true,
     MaxAge: 0,
     MaxQueryTime: Math.round(query.MaxQueryTimeMs * MILLISECOND),
     MaxStaleDuration: Math.round((query.MaxStaleMs ?? 0) * MILLISECOND),

@@ -2,7 +2,7 @@
 import type { Authorizer } from "../../acl/index.ts";
 import { CONSUL_SERVICE, foldCase, type Use, type UsageEdge } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
-import { kindAndName, MANY, type Row } from "./usage-table.ts";
+import { kindAndName, MANY, VISIT, type Row } from "./usage-table.ts";
 
 export const HIDDEN = "(hidden)";
 
@@ -56,7 +56,9 @@ export class RowViewer {
     return isReadable ? name : HIDDEN;
   }
 
-  use({ accessor, agent, subject }: Row): Omit<Use, "Via" | "LastUse" | "IsWatching" | "DaysUsed"> {
+  use(row: Row): Omit<Use, "Via" | "LastUse" | "IsWatching" | "DaysUsed"> {
+    const { accessor, agent } = row;
+    const subject = row.subject.startsWith(VISIT) ? row.subject.slice(VISIT.length) : row.subject;
     const [kind, name] = kindAndName(subject);
     const Name = this.subject(subject);
     const shownKind = kind === "other" ? name : kind === "prefix" ? "key" : kind;

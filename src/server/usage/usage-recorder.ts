@@ -7,7 +7,7 @@ import type { PoolMember } from "../../rpc/index.ts";
 import type { UsageSink, UsingCall } from "../../top/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import type { Store } from "../state/index.ts";
-import { dayOf, kindAndName, MANY, RESOLUTION_MS } from "./usage-table.ts";
+import { dayOf, kindAndName, MANY, RESOLUTION_MS, VISIT } from "./usage-table.ts";
 import type { LastUse, UsageTable } from "./usage-table.ts";
 
 const LOCAL_SOURCES: ReadonlySet<string> = new Set(["", "127.0.0.1", "::1"]);
@@ -98,8 +98,9 @@ export class UsageRecorder implements UsageSink {
     if (isLocal && !isDenied) {
       for (const subject of call.subjects) {
         if (subject === "") continue;
-        // A prepared query can lead to another service each time.
-        const use = subject.startsWith("query ") ? undefined : table.find(accessor, agent, subject);
+        // A prepared query can lead to another service each time, and a visit has its own row.
+        const isPlain = !call.isVisit && !subject.startsWith("query ");
+        const use = isPlain ? table.find(accessor, agent, subject) : undefined;
         const isKnown = use !== undefined && this.#renew(call, use, subject, authorizer);
         if (isKnown || this.#addSubject(call, caller, agent, subject)) hasRow = true;
       }
@@ -124,7 +125,8 @@ export class UsageRecorder implements UsageSink {
     return true;
   }
 
-  #add(call: UsingCall, accessor: string, agent: string, subject: string): void {
+  #add(call: UsingCall, accessor: string, agent: string, used: string): void {
+    const subject = call.isVisit && used !== "" ? VISIT + used : used;
     const use = this.#options.table.find(accessor, agent, subject);
     if (use !== undefined && this.#renew(call, use, subject)) return;
     const lastMs = Math.floor(this.#options.clock.wallMs());

@@ -10,6 +10,11 @@ import { DAY_MS, USAGE_DAYS } from "../../model/index.ts";
 export const RESOLUTION_MS = 60_000;
 /** The agent or the accessor of merged rows. */
 export const MANY = "*";
+/**
+ * The start of a subject that a person has only looked at, as in `visit service web`. Such a row
+ * matches no service or key, but the report on a leaked token still shows what the token has read.
+ */
+export const VISIT = "visit ";
 
 /** Measured on Node 24, without the characters of the names. */
 const ROW_BYTES = 224;
@@ -62,7 +67,8 @@ export function kindAndName(text: string): readonly [kind: string, name: string]
 }
 
 function otherSubjectOf(subject: string): string {
-  const [kind] = kindAndName(subject);
+  const [kind, name] = kindAndName(subject);
+  if (subject.startsWith(VISIT)) return VISIT + otherSubjectOf(name);
   return kind === "" || kind === "other" ? subject : `other ${kind === "prefix" ? "key" : kind}`;
 }
 

@@ -140,15 +140,13 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
   const uses = report?.Uses ?? [];
   const isOnlyOwn =
     question !== "token" && uses.length > 0 && uses.every(({ AccessorID }) => AccessorID === ownId);
-  // The page of a service or of a folder within a group of keys reads that service or folder.
-  const isVisitUse = question === "service" || (question === "key" && name.split("/").length > 2);
-  const visit = `Opening this page counts as a use of the ${question === "service" ? "service" : "keys"}, so the list can include your own visits.`;
-  // The servers give the reasons for doubt only with the verdict "unknown", which the user's own visit has replaced by "used".
+  // The servers give the reasons for doubt only with the verdict "unknown". The user's own write or
+  // command replaces that verdict by "used".
   const doubt = `That does not prove that nothing else needs it: programs may have the same token, and ${question === "service" ? "gateways and peered clusters can be missing from the record" : "the record can be incomplete"}.`;
   const [title, text] = {
     used: [
       isOnlyOwn ? `All recorded uses ${when} are those of your own token.` : `Used ${when}.`,
-      `${isOnlyOwn ? doubt : ""} ${isVisitUse ? visit : last}`.trim(),
+      `${isOnlyOwn ? doubt : ""} ${last}`.trim(),
     ],
     unused: [`Not used ${when}.`, last],
     unknown: [`It is unknown whether it was used ${when}.`, `${verdict.Reason} ${last}`],

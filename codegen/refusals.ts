@@ -37,8 +37,6 @@ export const REFUSALS: Readonly<Record<string, readonly Refusal[]>> = {
       "The leader would log in to Vault with another identity than you configured"),
     refusal("access", "`connect.enable_mesh_gateway_wan_federation` on an agent that lacks a TLS certificate or the certificate of its authority",
       "The agent could not verify the identity of servers in other datacenters"),
-    refusal("access", "A SOCKS5 proxy in `HTTP_PROXY` or `HTTPS_PROXY`",
-      "The agent would send its requests directly, and so bypass the proxy"),
     refusal("data", "`audit.enabled` without a sink, or with a sink whose path or settings for rotation are invalid",
       "The audit records would be lost"),
     refusal("records", "The setting `partition`",

@@ -21,15 +21,14 @@ export async function findApiProxy(
     return undefined;
   }
   // Loaded only now, because Node's HTTP client takes as long to load as the rest of a short command.
-  const { connectThroughProxy, proxyHeaders, selectProxy } =
+  const { connectThroughProxy, proxyHeaders, selectProxy, usesTunnel } =
     await import("../http-client/index.ts");
   const scheme = tls === undefined ? "http" : "https";
   const proxy = selectProxy({ scheme }, remote, (name) => host.env(name));
   if (proxy === undefined) return undefined;
   const connect: ApiProxy["connect"] = (signal) =>
     connectThroughProxy(proxy, network, { endpoint: remote, signal, ...(tls && { tls }) });
-  // Requests with TLS go through a tunnel, which the proxy cannot read.
-  return tls === undefined
-    ? { targetPrefix: origin, headers: proxyHeaders(proxy), connect }
-    : { targetPrefix: "", headers: {}, connect };
+  return usesTunnel(proxy, tls !== undefined)
+    ? { targetPrefix: "", headers: {}, connect }
+    : { targetPrefix: origin, headers: proxyHeaders(proxy), connect };
 }

@@ -154,7 +154,7 @@ test("sends an https request through a tunnel, so that the proxy cannot read it"
   expect(openStreams()).toBe(0);
 });
 
-test("is critical if the proxy refuses, is unreachable or is not supported", async () => {
+test("is critical if the proxy refuses or is unreachable", async () => {
   const { platform, openStreams } = await proxyNetwork("407 Proxy Authentication Required");
   const fields = { HTTP: "https://shop.test/" };
   const failed = 'critical: Get "https://shop.test/": ';
@@ -166,8 +166,62 @@ test("is critical if the proxy refuses, is unreachable or is not supported", asy
   );
   platform.host.setEnv("HTTPS_PROXY", "socks5://10.0.0.9");
   expect(await firstReport(platform, fields)).toBe(
-    `${failed}proxyconnect tcp: SOCKS5 is not supported`,
+    `${failed}proxyconnect tcp: dial tcp 10.0.0.9:1080: connect: connection refused`,
   );
+});
+
+/** Runs a check through a proxy that answers each message with the next reply, given in hex. */
+async function checkThroughSocks(userInfo: string, HTTP: string, replies: readonly string[]) {
+  const platform = simPlatform({ seed: 1 });
+  platform.host.setEnv("HTTP_PROXY", `socks5://${userInfo}10.0.0.9`);
+  const received: string[] = [];
+  let isClosed = false;
+  await platform.network.listen({ host: "10.0.0.9", port: 1080 }, (stream) => {
+    stream.on("close", () => (isClosed = true));
+    stream.on("data", (bytes: Buffer) => {
+      const reply = replies[received.length];
+      received.push(bytes.toString(reply === undefined ? "utf8" : "hex"));
+      if (reply === undefined) stream.end("HTTP/1.0 200 OK\r\n\r\n");
+      else stream.write(Buffer.from(reply, "hex"));
+    });
+  });
+  // The first run starts at a random time within the interval.
+  using run = start(platform, { HTTP, Timeout: SECOND / 2 });
+  for (let ms = 0; ms < 1500 && run.reports.length === 0; ms += 100) await platform.clock.run(100);
+  return { report: run.reports[0], received, isClosed };
+}
+
+test.each([
+  ["", "10.0.0.1", ["0500", "05000001000000000000"], ["050100", "050100010a0000010050"]],
+  [
+    "",
+    "[2::1]",
+    ["0500", `05000004${"00".repeat(18)}`],
+    ["050100", `050100040002${"00".repeat(13)}010050`],
+  ],
+  [
+    "a:%40@",
+    "b:258",
+    ["0502", "0100", "0500000301610000"],
+    ["05020002", "0101610140", "0501000301620102"],
+  ],
+])("connects through SOCKS5 as %j to %s", async (userInfo, host, replies, expected) => {
+  const { report, received } = await checkThroughSocks(userInfo, `http://${host}/up`, replies);
+  expect(report).toMatch(/^passing/);
+  expect(received).toEqual([...expected, expect.stringMatching(/^GET \/up HTTP/)]);
+  expect(received.at(-1)).not.toMatch(/authorization/i);
+});
+
+test.each([
+  [["05ff"], "accepts none of the offered authentication methods"],
+  [["0502", "0101"], "refuses the user name or the password"],
+  [["0500", "05050001000000000000"], "connection refused"],
+  [["4854"], "does not speak SOCKS5"],
+  [["05"], "deadline exceeded"],
+])("is critical if a SOCKS5 proxy replies %j", async (replies, problem) => {
+  const { report, isClosed } = await checkThroughSocks("a:b@", "http://shop.test/", replies);
+  expect(report).toContain(problem);
+  expect(isClosed).toBe(true);
 });
 
 test("starts TLS after the response of a real proxy", async () => {

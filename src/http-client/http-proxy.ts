@@ -10,6 +10,7 @@ import { networkContains, parseCidr, parseIp } from "../go/index.ts";
 import { hostPort, type IpAddress, type Network, type TlsOptions } from "../platform/index.ts";
 import { openTunnel } from "./http-round-trip.ts";
 import { basicAuthorization, endpointOf, parseUrl, type HttpUrl } from "./http-url.ts";
+import { openSocksTunnel } from "./socks-tunnel.ts";
 
 type Environment = (name: string) => string | undefined;
 
@@ -73,8 +74,12 @@ export function proxyHeaders({ userInfo }: HttpUrl): Readonly<Record<string, str
   return userInfo === undefined ? {} : { "proxy-authorization": basicAuthorization(userInfo) };
 }
 
+/** Returns whether requests go through a tunnel. Otherwise the proxy reads and forwards them. */
+export const usesTunnel = (proxy: HttpUrl, isTls: boolean): boolean =>
+  isTls || proxy.scheme === "socks5";
+
 /**
- * Returns a connection to the proxy, or, with `tls`, a TLS connection to the server through the proxy's tunnel.
+ * Returns a connection to the server if `usesTunnel` is true, and otherwise one to the proxy.
  * @throws {Error} with the message of Go's client
  */
 export async function connectThroughProxy(
@@ -90,9 +95,12 @@ export async function connectThroughProxy(
   const stream = await connectToProxy(proxy, network, server).catch((error: unknown) => {
     throw new Error(`proxyconnect tcp: ${messageOf(error)}`, { cause: error });
   });
-  if (tls === undefined) return stream;
   const target = hostPort(endpoint);
-  await openTunnel(stream, { target, headers: { host: target, ...proxyHeaders(proxy) } }, signal);
+  if (proxy.scheme === "socks5") await openSocksTunnel(stream, endpoint, proxy.userInfo, signal);
+  else if (tls !== undefined)
+    await openTunnel(stream, { target, headers: { host: target, ...proxyHeaders(proxy) } }, signal);
+
+  if (tls === undefined) return stream;
   return network.secure(stream, { signal, tls: { serverName: endpoint.host, ...tls } });
 }
 
@@ -101,7 +109,6 @@ function connectToProxy(
   network: Network,
   { tls, signal }: { readonly tls?: TlsOptions; readonly signal: AbortSignal },
 ): Promise<Duplex> {
-  if (proxy.scheme === "socks5") return Promise.reject(new Error("SOCKS5 is not supported"));
   const endpoint = endpointOf(proxy);
   if (typeof endpoint === "string") return Promise.reject(new Error(endpoint));
   const skipVerify = tls?.skipVerify === true;

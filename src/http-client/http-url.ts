@@ -130,7 +130,8 @@ export function endpointOf(
   const [, inBrackets, plain = "", port = ""] =
     /^(?:\[([^\]]*)\]|([^:]*))(?::(.*))?$/.exec(url.authority) ?? [];
   const host = inBrackets ?? plain;
-  const parsedPort = parsePort(port === "" ? (url.scheme === "https" ? "443" : "80") : port);
+  const defaultPort = url.scheme === "https" ? "443" : url.scheme === "socks5" ? "1080" : "80";
+  const parsedPort = parsePort(port || defaultPort);
   return typeof parsedPort === "string"
     ? `dial tcp: ${parsedPort}`
     : { host: host || "127.0.0.1", port: parsedPort };

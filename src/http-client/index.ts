@@ -2,7 +2,7 @@ export { connectPermitted, type PermittedAddresses } from "./connect-permitted.t
 export { parseDialAddress } from "./dial-address.ts";
 export { fetchBytes, fetchText } from "./fetch-text.ts";
 export type { BytesResponse, FetchLimits, TextRequest, TextResponse } from "./fetch-text.ts";
-export { connectThroughProxy, proxyHeaders, selectProxy } from "./http-proxy.ts";
+export { connectThroughProxy, proxyHeaders, selectProxy, usesTunnel } from "./http-proxy.ts";
 export { isRedirect, roundTrip } from "./http-round-trip.ts";
 export type { HttpResponse } from "./http-round-trip.ts";
 export { endpointOf, parseUrl, refererOf, resolveUrl, showUrl } from "./http-url.ts";

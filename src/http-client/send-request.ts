@@ -1,7 +1,7 @@
 /** Sends an HTTP request on its own connection, through a proxy if the environment variables name one. */
 import { readFairly, type Platform, type Scheduler, type TlsOptions } from "../platform/index.ts";
 import { connectPermitted, type PermittedAddresses } from "./connect-permitted.ts";
-import { connectThroughProxy, proxyHeaders, selectProxy } from "./http-proxy.ts";
+import { connectThroughProxy, proxyHeaders, selectProxy, usesTunnel } from "./http-proxy.ts";
 import {
   roundTrip,
   type HttpRequest,
@@ -72,8 +72,7 @@ export async function sendRequest(
     ? connectPermitted(network, endpoint, { signal, ...tls }, direct)
     : connectThroughProxy(proxy, network, { endpoint, signal, ...tls }));
   const hostHeader = host ?? url.authority;
-  // An https request goes through a tunnel, which the proxy cannot read.
-  const isReadByProxy = proxy !== undefined && !isTls;
+  const isReadByProxy = proxy !== undefined && !usesTunnel(proxy, isTls);
   const hasContentLength = body.length > 0 || ["POST", "PUT", "PATCH"].includes(method);
   const allHeaders = {
     ...(url.userInfo === undefined ? {} : { authorization: basicAuthorization(url.userInfo) }),

@@ -1,12 +1,13 @@
 /**
- * Requests to identity providers and clouds: with a deadline and a size limit, and without redirects, which could lead to an
- * address that the operator did not configure.
+ * Requests to identity providers and clouds, with a deadline and a size limit. By default they
+ * follow no redirects, which could lead to an address that the operator did not configure.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { messageOf } from "../errors/index.ts";
 import { afterRunningFor, type Platform, type TlsOptions } from "../platform/index.ts";
 import { parseUrl, showUrl } from "./http-url.ts";
 import { clientError, sendRequest, type HeaderLists } from "./send-request.ts";
+import { sendWithRedirects } from "./send-with-redirects.ts";
 
 export interface TextRequest {
   readonly method: "GET" | "POST" | "PUT" | "DELETE";
@@ -16,6 +17,8 @@ export interface TextRequest {
   readonly tls?: TlsOptions;
   /** Whether to ignore the proxy that environment variables name. */
   readonly ignoresProxy?: boolean;
+  /** Whether to follow the redirects that `sendWithRedirects` permits. */
+  readonly allowsRedirects?: boolean;
   readonly signal?: AbortSignal;
 }
 export interface BytesResponse {
@@ -57,7 +60,8 @@ export async function fetchBytes(
   using _timer = afterRunningFor(platform.clock, timeoutMs, () =>
     deadline.abort(new Error("context deadline exceeded")),
   );
-  const response = await sendRequest(
+  const send = request.allowsRedirects ? sendWithRedirects : sendRequest;
+  const response = await send(
     platform,
     {
       url,

@@ -10,3 +10,4 @@ export type { HttpUrl } from "./http-url.ts";
 export { isLoopbackHost } from "./loopback.ts";
 export { clientError, isToken, sendRequest } from "./send-request.ts";
 export type { HeaderLists, OutgoingRequest } from "./send-request.ts";
+export { sendWithRedirects } from "./send-with-redirects.ts";

@@ -146,6 +146,29 @@ test("watches a service of the agent with blocking queries on its hash", async (
   ]);
 });
 
+test("sends the change again if an HTTP handler redirects to another of its paths", async () => {
+  const { platform } = machine();
+  let received = "";
+  const server = createServer((request, response) => {
+    if (request.url === "/hook/")
+      request.on("data", (bytes: Buffer) => (received += String(bytes)));
+    else response.writeHead(307, { location: "/hook/" });
+    response.end();
+  });
+  await platform.network.listen({ host: "127.0.0.9", port: 80 }, (stream) =>
+    server.emit("connection", stream),
+  );
+  await using running = await startTestAgent(
+    `watches = [{
+       type = "key", key = "k", handler_type = "http"
+       http_handler_config { path = "http://127.0.0.9/hook" }
+     }]`,
+    { platform },
+  );
+  await until(running, () => received !== "");
+  expect(received).toBe("null\n");
+});
+
 test("calls an HTTP handler with the change, and logs its error status", async () => {
   const { platform } = machine();
   const received: { method: string; url: string; headers: unknown; body: string }[] = [];

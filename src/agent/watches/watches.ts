@@ -6,7 +6,7 @@ import type { Duplex } from "node:stream";
 import { hideSecrets, withoutSecretParts, type RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { encodeKeyText } from "../../go/index.ts";
-import { clientError, roundTrip, sendRequest, showUrl } from "../../http-client/index.ts";
+import { clientError, roundTrip, sendWithRedirects, showUrl } from "../../http-client/index.ts";
 import {
   afterRunningFor,
   type Logger,
@@ -170,7 +170,7 @@ export class Watches implements Disposable {
     );
     const own = { "content-type": ["application/json"], "x-consul-index": [String(index)] };
     try {
-      const { statusCode, statusText, body } = await sendRequest(
+      const { statusCode, statusText, body } = await sendWithRedirects(
         platform,
         {
           url,

@@ -32,11 +32,10 @@ export async function requestProvider(
 ): Promise<ProviderResponse> {
   const method = request.body === undefined ? "GET" : "POST";
   const tls = ca === "" ? {} : { context: { ca } };
-  const response = await fetchText(platform, { method, tls, ...request }, LIMITS).catch(
-    (error: unknown) => {
-      throw refused(messageOf(error));
-    },
-  );
+  const sent = { method, tls, allowsRedirects: true, ...request } as const;
+  const response = await fetchText(platform, sent, LIMITS).catch((error: unknown) => {
+    throw refused(messageOf(error));
+  });
   const { statusCode, statusText, body } = response;
   return { status: `${statusCode} ${statusText}`, document: tryParseJson(body) };
 }

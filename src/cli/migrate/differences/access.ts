@@ -207,11 +207,11 @@ export const ACCESS_CONTROL: Rows = {
     subject: "The requests that servers send to the URLs in an auth method",
     consul: "The servers follow redirects, and an error message contains the body of the response",
     rollcall:
-      "The servers do not follow redirects, and an error message does not contain the response",
+      "The servers follow redirects within the same scheme, host and port. For public keys and discovery documents, they also follow redirects to any HTTPS address. An error message does not contain the response",
     reason:
-      "An identity provider must not be able to make the servers send requests to other addresses",
+      "An identity provider must not be able to make the servers call internal addresses without TLS, or pass credentials to another server",
     difference: [
-      "Logins with these auth methods fail if their URL redirects. Configure the final URL.",
+      "Logins with these auth methods fail if their URL redirects to another server without HTTPS. Configure the final URL.",
       authMethods((has) => has("JWKSURL") || has("OIDCDiscoveryURL")),
     ],
   },

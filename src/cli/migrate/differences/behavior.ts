@@ -382,6 +382,15 @@ export const AGENTS: Rows = {
     reason: "No other server can have newer data",
     noDetector: "It concerns only later starts of the server",
   },
+  "handler-redirects": {
+    subject: "The HTTP handler of a watch responds with a redirect",
+    consul:
+      "The agent follows every redirect. After 301, 302 and 303, it sends a GET without the data",
+    rollcall:
+      "The agent follows 307 and 308 within the same scheme, host and port, and logs other redirects as errors",
+    reason: "The data and the headers of a watch must reach only the configured server",
+    noDetector: "Only the handler knows whether it redirects",
+  },
   systemd: {
     subject:
       "The moment at which an agent tells a systemd unit with `Type=notify` that it is ready",

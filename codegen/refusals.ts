@@ -51,8 +51,6 @@ export const REFUSALS: Readonly<Record<string, readonly Refusal[]>> = {
       "Nothing would verify the AWS identity of the caller"),
     refusal("access", "IPv6 addresses in the flags of `connect redirect-traffic`",
       "IPv6 traffic would bypass the proxy"),
-    refusal("access", "Template actions other than a simple field, such as `{{ .Name }}`, in `envoy_bootstrap_json_tpl`",
-      "Envoy would start without the settings that these actions produce, such as those for TLS"),
   ],
   "HTTP API": [
     refusal("access", "A request for the certificate of a service, by a token without `service:write` for that service",

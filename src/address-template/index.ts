@@ -1,1 +1,2 @@
 export { expandAddressTemplate } from "./expand-address-template.ts";
+export { renderTemplate } from "./render-template.ts";

@@ -2,7 +2,8 @@
  * The configuration with which an Envoy starts: where it gets everything else, and what it reports (Consul docs: "Envoy
  * Proxy Configuration", "Bootstrap Configuration").
  */
-import { refused } from "../../errors/index.ts";
+import { renderTemplate } from "../../address-template/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
 import { listExtractedTags } from "./envoy-stats-tags.ts";
 
 type Json = Readonly<Record<string, unknown>>;
@@ -63,7 +64,7 @@ export function bootstrap(options: BootstrapOptions): string {
     : fillTemplate(template, options);
 }
 
-function defaultBootstrap(options: BootstrapOptions): Json {
+function defaultBootstrap(options: BootstrapOptions) {
   const { config, admin, nodeName, ready, service, prometheus } = options;
   const backend = { host: "127.0.0.1", port: prometheus.backendPort };
   const metrics = scrapeListener("prometheus_metrics", config, "envoy_prometheus_bind_addr", {
@@ -369,11 +370,11 @@ const jsonList = (config: Json, key: string): readonly Json[] =>
 const jsonField = (config: Json, field: string, key: string): Json =>
   textOf(config, key) === "" ? {} : { [field]: parseJson(textOf(config, key), key) };
 
-/** Replaces `{{ .Name }}`. Other actions of Go's templates are refused. */
+/** Renders a template of Go. Its fields that end with `JSON` are parts of the default file. */
 function fillTemplate(template: string, options: BootstrapOptions): string {
-  const { admin, grpc, proxyId, service, token, datacenter } = options;
+  const { admin, config, grpc, prometheus, proxyId, service, token, datacenter } = options;
   const agent = "path" in grpc.address ? { host: "", port: "" } : grpc.address;
-  const fields: Readonly<Record<string, string>> = {
+  const texts = {
     ProxyID: proxyId,
     NodeName: options.nodeName ?? "",
     ProxyCluster: service,
@@ -381,7 +382,6 @@ function fillTemplate(template: string, options: BootstrapOptions): string {
     AgentAddress: agent.host,
     AgentPort: String(agent.port),
     AgentSocket: "path" in grpc.address ? grpc.address.path : "",
-    AgentTLS: String(grpc.authorities !== undefined),
     AgentCAPEM: grpc.authorities ?? "",
     AdminBindAddress: admin.host,
     AdminBindPort: String(admin.port),
@@ -391,13 +391,36 @@ function fillTemplate(template: string, options: BootstrapOptions): string {
     Namespace: "",
     Partition: "",
     Datacenter: datacenter,
+    StatsFlushInterval: textOf(config, "envoy_stats_flush_interval"),
+    PrometheusScrapePath: prometheus.path,
+    PrometheusBackendPort: String(prometheus.backendPort || ""),
+    PrometheusCAFile: prometheus.tls?.caFile ?? "",
+    PrometheusCAPath: prometheus.tls?.caPath ?? "",
+    PrometheusCertFile: prometheus.tls?.cert ?? "",
+    PrometheusKeyFile: prometheus.tls?.key ?? "",
   };
-  return template.replaceAll(/\{\{-?\s*(.*?)\s*-?\}\}/g, (_, action: string) => {
-    const value = action.startsWith(".") ? fields[action.slice(1)] : undefined;
-    if (value === undefined) {
-      throw refused(`envoy_bootstrap_json_tpl contains {{ ${action} }}, which is not supported`);
-    }
-    // A registration chooses its ID and its name, which must not end their text.
-    return JSON.stringify(value).slice(1, -1);
-  });
+
+  // A registration chooses its ID and its name, which must not end their text.
+  const escaped = Object.entries(texts).map(([name, text]) => [name, innerJson(text)] as const);
+  const { static_resources, stats_sinks = [], stats_config } = defaultBootstrap(options);
+  const { clusters, listeners, secrets = [] } = static_resources;
+  try {
+    return renderTemplate(template, {
+      ...Object.fromEntries(escaped),
+      AgentTLS: grpc.authorities !== undefined,
+      AdminAccessLogConfig: [],
+      // A template defines the first cluster, that of the agent, itself.
+      StaticClustersJSON: innerJson(clusters.slice(1)),
+      StaticListenersJSON: innerJson(listeners),
+      StaticSecretsJSON: innerJson(secrets),
+      StatsSinksJSON: innerJson(stats_sinks),
+      StatsConfigJSON: JSON.stringify(stats_config),
+      TracingConfigJSON: textOf(config, "envoy_tracing_json"),
+    });
+  } catch (error) {
+    throw refused(`invalid envoy_bootstrap_json_tpl: ${messageOf(error)}`);
+  }
 }
+
+/** Returns the JSON of a text or a list, without its quotes or brackets. */
+const innerJson = (value: string | readonly Json[]): string => JSON.stringify(value).slice(1, -1);

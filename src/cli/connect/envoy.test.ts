@@ -118,9 +118,29 @@ test("a template replaces everything", () => {
   const config = { envoy_bootstrap_json_tpl: '{"id":"{{ .ProxyID }}"}' };
   const proxyId = 'a","admin":"b';
   expect(JSON.parse(bootstrap({ ...OPTIONS, proxyId, config }))).toEqual({ id: proxyId });
-  expect(() => withTemplate("{{ if .Token }}")).toThrow(
-    "envoy_bootstrap_json_tpl contains {{ if .Token }}, which is not supported",
-  );
+  expect(() => withTemplate("{{ if .Token }}")).toThrow("invalid envoy_bootstrap_json_tpl: ");
+  expect(() => withTemplate("{{ .Nope }}")).toThrow('unknown field "Nope"');
+});
+
+test("a template can have conditions, and insert what the other keys produce", () => {
+  const envoy_bootstrap_json_tpl = `{
+    "tls": {{ if .AgentTLS }}1{{ else }}0{{ end }},
+    {{- if .TracingConfigJSON }} "tracing": {{ .TracingConfigJSON }}, {{ end }}
+    "clusters": [{{ .StaticClustersJSON }}], "listeners": [{{ .StaticListenersJSON }}],
+    "sinks": [{{ .StatsSinksJSON }}], "stats": {{ .StatsConfigJSON }}
+  }`;
+  const config = {
+    envoy_bootstrap_json_tpl,
+    envoy_stats_bind_addr: "0.0.0.0:9000",
+    envoy_statsd_url: "udp://127.0.0.1:8125",
+  };
+  expect(JSON.parse(bootstrap({ ...OPTIONS, config }))).toMatchObject({
+    tls: 0,
+    clusters: [{ name: "self_admin" }],
+    listeners: [{ address: { socket_address: { port_value: 9000 } } }],
+    sinks: [{}],
+    stats: { use_all_default_tags: true },
+  });
 });
 
 const WEB = `service { name = "web", port = 8080, token = "root", connect { sidecar_service {} } }`;

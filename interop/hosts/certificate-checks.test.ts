@@ -13,7 +13,6 @@ import { COMPARED, expectRecorded, startRecordedAgent } from "./recorded-agent.t
 /** OpenSSL refuses these, and Go does not. docs/migrate/differences.md lists them. */
 const DIFFERENCES = [
   "any extended key usage",
-  "RSA key of 1,024 bits",
   "key usage dataEncipherment",
   "handshake signed with SHA-1",
 ];

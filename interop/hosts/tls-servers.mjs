@@ -52,6 +52,12 @@ const SERVERS = {
   "RSA key of 1,024 bits": { key: "-newkey rsa:1024" },
   "key usage dataEncipherment": { more: ["keyUsage=dataEncipherment"] },
   "handshake signed with SHA-1": { tls: { maxVersion: "TLSv1.2", sigalgs: "ECDSA+SHA1" } },
+  "unverified, with a weak key, key usage and handshake": {
+    key: "-newkey rsa:1024",
+    more: ["keyUsage=dataEncipherment", "extendedKeyUsage=anyExtendedKeyUsage"],
+    tls: { maxVersion: "TLSv1.2", sigalgs: "RSA+SHA1", ciphers: "ECDHE" },
+    check: { TLSSkipVerify: true },
+  },
 };
 
 const checks = [];
@@ -64,6 +70,12 @@ for (const [Name, server] of Object.entries(SERVERS)) {
   const options = { cert, key: readFileSync("leaf.key"), minVersion: "TLSv1", ...tls, ciphers };
   const port = 9000 + checks.length;
   await once(createServer(options, (_, response) => response.end()).listen(port), "listening");
-  checks.push({ Name, HTTP: `https://127.0.0.1:${port}/`, TLSServerName: host, Interval: "2s" });
+  checks.push({
+    Name,
+    HTTP: `https://127.0.0.1:${port}/`,
+    TLSServerName: host,
+    Interval: "2s",
+    ...server.check,
+  });
 }
 console.log(JSON.stringify(checks));

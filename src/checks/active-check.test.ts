@@ -263,5 +263,7 @@ test.each<[Partial<CheckDefinition>, object | undefined]>([
   ],
   [{ H2PING: at, H2PingUseTLS: false }, undefined],
 ])("uses the TLS options of %j", async (fields, expected) => {
-  expect(await tlsOf(fields)).toStrictEqual([expected]);
+  expect(await tlsOf(fields)).toStrictEqual([
+    expected && { ...expected, acceptsWeakServers: true },
+  ]);
 });

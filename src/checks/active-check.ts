@@ -45,6 +45,7 @@ export function tlsOptionsOf(
   return {
     ...tls?.(),
     skipVerify: TLSSkipVerify,
+    acceptsWeakServers: true,
     ...(TLSServerName === "" ? {} : { serverName: TLSServerName }),
     ...(alpn === undefined ? {} : { alpn }),
   };

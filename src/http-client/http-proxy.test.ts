@@ -149,7 +149,7 @@ test("sends an https request through a tunnel, so that the proxy cannot read it"
     { line: "GET /up", host: "shop.test", proxyAuthorization: undefined },
   ]);
   expect(secure.mock.calls.map(([, { tls }]) => tls)).toEqual([
-    { serverName: "shop.test", skipVerify: true },
+    { serverName: "shop.test", skipVerify: true, acceptsWeakServers: true },
   ]);
   expect(openStreams()).toBe(0);
 });

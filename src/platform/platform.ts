@@ -192,6 +192,11 @@ export type TlsVersion = "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
 export interface TlsOptions {
   readonly serverName?: string;
   readonly skipVerify?: boolean;
+  /**
+   * Accepts an RSA key of 1,024 bits, and with `skipVerify` also a handshake that is signed with
+   * SHA-1. Health checks need this for old devices.
+   */
+  readonly acceptsWeakServers?: boolean;
   /** Verifies the authority of the certificate, but not its names. */
   readonly acceptsAnyName?: boolean;
   /** The URI that the certificate must contain, instead of a name (SPIFFE). */

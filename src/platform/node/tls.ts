@@ -3,7 +3,6 @@ import { promises as fs } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
-import { getOrCreate } from "../../collections/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
@@ -50,7 +49,10 @@ export async function secure(
 ): Promise<TLSSocket> {
   const name = options.serverName ?? host;
   try {
-    const secureContext = await contextOf(options.context ?? SYSTEM_CONTEXT);
+    const secureContext = await contextOf(
+      options.context ?? SYSTEM_CONTEXT,
+      securityLevelOf(options),
+    );
     signal.throwIfAborted();
     const settings: ConnectionOptions = {
       host: name,
@@ -151,13 +153,25 @@ const GROUPS = "X25519:P-256:P-384:P-521";
 /** Trusts the authorities of the system. */
 const SYSTEM_CONTEXT: TlsContext = {};
 
+/** A security level of OpenSSL, as the end of a list of ciphers. "" is the default level. */
+type SecurityLevel = "" | ":@SECLEVEL=0" | ":@SECLEVEL=1";
+
+/** Level 0 also accepts certificates that are signed with SHA-1, so it must verify none. */
+function securityLevelOf({ acceptsWeakServers, skipVerify, context }: TlsOptions): SecurityLevel {
+  if (!acceptsWeakServers || context?.ciphers?.includes("@SECLEVEL")) return "";
+  return skipVerify ? ":@SECLEVEL=0" : ":@SECLEVEL=1";
+}
+
 /** Parsing certificates, above all the system's authorities, takes longer than a handshake. */
-const contexts = new WeakMap<TlsContext, Promise<SecureContext>>();
+const contexts = new WeakMap<TlsContext, Partial<Record<SecurityLevel, Promise<SecureContext>>>>();
 
-const contextOf = (options: TlsContext): Promise<SecureContext> =>
-  getOrCreate(contexts, options, createContext);
+function contextOf(options: TlsContext, level: SecurityLevel = ""): Promise<SecureContext> {
+  const byLevel = contexts.get(options) ?? {};
+  contexts.set(options, byLevel);
+  return (byLevel[level] ??= createContext(options, level));
+}
 
-async function createContext(options: TlsContext): Promise<SecureContext> {
+async function createContext(options: TlsContext, level: SecurityLevel): Promise<SecureContext> {
   const { ca, cert, key, minVersion, ciphers, prefersOwnCiphers = false } = options;
   const { constants, getFips } = process.getBuiltinModule("node:crypto");
   const ecdhCurve = options.groups ?? (getFips() === 1 ? undefined : GROUPS);
@@ -173,7 +187,7 @@ async function createContext(options: TlsContext): Promise<SecureContext> {
       ...(key === undefined ? {} : { key }),
       ...(minVersion === undefined ? {} : { minVersion }),
       // As in Go. With DHE, a server can choose a group that costs its client one second of processor time.
-      ciphers: ciphers ?? `${tls.DEFAULT_CIPHERS}:!kDHE`,
+      ciphers: (ciphers ?? `${tls.DEFAULT_CIPHERS}:!kDHE`) + level,
       honorCipherOrder: prefersOwnCiphers,
       ...(ecdhCurve === undefined ? {} : { ecdhCurve }),
       // As in Go. Clients could use much CPU time with renegotiation. Without it, servers need not support RFC 5746.

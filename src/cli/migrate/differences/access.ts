@@ -239,10 +239,10 @@ export const TLS: Rows = {
       "A TLS server that the agent connects to, for example for a health check, has one of these: an RSA key below 2,048 bits; a `keyUsage` that permits neither signatures nor key exchange; `anyExtendedKeyUsage` as its only extended key usage; or a handshake that is signed with SHA-1",
     consul: "The agent accepts the server",
     rollcall:
-      "The agent refuses the server. It refuses SHA-1 even if the check has `TLSSkipVerify`",
+      "A health check accepts RSA keys from 1,024 bits, and with `TLSSkipVerify` all of these servers. Otherwise, the agent refuses the server",
     reason: "OpenSSL, which Rollcall uses for TLS, refuses such servers",
     difference: [
-      "These HTTPS checks fail if their server has a weak key or an unusual key usage, or signs with SHA-1. To find out, move one of the agents that run them first.",
+      "Without TLSSkipVerify, these HTTPS checks fail if their server has an unusual key usage, or signs with SHA-1. To find out, move one of the agents that run them first.",
       httpsChecks,
     ],
   },

@@ -294,7 +294,7 @@ export const TLS: Rows = {
   },
   "auto-config-names": {
     subject: "The node name in a request for `auto_config`",
-    consul: "The name can contain any character",
+    consul: "The name can contain any character except quotes and white space",
     rollcall: "The name can contain only letters, digits, `.`, `-` and `_`",
     reason:
       "The servers insert the name into the expression that authorizes the request, and other characters could change the meaning of that expression",

@@ -21,6 +21,9 @@ export const SIZES = {
   phone: { width: 390, height: 844 },
 } as const;
 
+/** The selector for the rows of a list, without its column headings. */
+export const ENTRY_ROWS = ".row:not(.headings)";
+
 export const openBrowser = (): Promise<Browser> =>
   chromium.launch({ executablePath: CHROMIUM, args: FLAGS.split(" ") });
 

@@ -16,6 +16,7 @@ import {
 } from "../harness/index.ts";
 import { startMeshAgent, waitForMesh, waitForPeeringCertificate } from "../mesh/mesh-agent.ts";
 import {
+  ENTRY_ROWS,
   accessibilityFaults,
   openBrowser,
   openPage,
@@ -134,7 +135,7 @@ describe("web UI for administrators", () => {
       await page.goBack();
     }
     await page.getByRole("link", { name: "Config entries" }).click();
-    await expect.poll(() => page.getByRole("row").count()).toBe(16);
+    await expect.poll(() => page.locator(ENTRY_ROWS).count()).toBe(16);
     await shows(page, /config entr.* attention/);
     await inspect(opened, "config entries");
 

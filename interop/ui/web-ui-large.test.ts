@@ -4,7 +4,7 @@
  */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { openBrowser } from "./browser.ts";
+import { ENTRY_ROWS, openBrowser } from "./browser.ts";
 import {
   BIG,
   faultsOfLooks,
@@ -50,7 +50,7 @@ describe("web UI with real names and numbers", () => {
   afterAll(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]));
 
   const rowsOf = (page: Page, name: string) =>
-    page.getByRole("table", { name, exact: true }).locator(".row");
+    page.getByRole("table", { name, exact: true }).locator(ENTRY_ROWS);
 
   test.each([
     ["services", "services", "Healthy"],

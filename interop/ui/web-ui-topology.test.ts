@@ -6,6 +6,7 @@
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import {
+  ENTRY_ROWS,
   accessibilityFaults,
   openBrowser,
   openPage,
@@ -135,7 +136,7 @@ describe("web UI of the service mesh", () => {
     await checkLooks("intentions");
     await page.getByLabel("Filter the intentions").fill("web");
     await expect
-      .poll(() => page.getByRole("row").allInnerTexts())
+      .poll(() => page.locator(ENTRY_ROWS).allInnerTexts())
       .toEqual([expect.stringMatching(/per request\s+allow GET \/v1\/\*/)]);
     await button("Edit web → api").click();
     await button("Add a permission").click();

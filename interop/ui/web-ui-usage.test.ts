@@ -107,7 +107,7 @@ describe("usage in the web UI", () => {
       ["platform/", "retired-importer/"],
     ]) {
       await page.goto(cluster.urlOf(`kv/${folder}?unused=30d`));
-      await expect.poll(() => rowsOf(page, "Keys").allInnerTexts()).toEqual([entry]);
+      await expect.poll(() => rowsOf(page, "Keys").allInnerTexts()).toEqual(["Name", entry]);
     }
     expect(faults).toEqual([]);
   });

@@ -1,8 +1,9 @@
-/** Builds the web UI (ui/) into one JSON file: the compressed content of each file, in base64. src/http/web-ui.ts serves it. */
+/** Builds the web UI (ui/) and its manual into one JSON file: the compressed content of each file, in base64. src/http/web-ui.ts serves it. */
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "vite";
+import { buildManual } from "./build-manual.mjs";
 
 /** Limit of the first page: scripts and styles, compressed. */
 const FIRST_PAGE_MAX_BYTES = 70_000;
@@ -30,8 +31,9 @@ export async function buildUi() {
   if (firstBytes > FIRST_PAGE_MAX_BYTES) {
     throw new Error(`the first page of the web UI has ${firstBytes} bytes, more than the limit`);
   }
+  const manual = [...buildManual()].map(([name, content]) => ({ name, bytes: gzipSync(content) }));
   const files = Object.fromEntries(
-    compressed.map(({ name, bytes }) => [name, bytes.toString("base64")]),
+    [...compressed, ...manual].map(({ name, bytes }) => [name, bytes.toString("base64")]),
   );
   return {
     files: JSON.stringify(files),

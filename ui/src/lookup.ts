@@ -2,6 +2,7 @@
 import type { CheckServiceNode, ExplainedInstances } from "@rollcall/client";
 import { agentSettings } from "./agent-settings.ts";
 import { instanceKey, instanceOf, type Instance } from "../../src/health-rules/index.ts";
+import { shellWord } from "./command-line.ts";
 
 /** How a client asks: over HTTP, over HTTP with `?passing`, or over DNS. */
 export const ASK_AS = { http: "HTTP", passing: "HTTP, passing only", dns: "DNS" } as const;
@@ -129,14 +130,14 @@ export function lookupCommand(
 ): string {
   if (as === "dns") {
     const labels = [...(tag === "" ? [] : [tag]), service, "service", dc, agentSettings.dnsDomain];
-    return `dig @127.0.0.1 -p ${agentSettings.dnsPort} ${labels.join(".")} SRV`;
+    return `dig @127.0.0.1 -p ${agentSettings.dnsPort} ${shellWord(labels.join("."))} SRV`;
   }
   const query = new URLSearchParams({ dc });
   if (as === "passing") query.set("passing", "true");
   if (tag !== "") query.set("tag", tag);
   if (near !== "") query.set("near", near);
   const url = `${origin}/v1/health/service/${encodeURIComponent(service)}?${query.toString()}`;
-  return `curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" '${url}'`;
+  return `curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" ${shellWord(url)}`;
 }
 
 /** Returns the names that are most like `name`: a part of it, or with few other letters. */

@@ -23,11 +23,13 @@ import {
 } from "../access.ts";
 import { agentSettings } from "../agent-settings.ts";
 import { columnWidths } from "../column-widths.ts";
+import { commandLine } from "../command-line.ts";
 import { client } from "../connection.ts";
 import { useLoaded } from "../live-query.ts";
 import { hrefOf, open, queryValue } from "../location.ts";
 import { matchesFilter, TextFilter } from "../parts/filters.tsx";
-import { Rows } from "../parts/rows.tsx";
+import { FirstStep, manualHref, shownTarget } from "../parts/first-step.tsx";
+import { Rows, type Column } from "../parts/rows.tsx";
 import { Command, Failure, Loading, Notice, RequestButton } from "../parts/states.tsx";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../parts/unused-filter.tsx";
 import { useUsage, useVerdicts } from "../read-usage.ts";
@@ -50,9 +52,12 @@ function NoAccessControl({ dc }: { readonly dc: string }) {
   return (
     <Notice
       title="Everybody may read and change everything"
-      text="Access control is disabled in the configuration of this agent. With it, each request needs a token. The guide “Access control” in the documentation enables it without an interruption, beginning with this configuration:"
+      text="Access control is disabled in the configuration of this agent. With it, each request needs a token. The guide “Access control” in the manual enables it without an interruption, beginning with this configuration:"
     >
       <Command text={'acl { enabled = true, default_policy = "allow" }'} />
+      <a class="button" href={manualHref("docs/security/access-control.md")} target="_blank">
+        Read the guide
+      </a>
       <a class="button" href={hrefOf({ name: "intentions", dc, service: "" })}>
         Which services may connect?
       </a>
@@ -334,6 +339,29 @@ function itemsOf({ kind, lists, ownId }: ListsProps): readonly Item[] {
   }
 }
 
+const COLUMNS: Readonly<Record<AccessKind, readonly Column[]>> = {
+  tokens: ["Token", "Permissions", "Notes", ["Last use", "right"]],
+  policies: ["Policy", "Description", "Datacenters"],
+  roles: ["Role", "Permissions", "Description"],
+};
+
+/** The first step for the roles. The other lists are never empty, because they have built-in records. */
+function FirstRole() {
+  return (
+    <FirstStep
+      title="Create your first role"
+      text="A role is a named set of permissions that several tokens share. This command creates a role for the instances of the service `web`."
+      command={commandLine(
+        "acl role create",
+        ["-name=web", "-service-identity=web"],
+        shownTarget(),
+      )}
+      needs="acl:write"
+      guide="docs/security/acl-rules.md"
+    />
+  );
+}
+
 function Lists(props: ListsProps) {
   const { dc, kind, lists } = props;
   const all = itemsOf(props);
@@ -376,13 +404,14 @@ function Lists(props: ListsProps) {
           noun={["token", "tokens"]}
         />
       )}
-      {items.length === 0 ? (
-        !isWaiting && (
-          <p class="empty">{all.length === 0 ? "There are none yet." : "None matches."}</p>
-        )
+      {kind === "roles" && all.length === 0 ? (
+        <FirstRole />
+      ) : items.length === 0 ? (
+        !isWaiting && <p class="empty">None matches.</p>
       ) : (
         <Rows
           label={ACCESS_KINDS[kind]}
+          columns={COLUMNS[kind]}
           items={items}
           keyOf={({ id }) => id}
           class={isTokens ? "access tokens" : "access"}

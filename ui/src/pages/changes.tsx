@@ -13,10 +13,12 @@ import {
   type RecordedChanges,
 } from "../changes.ts";
 import { columnWidths } from "../column-widths.ts";
+import { commandLine } from "../command-line.ts";
 import { reloadQueries } from "../live-query.ts";
 import { hrefOf, queryValue, setQueryValue, urlOf } from "../location.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { TextFilter } from "../parts/filters.tsx";
+import { FirstStep, shownTarget } from "../parts/first-step.tsx";
 import { useHold } from "../parts/held-order.ts";
 import { copy } from "../parts/messages.tsx";
 import { Rows } from "../parts/rows.tsx";
@@ -133,6 +135,7 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
         {lines.length > 0 && (
           <Rows
             label="Changes"
+            columns={["Time", "", "Subject", "Change", ["Details and author", "double"]]}
             items={lines}
             keyOf={({ key }) => key}
             class="changes"
@@ -142,6 +145,7 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
           </Rows>
         )}
       </div>
+      {lines.length === 0 && `${filter}${kind}` === "" && next !== "loading" && <FirstChange />}
       <p class="actions">
         {next !== "" && (
           <button type="button" onClick={loadOlder}>
@@ -155,6 +159,18 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
         )}
       </p>
     </>
+  );
+}
+
+function FirstChange() {
+  return (
+    <FirstStep
+      title="Changes appear here as they happen"
+      text="This page lists the changes of services, checks, keys and settings, and lets you undo many of them. To see a change, write a key."
+      command={commandLine("kv put", ["example/greeting", "hello"], shownTarget())}
+      needs="key:write"
+      guide="docs/operate/history.md"
+    />
   );
 }
 

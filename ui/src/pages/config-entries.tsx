@@ -2,11 +2,13 @@
 import type { ConfigKind } from "@rollcall/client";
 import { agentSettings } from "../agent-settings.ts";
 import { columnWidths } from "../column-widths.ts";
+import { commandLine } from "../command-line.ts";
 import { CONFIG_KINDS, StoredEntry } from "../config-entries.ts";
 import { client } from "../connection.ts";
 import { useLive, withoutIndex, type ReadOptions } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
 import { matchesFilter } from "../parts/filters.tsx";
+import { FirstStep, shownTarget } from "../parts/first-step.tsx";
 import { MeshTabs } from "../parts/mesh-tabs.tsx";
 import { Rows } from "../parts/rows.tsx";
 import { Failure, Loading, PartialNote } from "../parts/states.tsx";
@@ -73,15 +75,14 @@ export function ConfigEntriesPage({ dc }: { readonly dc: string }) {
           Create an entry
         </a>
       </MeshTabs>
-      {shown.length === 0 ? (
-        <p class="empty">
-          {entries.length > 0
-            ? "None matches."
-            : "Config entries set the protocols, routes and gateways of the service mesh."}
-        </p>
+      {entries.length === 0 ? (
+        <FirstEntry />
+      ) : shown.length === 0 ? (
+        <p class="empty">None matches.</p>
       ) : (
         <Rows
           label="Config entries"
+          columns={["", "Name", "Kind", "Purpose or problem"]}
           items={shown}
           keyOf={keyOf}
           stateOf={({ ModifyIndex }) => String(ModifyIndex)}
@@ -108,5 +109,18 @@ export function ConfigEntriesPage({ dc }: { readonly dc: string }) {
         </Rows>
       )}
     </>
+  );
+}
+
+function FirstEntry() {
+  const entry = 'Kind = "service-defaults", Name = "example", Protocol = "http"';
+  return (
+    <FirstStep
+      title="Configure the service mesh"
+      text="Config entries set the protocols, routes and gateways of the service mesh. This command declares that the service `example` speaks HTTP, so that its requests can be routed by their paths."
+      command={`echo '${entry}' | ${commandLine("config write", ["-"], shownTarget())}`}
+      needs="service:write"
+      guide="docs/mesh/routing.md"
+    />
   );
 }

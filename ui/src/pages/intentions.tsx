@@ -3,6 +3,7 @@ import type { Intention } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { catalog } from "../catalog.ts";
 import { columnWidths } from "../column-widths.ts";
+import { commandLine } from "../command-line.ts";
 import { client, writeObstacle } from "../connection.ts";
 import { changeIntention, decide } from "../intention-writes.ts";
 import {
@@ -20,6 +21,7 @@ import {
 import { useLive, withoutIndex, type ReadOptions } from "../live-query.ts";
 import { hrefOf, open, queryValue } from "../location.ts";
 import { TextFilter } from "../parts/filters.tsx";
+import { FirstStep, shownTarget } from "../parts/first-step.tsx";
 import { PermissionsDialog } from "../parts/permissions-dialog.tsx";
 import { Rows } from "../parts/rows.tsx";
 import { ServiceNames } from "../parts/service-names.tsx";
@@ -107,10 +109,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
         />
       )}
       {shown.length === 0 ? (
-        <p class="empty">
-          There are no intentions{service === "" ? "" : ` for ${service}`}. Enter two services to
-          allow or deny their connections.
-        </p>
+        <FirstIntention service={service} />
       ) : (
         <div class="table">
           <div class="filters" role="search">
@@ -121,6 +120,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
           ) : (
             <Rows
               label="Intentions"
+              columns={["Source → destination", "Verdict", "Details", "Actions"]}
               items={rows}
               keyOf={(one) => arrow(connectionOf(one))}
               class="intentions"
@@ -132,6 +132,19 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
         </div>
       )}
     </>
+  );
+}
+
+function FirstIntention({ service }: { readonly service: string }) {
+  const destination = service || "db";
+  return (
+    <FirstStep
+      title={service === "" ? "There are no intentions" : `There are no intentions for ${service}`}
+      text={`An intention allows or denies the connections from one service to another. Enter two services above, or run this command, which lets \`example\` connect to \`${destination}\`.`}
+      command={commandLine("intention create", ["-allow", "example", destination], shownTarget())}
+      needs="intentions:write"
+      guide="docs/mesh/service-mesh.md"
+    />
   );
 }
 

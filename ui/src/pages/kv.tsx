@@ -2,15 +2,17 @@
 import { useMemo } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { columnWidths } from "../column-widths.ts";
+import { asArguments, commandLine } from "../command-line.ts";
 import { client } from "../connection.ts";
 import { polled, useLive, type Read } from "../live-query.ts";
 import { hrefOf, page as openPage, queryValue } from "../location.ts";
 import { TextFilter } from "../parts/filters.tsx";
+import { FirstStep, shownTarget } from "../parts/first-step.tsx";
 import { FolderHeading } from "../parts/folder-heading.tsx";
 import { KeyView } from "../parts/key-view.tsx";
 import { lazy } from "../parts/lazy.tsx";
 import { Rows } from "../parts/rows.tsx";
-import { Command, Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
+import { Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../parts/unused-filter.tsx";
 import { UsedBy } from "../parts/used-by.tsx";
 import { useUsage } from "../read-usage.ts";
@@ -166,7 +168,13 @@ function KeyList({ dc, folder, opened, keys }: KeyListProps) {
           <p class="empty">{filter === "" ? "No key matches." : `No key matches "${filter}".`}</p>
         )
       ) : (
-        <Rows label="Keys" items={shown} keyOf={(key) => key} class="keys-list">
+        <Rows
+          label="Keys"
+          columns={["", "Name"]}
+          items={shown}
+          keyOf={(key) => key}
+          class="keys-list"
+        >
           {(key) => (
             <>
               <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
@@ -195,17 +203,18 @@ function KeyList({ dc, folder, opened, keys }: KeyListProps) {
 }
 
 function NoKeys({ folder }: { readonly folder: string }) {
-  if (agentSettings.hasAcls && folder === "") {
-    return <NothingVisible title="No keys are visible" needs="`key:read`" />;
-  }
   return (
     <>
-      <p class="empty">
-        {folder === ""
-          ? "There are no keys yet. This creates one:"
-          : "This folder has no keys. This creates one:"}
-      </p>
-      <Command text={`rollcall kv put ${folder}name value`} />
+      {agentSettings.hasAcls && folder === "" && (
+        <NothingVisible title="No keys are visible" needs="`key:read`" />
+      )}
+      <FirstStep
+        title={folder === "" ? "Store your first key" : "This folder has no keys"}
+        text="Keys hold settings that your programs read, and watch for changes. A slash in the name of a key makes a folder. This command creates a key."
+        command={commandLine("kv put", asArguments(`${folder}greeting`, "hello"), shownTarget())}
+        needs="key:write"
+        guide="docs/kv/keys.md"
+      />
     </>
   );
 }

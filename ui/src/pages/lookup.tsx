@@ -33,6 +33,7 @@ import { CopyButton } from "../parts/copy-button.tsx";
 import { FailOpenNotice } from "../parts/fail-open-notice.tsx";
 import { countText, matchesFilter, TextFilter } from "../parts/filters.tsx";
 import { Basis, Findings } from "../parts/findings.tsx";
+import { Headings } from "../parts/rows.tsx";
 import { Command, Failure, Loading, PartialNote } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { isAllowed } from "../permission.ts";
@@ -178,6 +179,14 @@ function InstanceList({
         hidden={shown.length === 0}
         style={widths}
       >
+        <Headings
+          columns={[
+            "",
+            "Instance",
+            "Address",
+            shown.some(({ reasons }) => reasons.length > 0) ? "Reason" : "",
+          ]}
+        />
         {shown.map((row) => (
           <InstanceCells key={row.instance.key} {...row} />
         ))}

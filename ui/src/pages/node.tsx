@@ -35,6 +35,7 @@ import {
 } from "../parts/filters.tsx";
 import { Basis, Findings } from "../parts/findings.tsx";
 import { sayChanged } from "../parts/messages.tsx";
+import { Headings } from "../parts/rows.tsx";
 import { Failure, Loading, Notice } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { distancesFrom, type Distance } from "../round-trip.ts";
@@ -151,12 +152,13 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
           count={countText(shownInstances, instances)}
         >
           <div
-            class="rows nodes"
+            class="rows nodes of-node"
             role="table"
             aria-label="Instances"
             hidden={shownInstances.length === 0}
             style={widths}
           >
+            <Headings columns={["", "Instance", "Address", "Tags"]} />
             {shownInstances.map(({ id, service, address, tags, status }) => (
               <div key={id} class="row" role="row">
                 <StatusIcon status={status} label="" />
@@ -168,7 +170,6 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
                 <span role="cell" class="address">
                   {address}
                 </span>
-                <span role="cell" class="number" />
                 <span role="cell" class="reason">
                   {tags}
                 </span>
@@ -293,6 +294,7 @@ function Sessions({ node }: { readonly node: string }) {
         hidden={shown.length === 0}
         style={widths}
       >
+        <Headings columns={["Session", "Lifetime", "Actions"]} />
         {shown.map((session) => (
           <SessionRow key={session.ID} session={session} />
         ))}

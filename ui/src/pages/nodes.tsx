@@ -65,6 +65,7 @@ export function NodesPage() {
         {shown.length > 0 && (
           <Rows
             label="Nodes"
+            columns={["", "Node", "Address", ["Services", "right"], "Notes", ["Since", "right"]]}
             items={held.items}
             keyOf={({ name }) => name}
             stateOf={({ status }) => status}

@@ -10,6 +10,7 @@ import { hrefOf, open } from "../location.ts";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
 import { Fields } from "../parts/fields.tsx";
 import { countText, matchesFilter, TextFilter } from "../parts/filters.tsx";
+import { LocalFirstStep } from "../parts/first-step.tsx";
 import { MeshTabs } from "../parts/mesh-tabs.tsx";
 import { sayChanged } from "../parts/messages.tsx";
 import { PeeringButton } from "../parts/peering-dialog.tsx";
@@ -109,15 +110,14 @@ function List({
         {isWritable && <PeeringButton step="establish" onChanged={reload} />}
       </div>
       <MeshTabs />
-      {shown.length === 0 ? (
-        <p class="empty">
-          {peerings.length > 0
-            ? "None matches."
-            : "A peering lets two clusters call chosen services of each other. Generate a token in one, and establish the peering with it in the other."}
-        </p>
+      {peerings.length === 0 ? (
+        <FirstPeering />
+      ) : shown.length === 0 ? (
+        <p class="empty">None matches.</p>
       ) : (
         <Rows
           label="Peerings"
+          columns={["", "Peer", "State", "Details"]}
           items={shown}
           keyOf={({ Name }) => Name}
           stateOf={({ State }) => State}
@@ -145,6 +145,19 @@ function List({
         </Rows>
       )}
     </>
+  );
+}
+
+function FirstPeering() {
+  return (
+    <LocalFirstStep
+      title="Connect another cluster"
+      text="A peering lets two clusters call chosen services of each other. Generate a token in one cluster, and establish the peering with that token in the other. This command generates the token."
+      command="peering generate-token"
+      words={["-name=other-cluster"]}
+      needs="peering:write"
+      guide="docs/datacenters/peering.md"
+    />
   );
 }
 
@@ -264,6 +277,7 @@ function Services({ dc, peer, direction }: ServicesProps) {
       {shown.length > 0 && (
         <Rows
           label={label}
+          columns={isImported ? ["", "Service", "Health", "DNS name"] : ["", "Service"]}
           items={shown}
           keyOf={({ Name }) => Name}
           class="mesh-list"

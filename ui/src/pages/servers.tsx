@@ -9,6 +9,7 @@ import { useLive, useLoaded, withoutIndex } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
 import { say, sayChanged } from "../parts/messages.tsx";
+import { Headings } from "../parts/rows.tsx";
 import { Backups, Migration, Storage } from "../parts/server-sections.tsx";
 import { Command, Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
@@ -96,6 +97,7 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
         aria-label="Servers"
         style={columnWidths(servers, { name: ({ Name }) => Name })}
       >
+        <Headings columns={["", "Server", "Role", "Condition", "Health", "Version or problem"]} />
         {servers.map(
           ({
             ID,
@@ -120,7 +122,7 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
                   {Name}
                 </a>
               </span>
-              <span role="cell">{Leader ? "leader" : Voter ? "" : roleOfNonvoter(ID)}</span>
+              <span role="cell">{Leader ? "leader" : Voter ? "voter" : roleOfNonvoter(ID)}</span>
               <span role="cell">
                 {SerfStatus === "alive"
                   ? (Condition ?? (Leader ? "" : `contact ${roundContact(LastContact)}`))
@@ -202,6 +204,7 @@ function Replications() {
         aria-label="Replication"
         style={columnWidths(all, { name: ({ Prefix, Type }) => Prefix || Type })}
       >
+        <Headings columns={["", "Data", "Source", "Lag", "Last error"]} />
         {all.map(({ Type, Prefix, From, Lag, LastError }) => (
           <div key={Type + Prefix} class="row" role="row">
             <StatusIcon status={LastError === "" ? "passing" : "critical"} label="" />
@@ -245,6 +248,7 @@ function NoLeader() {
         aria-label="Servers"
         style={columnWidths(servers, { name: ({ name }) => name })}
       >
+        <Headings columns={["", "Server", "Address", "State"]} />
         {servers.map(({ name, address, isReachable }) => (
           <div key={name} class="row" role="row">
             <StatusIcon status={isReachable ? "passing" : "critical"} label="" />

@@ -36,6 +36,7 @@ import { Basis, Findings } from "../parts/findings.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
 import { InstanceActions } from "../parts/instance-actions.tsx";
 import { lazy } from "../parts/lazy.tsx";
+import { Headings } from "../parts/rows.tsx";
 import { Failure, Loading, PartialNote } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import type { InstanceKey, Page, ServiceTab } from "../routes.ts";
@@ -216,6 +217,7 @@ function Instances({ service, dc, records, isPartial, proxies, opened, tab }: In
           hidden={shown.length === 0}
           style={widths}
         >
+          <Headings columns={["", "Instance", "Address", "Node", "Tags and notes"]} />
           {shown.map((instance) => (
             <InstanceRow
               key={instance.key}
@@ -255,6 +257,7 @@ function GoneInstances({ gone }: { readonly gone: readonly Gone[] }) {
     <section>
       <h2>Deregistered while this page was open</h2>
       <div class="rows lookup" role="table" aria-label="Deregistered">
+        <Headings columns={["", "Instance", "Address", "Time"]} />
         {gone.map(({ instance: { key, id, address, node }, atMs }) => (
           <div key={key} class="row" role="row">
             <StatusIcon status="none" label="" />

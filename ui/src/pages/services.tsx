@@ -8,16 +8,10 @@ import { useFailOpen, type FailOpenState } from "../fail-open.ts";
 import { hrefOf, queryValue, setQueryValue, urlOf } from "../location.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { Choice, StatusFilter, TextFilter } from "../parts/filters.tsx";
+import { LocalFirstStep } from "../parts/first-step.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
-import { Rows } from "../parts/rows.tsx";
-import {
-  Command,
-  Failure,
-  Loading,
-  NothingVisible,
-  Notice,
-  PartialNote,
-} from "../parts/states.tsx";
+import { Rows, type Column } from "../parts/rows.tsx";
+import { Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
 import { Since } from "../parts/since.tsx";
 import { InstanceStrip, StatusIcon, stripWidthPx } from "../parts/status-icon.tsx";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../parts/unused-filter.tsx";
@@ -51,6 +45,14 @@ const GROUPS: readonly (readonly [Group, string])[] = [
   ["healthy", "Healthy"],
 ];
 
+const columnsOf = (group: Group): readonly Column[] => [
+  "",
+  "Service",
+  ["Instances", "right"],
+  ["Health", "right"],
+  ...(group === "healthy" ? ["Tags"] : ["Reason", ["Since", "right"] as const]),
+];
+
 const SORT = { worst: "Worst first", name: "Name", size: "Most instances" } as const;
 
 export function ServicesPage() {
@@ -60,7 +62,16 @@ export function ServicesPage() {
     if (error === undefined) return <Loading title="Services" />;
     return <Failure title="The services cannot be shown" error={error} needs="`service:read`" />;
   }
-  return found.total === 0 ? <NoServices /> : <ServiceList found={found} />;
+  if (found.total === 0) return <NoServices />;
+
+  // The servers register themselves, so a new cluster has one service.
+  const isNew = found.total === 1 && found.all.has("consul") && !catalog.value.isPartial;
+  return (
+    <>
+      <ServiceList found={found} />
+      {isNew && <FirstService />}
+    </>
+  );
 }
 
 function NoServices() {
@@ -68,14 +79,23 @@ function NoServices() {
     return <NothingVisible title="No services are visible" needs="`service:read`" />;
   }
   return (
-    <Notice
-      title="No services are registered"
-      text="An agent registers the services of its machine. To add the first one, run there:"
-    >
-      <Command
-        text={`curl -X PUT localhost:8500/v1/agent/service/register -d '{"Name": "web", "Port": 80}'`}
-      />
-    </Notice>
+    <>
+      <h1>No services are registered</h1>
+      <FirstService />
+    </>
+  );
+}
+
+function FirstService() {
+  return (
+    <LocalFirstStep
+      title="Register your first service"
+      text="This page lists your programs, such as web servers and databases, with their health. The service `consul` stands for the servers of Rollcall. This command registers a service named `web`."
+      command="services register"
+      words={["-name=web", "-port=8080"]}
+      needs="service:write"
+      guide="docs/services/register.md"
+    />
   );
 }
 
@@ -135,6 +155,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
               </h2>
               <Rows
                 label={label}
+                columns={columnsOf(group)}
                 items={rows}
                 keyOf={keyOf}
                 stateOf={stateOf}

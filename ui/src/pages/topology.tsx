@@ -8,6 +8,7 @@ import { ANY, arrow, conditionsOf, type Connection } from "../intentions.ts";
 import { polled, useLive, type ReadOptions } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
 import { matchesFilter, TextFilter } from "../parts/filters.tsx";
+import { manualHref } from "../parts/first-step.tsx";
 import { Graph, type GraphEdge } from "../parts/graph.tsx";
 import { LookupGraph } from "../parts/lookup-graph.tsx";
 import { PartialNote, RequestButton, withCode } from "../parts/states.tsx";
@@ -106,7 +107,14 @@ function MeshTopology(subject: Subject) {
     );
   }
   if (mesh.downstreams.length + mesh.upstreams.length === 0) {
-    return <p class="detail">{withCode(emptyText(service, mesh.kind))}</p>;
+    return (
+      <p class="detail">
+        {withCode(emptyText(service, mesh.kind))}{" "}
+        <a class="guide" href={manualHref("docs/mesh/service-mesh.md")} target="_blank">
+          Read more in the manual
+        </a>
+      </p>
+    );
   }
   const findings = topologyFindings(service, mesh);
   const rates = traffic.error === undefined ? traffic.value : undefined;

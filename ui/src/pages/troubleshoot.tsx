@@ -1,6 +1,7 @@
 /** Why can't one service reach another? Shows the steps of `/v1/connect/troubleshoot`. */
 import type { Troubleshooting, TroubleshootingStep } from "@rollcall/client";
 import { catalog } from "../catalog.ts";
+import { asArguments, commandLine } from "../command-line.ts";
 import { client } from "../connection.ts";
 import { polled, useLive } from "../live-query.ts";
 import { hrefOf, open, queryValue } from "../location.ts";
@@ -159,14 +160,6 @@ const textOf = ({ Summary, Steps }: Troubleshooting): string =>
   ].join("\n");
 
 function commandOf({ dc, source, destination, peer }: Question): string {
-  const words = [
-    `-datacenter=${dc}`,
-    ...(peer === "" ? [] : [`-peer=${peer}`]),
-    source,
-    destination,
-  ];
-  const quoted = words.map((word) =>
-    /^[\w.=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`,
-  );
-  return `rollcall troubleshoot ${quoted.join(" ")}`;
+  const words = [...(peer === "" ? [] : [`-peer=${peer}`]), ...asArguments(source, destination)];
+  return commandLine("troubleshoot", words, { datacenter: dc });
 }

@@ -14,6 +14,7 @@ import { isKeyListOpen, isSearchOpen, KEY_LIST } from "../shortcuts.ts";
 import { timeOfDay } from "../time.ts";
 import { token } from "../token.ts";
 import { Dialog } from "./dialog.tsx";
+import { manualHref } from "./first-step.tsx";
 import { isLoginOpen, Login } from "./login.tsx";
 import { Menu } from "./menu.tsx";
 import { Messages } from "./messages.tsx";
@@ -163,6 +164,9 @@ function Navigation() {
       {ENTRIES.map((entry) => (
         <NavigationLink key={entry.label} entry={entry} />
       ))}
+      <a class="manual" href={manualHref("docs/README.md")} target="_blank">
+        Manual
+      </a>
       <button
         type="button"
         class={isCurrent ? "more current" : "more"}

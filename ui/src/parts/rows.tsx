@@ -17,8 +17,28 @@ const CREATED_MAX = 4;
 const screenCount = (heightPx: number): number => Math.ceil(innerHeight / heightPx);
 const renderedCount = (heightPx: number): number => screenCount(heightPx) + 3 * MARGIN_ROWS;
 
+/** The heading of a column, with a class if it needs one. A column of icons has the heading "". */
+export type Column = string | readonly [heading: string, className: string];
+
+/** The first row of a list. Phones hide it, because their rows have two lines instead of columns. */
+export function Headings({ columns }: { readonly columns: readonly Column[] }) {
+  return (
+    <div class="row headings" role="row">
+      {columns.map((column, at) => {
+        const [heading, className] = typeof column === "string" ? [column] : column;
+        return (
+          <span key={at} role={heading === "" ? undefined : "columnheader"} class={className}>
+            {heading}
+          </span>
+        );
+      })}
+    </div>
+  );
+}
+
 export interface RowsProps<T> {
   readonly label: string;
+  readonly columns: readonly Column[];
   readonly items: readonly T[];
   readonly keyOf: (item: T) => string;
   /** Returns the cells. The first link in them is opened by a click on the row. */
@@ -31,6 +51,7 @@ export interface RowsProps<T> {
 
 export function Rows<T>({
   label,
+  columns,
   items,
   keyOf,
   children,
@@ -77,13 +98,18 @@ export function Rows<T>({
       class={`rows ${name}`}
       role="table"
       aria-label={label}
-      aria-rowcount={items.length}
+      aria-rowcount={items.length + 1}
       style={
         isComplete && rows === final
           ? widths
-          : { ...widths, height: `${items.length * height}px`, paddingTop: `${from * height}px` }
+          : {
+              ...widths,
+              height: `calc(${items.length * height}px + var(--headings))`,
+              paddingTop: `${from * height}px`,
+            }
       }
     >
+      <Headings columns={columns} />
       {rows}
     </div>
   );
@@ -142,7 +168,7 @@ function Row({ index, state, children }: RowProps) {
   // Another class for each change starts the animation again.
   const tint = changes === 0 ? "" : changes % 2 === 0 ? " changed" : " changed-again";
   return (
-    <div class={`row${tint}`} role="row" aria-rowindex={index}>
+    <div class={`row${tint}`} role="row" aria-rowindex={index + 1}>
       {children}
     </div>
   );

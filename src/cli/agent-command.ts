@@ -315,8 +315,9 @@ function banner({ config, nodeId, isGossipEncrypted }: Agent): string {
     ...(ports.dns > 0 ? dnsAddrs : []),
   ]);
   const rows = [
-    ["Version", `'${consulVersionOf(config.http.apiCompatibility)}'`],
     ["Rollcall", `'${VERSION}'`],
+    // Scripts that were written for Consul read this line.
+    ["Version", `'${consulVersionOf(config.http.apiCompatibility)}'`],
     ["Node ID", `'${nodeId}'`],
     ["Node name", `'${config.nodeName}'`],
     ["Datacenter", `'${config.datacenter}' (Segment: '<all>')`],

@@ -12,6 +12,7 @@ import type { Platform } from "../platform/index.ts";
 import { readApiConfig, type ApiConfig } from "./api-config.ts";
 import { findApiProxy, type ApiProxy } from "./api-proxy.ts";
 import { prefixErrors, type CommandContext } from "./command.ts";
+import { connectionAdvice } from "./connection-advice.ts";
 import { HttpConnection, type HttpResponse } from "./http-connection.ts";
 
 /** Default of Go's HTTP client. */
@@ -42,12 +43,15 @@ export interface ApiResponse {
 export class ApiClient implements Disposable {
   readonly #config: ApiConfig;
   readonly #platform: Platform;
+  readonly #setAdvice: CommandContext["setAdvice"];
   readonly #connections = new Set<HttpConnection>();
   #proxy: Promise<ApiProxy | undefined> | undefined;
 
-  constructor(config: ApiConfig, platform: Platform) {
+  /** @param setAdvice receives what to do after each failed connection */
+  constructor(config: ApiConfig, platform: Platform, setAdvice?: CommandContext["setAdvice"]) {
     this.#config = config;
     this.#platform = platform;
+    this.#setAdvice = setAdvice;
   }
 
   /**
@@ -127,9 +131,12 @@ export class ApiClient implements Disposable {
   ): Promise<T> {
     const target = this.#targetOf(request);
     try {
-      return await exchange(target);
+      const result = await exchange(target);
+      this.#setAdvice?.(undefined);
+      return result;
     } catch (error) {
       if (!(error instanceof RollcallError) || error.code !== "net/dial") throw error;
+      this.#setAdvice?.(connectionAdvice(error.message, this.#config));
       const verb = `${request.method.slice(0, 1)}${request.method.slice(1).toLowerCase()}`;
       const { origin, tls } = this.#config;
       const text = `${verb} "${origin}${target}": ${withTlsAdvice(messageOf(error), tls)}`;
@@ -217,7 +224,7 @@ async function* withAbort(
 /** @throws {Failure} `Error connecting to Consul agent: …` if the settings are invalid */
 export async function createApiClient(context: CommandContext): Promise<ApiClient> {
   const config = await prefixErrors("Error connecting to Consul agent", readApiConfig(context));
-  return new ApiClient(config, context.platform);
+  return new ApiClient(config, context.platform, context.setAdvice);
 }
 
 export interface AgentSelf {

@@ -103,6 +103,8 @@ export interface CommandContext extends CliHost {
   readonly args: readonly string[];
   /** Flags and arguments as given, without the command's name. */
   readonly argv: readonly string[];
+  /** Sets or clears the text that follows the error if the command fails. */
+  readonly setAdvice?: (advice: string | undefined) => void;
 }
 
 export interface Command {

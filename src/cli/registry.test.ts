@@ -1,5 +1,6 @@
-import { describe, expect, test } from "vitest";
+import { assert, describe, expect, test } from "vitest";
 import { clientFlags, serverFlags } from "./client-flags.ts";
+import { parseCommandFlags } from "./flags.ts";
 import { COMMANDS, GROUPS, UNSUPPORTED_COMMANDS } from "./registry.ts";
 import { runScripted } from "./testkit.ts";
 
@@ -182,9 +183,10 @@ describe.each(Object.entries(FLAGS))("%s", (name, flags) => {
     for (const line of stdout.split("\n")) expect(line.length).toBeLessThanOrEqual(81);
   });
 
-  test("lists its flags after an invalid flag", async () => {
+  test("lists its flags after an invalid flag, if it is called as consul", async () => {
     const { exitCode, stdout, stderr } = await runScripted({
       args: [...name.split(" "), "-no-such"],
+      isCalledAsConsul: true,
     });
     expect([exitCode, stdout]).toEqual([1, ""]);
     expect(stderr.split("\n").slice(0, 2)).toEqual([
@@ -195,16 +197,29 @@ describe.each(Object.entries(FLAGS))("%s", (name, flags) => {
   });
 });
 
-const compare = (a = "", b = ""): number => (a < b ? -1 : 1);
-
-test("the main help lists every command or its group once, sorted", async () => {
+test("the main help lists every command or its group once, within 80 columns", async () => {
   const { stdout } = await runScripted({ args: ["--help"] });
   const listed = [...stdout.matchAll(/^ {4}(\S+) +\S/gm)].map(([, name]) => name);
   const names = new Set(Object.keys(COMMANDS).map((name) => name.split(" ")[0]));
   expect(new Set(listed)).toEqual(names);
   expect(listed).toHaveLength(names.size);
-  expect(listed.join()).toBe([...names].toSorted(compare).join());
+  expect(stdout.split("\n").filter((line) => line.length > 80)).toEqual([]);
   expect(stdout).toMatch(/^ {4}catalog {5,}Lists the datacenters/m);
+});
+
+test("each task of the main help has a valid example of one of its commands", async () => {
+  const tasks = (await runScripted({ args: ["--help"] })).stdout.split("\n\n").slice(1, -1);
+  expect(tasks.length).toBeGreaterThan(1);
+  for (const task of tasks) {
+    const [, example = ""] = /Example: rollcall (.*)$/.exec(task) ?? [];
+    const words = example.split(" ");
+    expect(task).toContain(`\n    ${words[0]} `);
+    const command = await (
+      COMMANDS[words.slice(0, 2).join(" ")] ?? COMMANDS[words[0] ?? ""]
+    )?.load();
+    assert(command !== undefined, example);
+    parseCommandFlags(command.flags, words.slice(command.name.split(" ").length));
+  }
 });
 
 test.each(["resource", "operator utilization"])(

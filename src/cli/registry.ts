@@ -423,7 +423,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./peering.ts")).peeringRead,
   },
   recover: {
-    synopsis: "Recovers a cluster after the loss of a majority of its servers",
+    synopsis: "Recovers a cluster that has lost the majority of its servers",
     load: async () => (await import("./recover.ts")).recover,
   },
   reload: {
@@ -644,7 +644,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       $ rollcall catalog services -tags`,
   },
   config: {
-    synopsis: "Manages config entries, the cluster-wide settings of the service mesh",
+    synopsis: "Manages config entries, the settings of the service mesh",
     usage: `
   An entry has a kind, such as service-defaults, and a name.
 
@@ -752,7 +752,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       $ rollcall peering establish -name=east -peering-token=<token>`,
   },
   services: {
-    synopsis: "Registers services with the local agent, and exports them to peers",
+    synopsis: "Registers services with the agent, and exports them to peers",
     usage: `
   Registrations change the local agent only. To list the services of all
   agents, use "rollcall catalog services".

@@ -6,9 +6,11 @@
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { Failure, type CliHost, type Command } from "./command.ts";
-import { formatCommandUsage, formatFlagList } from "./command-usage.ts";
+import { formatCommandUsage } from "./command-usage.ts";
 import { parseCommandFlags, type FlagLine } from "./flags.ts";
-import { COMMANDS, GROUPS, listSubcommands, UNSUPPORTED_COMMANDS, type Group } from "./registry.ts";
+import { formatGroupHelp, formatMainHelp } from "./main-help.ts";
+import { COMMANDS, GROUPS, UNSUPPORTED_COMMANDS } from "./registry.ts";
+import { painterFor } from "./terminal.ts";
 
 const HELP = new Set(["-h", "-help", "--help"]);
 const VERSION = new Set(["-v", "-version", "--version"]);
@@ -19,18 +21,23 @@ export async function runCli(argv: readonly string[], host: CliHost): Promise<nu
   try {
     return (await runAutocomplete(argv, host)) ?? (await dispatch(parseLine(argv), host));
   } catch (error) {
-    if (error instanceof Failure) {
-      host.stderr(`${error.message}\n`);
-      return error.exitCode;
-    }
-    if (error instanceof RollcallError) {
-      host.stderr(`${error.message}\n`);
-      return 1;
-    }
-    const trace = error instanceof Error ? (error.stack ?? error.message) : messageOf(error);
-    host.stderr(`Internal error, please report it: ${trace}\n`);
+    return reportError(error, host);
+  }
+}
+
+/** Prints an error, and returns its exit code. */
+function reportError(error: unknown, host: CliHost, failurePrefix = ""): number {
+  if (error instanceof Failure) {
+    host.stderr(`${failurePrefix}${error.message}\n`);
+    return error.exitCode;
+  }
+  if (error instanceof RollcallError) {
+    host.stderr(`${error.message}\n`);
     return 1;
   }
+  const trace = error instanceof Error ? (error.stack ?? error.message) : messageOf(error);
+  host.stderr(`Internal error, please report it: ${trace}\n`);
+  return 1;
 }
 
 const INSTALL = "-autocomplete-install";
@@ -112,11 +119,12 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
     );
   }
   if (line.name === undefined) {
+    await rejectUnknownCommand(line, host, NO_SUCH_COMMAND);
     if (!line.wantsHelp || line.rest.length > 0) {
-      host.stderr(formatMainUsage());
+      host.stderr(formatMainHelp(painterFor(host, "stderr")));
       return NO_SUCH_COMMAND;
     }
-    host.stdout(formatMainUsage());
+    host.stdout(formatMainHelp(painterFor(host, "stdout")));
     return 0;
   }
   const group = GROUPS[line.name];
@@ -125,7 +133,7 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
   if (command !== undefined && !line.hasLeadingFlags && !line.wantsHelp) {
     return runCommand(command, line.rest, host);
   }
-  const usage = group === undefined ? "" : formatGroupUsage(line.name, group);
+  const usage = group === undefined ? "" : formatGroupHelp(line.name, group);
   const help = command === undefined ? usage : formatCommandUsage(command);
   if (line.hasLeadingFlags) {
     host.stderr(
@@ -138,8 +146,21 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
     host.stdout(help);
     return 0;
   }
+  await rejectUnknownCommand(line, host, 1);
   host.stderr(help);
   return 1;
+}
+
+/** @throws {Failure} if an unknown word is in the place of a command. Consul prints only its help then. */
+async function rejectUnknownCommand(
+  { name = "", rest: [word] }: Line,
+  host: CliHost,
+  exitCode: number,
+): Promise<void> {
+  if (host.isCalledAsConsul === true) return;
+  if (word === undefined || word === "help" || word.startsWith("-")) return;
+  const { explainUnknownCommand } = await import("./usage-errors.ts");
+  throw new Failure(explainUnknownCommand(name, word), exitCode);
 }
 
 async function runCommand(
@@ -152,47 +173,20 @@ async function runCommand(
     line = parseCommandFlags(command.flags, argv);
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    host.stderr(
-      `${explainFlagError(command.name, error.message)}\n${formatFlagList(command.flags)}`,
-    );
-    return 1;
+    const { explainFlagError } = await import("./usage-errors.ts");
+    throw new Failure(explainFlagError(command, error.message, host));
   }
+
+  let advice: string | undefined;
+  const setAdvice = (text: string | undefined): void => void (advice = text);
+  let exitCode: number;
   try {
-    return await command.run({ ...host, ...line, argv });
+    exitCode = await command.run({ ...host, ...line, argv, setAdvice });
   } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-    throw new Failure(`${command.failurePrefix ?? ""}${error.message}`, error.exitCode);
+    exitCode = reportError(error, host, command.failurePrefix);
   }
-}
-
-const formatMainUsage = (): string =>
-  `Usage: rollcall [--version] [--help] <command> [<args>]\n\nAvailable commands are:\n${formatSynopses("")}\n`;
-
-function formatGroupUsage(name: string, { usage, parameters = "[options] [args]" }: Group): string {
-  const head = `Usage: rollcall ${name} <subcommand> ${parameters}`;
-  return `${head}\n${usage}\n\nSubcommands:\n${formatSynopses(name)}`;
-}
-
-function formatSynopses(group: string): string {
-  const names = listSubcommands(group);
-  const width = Math.max(...names.map((name) => name.length)) + 4;
-  const rows = names.map((name) => {
-    const path = `${group} ${name}`.trim();
-    return `    ${name.padEnd(width)}${(GROUPS[path] ?? COMMANDS[path])?.synopsis ?? ""}\n`;
-  });
-  return rows.join("");
-}
-
-/** Why Rollcall refuses flags of Consul's commands, by the beginning of `command -flag`. */
-const UNSUPPORTED_FLAGS: Readonly<Record<string, string>> = {
-  "login -aws-": "there is no auth method for AWS identities",
-};
-
-/** Returns the error of the flag parser, or a better one if it is about a flag of Consul. */
-function explainFlagError(command: string, error: string): string {
-  const [, flag] = /^flag provided but not defined: (-\S+)$/.exec(error) ?? [];
-  const [, reason] =
-    Object.entries(UNSUPPORTED_FLAGS).find(([start]) => `${command} ${flag}`.startsWith(start)) ??
-    [];
-  return reason === undefined ? error : `The flag ${flag} is not supported: ${reason}.`;
+  if (exitCode !== 0 && advice !== undefined && host.isCalledAsConsul !== true) {
+    host.stderr(`\n${advice}\n`);
+  }
+  return exitCode;
 }

@@ -47,6 +47,7 @@ export interface ScriptedRun {
   /** Contents as latin1 text. */
   readonly files?: Readonly<Record<string, string>>;
   readonly stdin?: string;
+  readonly isCalledAsConsul?: boolean;
   /** Called with each text on stderr. */
   readonly onStderr?: (text: string, platform: SimPlatform) => void;
   /** One per request. Further requests get status 500. */
@@ -97,6 +98,7 @@ export async function runScripted(run: ScriptedRun): Promise<ScriptedResult> {
   await using _listener = await serve(platform, server, () => (connectionCount += 1));
   const chunks: Uint8Array[] = [];
   const { host, output } = createTestHost(platform, {
+    isCalledAsConsul: run.isCalledAsConsul ?? false,
     stdout: (text) => void chunks.push(Buffer.from(text)),
     stderr: (text) => {
       output.stderr += text;

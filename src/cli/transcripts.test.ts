@@ -27,7 +27,11 @@ const transcripts = readdirSync(folder)
 describe.each(transcripts)("$name", ({ runs }) => {
   test.each(runs)("$command", async (run) => {
     const { args, env, files, stdin, exchanges, outcome } = run;
-    const actual = await runScripted({ args, env, files, stdin, responses: exchanges });
+    const input = { args, env, files, stdin, responses: exchanges };
+    const actual = await runScripted(input);
+    // Under its own name, the program gives advice for typos and for failed connections.
+    const hasAdvice = /-help" for a list of|^No agent listens/m.test(actual.stderr);
+    const { stderr } = hasAdvice ? await runScripted({ ...input, isCalledAsConsul: true }) : actual;
     expect({
       requests: actual.requests.map(({ request, body }) => ({
         request,
@@ -35,7 +39,7 @@ describe.each(transcripts)("$name", ({ runs }) => {
       })),
       exitCode: actual.exitCode,
       stdout: comparableOutput(run.command, withoutUsageTexts(actual.stdout)),
-      stderr: withoutUsageTexts(actual.stderr),
+      stderr: withoutUsageTexts(stderr),
     }).toEqual({
       requests: exchanges.map(({ request, requestBody }) => ({
         request,

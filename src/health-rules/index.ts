@@ -3,5 +3,6 @@ export * from "./instances.ts";
 export * from "./member-faults.ts";
 export * from "./servers.ts";
 export * from "./services-overview.ts";
+export * from "./similar-names.ts";
 export * from "./status.ts";
 export * from "./storage.ts";

@@ -1,13 +1,6 @@
 import type { CheckServiceNode } from "@rollcall/client";
 import { expect, test } from "vitest";
-import {
-  lookupCommand,
-  lookupResult,
-  lookupText,
-  lookupTitle,
-  similarNames,
-  tagFinding,
-} from "./lookup.ts";
+import { lookupCommand, lookupResult, lookupText, lookupTitle, tagFinding } from "./lookup.ts";
 
 const request = { service: "web", as: "passing", tag: "v2", near: "", dc: "dc1" } as const;
 
@@ -66,11 +59,4 @@ test("shows the command of the same request, without the token", () => {
   expect(lookupCommand({ ...request, as: "dns" }, "")).toBe(
     "dig @127.0.0.1 -p 8600 v2.web.service.dc1.consul SRV",
   );
-});
-
-test("finds names with a typing error, or with a part of the name", () => {
-  const names = ["checkout", "checkout-worker", "search", "api"];
-  expect(similarNames("chekout", names)).toEqual(["checkout"]);
-  expect(similarNames("checkout-api", names)).toEqual(["checkout", "api"]);
-  expect(similarNames("billing", names)).toEqual([]);
 });

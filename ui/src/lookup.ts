@@ -139,30 +139,3 @@ export function lookupCommand(
   const url = `${origin}/v1/health/service/${encodeURIComponent(service)}?${query.toString()}`;
   return `curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" ${shellWord(url)}`;
 }
-
-/** Returns the names that are most like `name`: a part of it, or with few other letters. */
-export function similarNames(name: string, names: readonly string[], max = 3): readonly string[] {
-  const wanted = name.toLowerCase();
-  const limit = Math.max(1, Math.floor(wanted.length / 3));
-  return names
-    .map((candidate) => ({ candidate, distance: distanceOf(wanted, candidate.toLowerCase()) }))
-    .filter(({ distance }) => distance <= limit)
-    .toSorted((a, b) => a.distance - b.distance)
-    .slice(0, max)
-    .map(({ candidate }) => candidate);
-}
-
-/** Number of inserted, deleted and replaced letters (Levenshtein); 1 if one name contains the other. */
-function distanceOf(a: string, b: string): number {
-  if (a.length > 2 && b.length > 2 && (a.includes(b) || b.includes(a))) return 1;
-  let previous = Array.from({ length: b.length + 1 }, (_, i) => i);
-  for (let i = 1; i <= a.length; i += 1) {
-    const row = [i];
-    for (let j = 1; j <= b.length; j += 1) {
-      const replaced = (previous[j - 1] ?? 0) + Number(a[i - 1] !== b[j - 1]);
-      row.push(Math.min(replaced, (previous[j] ?? 0) + 1, (row[j - 1] ?? 0) + 1));
-    }
-    previous = row;
-  }
-  return previous[b.length] ?? 0;
-}

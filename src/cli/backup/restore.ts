@@ -7,6 +7,7 @@ import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { putKey } from "../kv/kv-api.ts";
+import { Progress } from "../progress.ts";
 import { fromFlag, selectBackup } from "./backup-source.ts";
 
 export const backupRestore: Command = {
@@ -28,29 +29,33 @@ Usage: rollcall backup restore [options] [NAME]
     ...serverFlags,
   ],
   async run(context) {
-    const { flags, platform, stdout } = context;
+    const { flags, platform } = context;
+    using progress = new Progress(context, "Looking for the backup");
     const { name, read } = await selectBackup(context);
     const prefix = flags.text("key");
     // The selected keys wait in memory, because none may be written before the checksums are verified.
     const entries: DirEntry[] = [];
-    const scanning = scanBackup(read(), platform, (part) => {
+    const slices = progress.track("Verifying the backup", read());
+    const scanning = scanBackup(slices, platform, (part) => {
       if (flags.has("key")) entries.push(...new ReadView(part).keysUnder(prefix));
     });
     const index = await prefixErrors(`${name} is damaged`, scanning);
     using api = await createApiClient(context);
     if (!flags.has("key")) {
-      const request = api.fetch("PUT", "/v1/snapshot", { body: read() });
+      const body = progress.track("Restoring the backup", read());
+      const request = api.fetch("PUT", "/v1/snapshot", { body });
       await prefixErrors(`Error restoring ${name}`, request);
-      stdout(`Restored ${name}, index ${index}\n`);
+      progress.print(`Restored ${name}, index ${index}\n`);
       return 0;
     }
     if (entries.length === 0) throw new Failure(`${name} has no keys that start with ${prefix}`);
-    for (const { Key, Value, Flags } of entries) {
+    for (const [at, { Key, Value, Flags }] of entries.entries()) {
+      progress.set(`Restoring key ${at + 1} of ${entries.length}`);
       const writing = putKey(api, Key, Value ?? new Uint8Array(), { flags: Flags });
       await prefixErrors(`Error writing ${Key}`, writing);
     }
     const count = entries.length === 1 ? "1 key" : `${entries.length} keys`;
-    stdout(`Restored ${count} from ${name}\n`);
+    progress.print(`Restored ${count} from ${name}\n`);
     return 0;
   },
 };

@@ -2,6 +2,7 @@
 import { scanBackup } from "../../server/backup/index.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, type Command } from "../command.ts";
+import { Progress } from "../progress.ts";
 import { fromFlag, selectBackup } from "./backup-source.ts";
 
 export const backupVerify: Command = {
@@ -16,17 +17,19 @@ Usage: rollcall backup verify [options] [NAME]
       $ rollcall backup verify`,
   flags: [fromFlag, ...clientFlags, ...serverFlags],
   async run(context) {
+    using progress = new Progress(context, "Looking for the backup");
     const { name, read } = await selectBackup(context);
     const nodeNames = new Set<string>();
     let [serviceCount, keyCount] = [0, 0];
-    const scanning = scanBackup(read(), context.platform, ({ nodes, services, kv }) => {
+    const slices = progress.track("Verifying the backup", read());
+    const scanning = scanBackup(slices, context.platform, ({ nodes, services, kv }) => {
       for (const [nodeName] of nodes.rows.entries()) nodeNames.add(nodeName);
       serviceCount += services.size;
       keyCount += kv.size;
     });
     const index = await prefixErrors(`${name} is damaged`, scanning);
     const content = `${nodeNames.size} nodes, ${serviceCount} services, ${keyCount} keys`;
-    context.stdout(`Verified ${name}: index ${index}, ${content}\n`);
+    progress.print(`Verified ${name}: index ${index}, ${content}\n`);
     return 0;
   },
 };

@@ -6,6 +6,7 @@ import { createApiClient } from "../api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, readData, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
+import { Progress } from "../progress.ts";
 import { unmarshalJson } from "../unmarshal-json.ts";
 import { putKey } from "./kv-api.ts";
 
@@ -31,7 +32,7 @@ Usage: rollcall kv import [DATA]
     flag("text", "prefix", "Path below which the entries are written, such as restored."),
   ],
   async run(context) {
-    const { args, flags, stdout } = context;
+    const { args, flags } = context;
     if (args.length > 1) {
       throw new Failure(`Error! Too many arguments (expected 1, got ${args.length})`);
     }
@@ -40,14 +41,16 @@ Usage: rollcall kv import [DATA]
     const entries = parseEntries(Buffer.from(await readData(args[0], context)).toString("utf8"));
     using api = await createApiClient(context);
     const prefix = flags.text("prefix").replace(/\/+$/, "");
-    for (const entry of entries) {
+    using progress = new Progress(context, "Importing");
+    for (const [at, entry] of entries.entries()) {
+      progress.set(`Importing key ${at + 1} of ${entries.length}`);
       const bytes = decodeValue(entry.key, entry.value);
       const key = prefix === "" ? entry.key : `${prefix}/${entry.key}`;
       await prefixErrors(
         `Error! Failed writing data for key ${key}`,
         putKey(api, key, bytes, { flags: entry.flags }),
       );
-      stdout(`Imported: ${key}\n`);
+      progress.print(`Imported: ${key}\n`);
     }
     return 0;
   },

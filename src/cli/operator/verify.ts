@@ -3,6 +3,7 @@ import { adviceFor, jsonDecoder, Verification, type ReplicaResult } from "../../
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, type Command } from "../command.ts";
+import { Progress } from "../progress.ts";
 import { formatTable } from "../table.ts";
 
 const decodeVerification = jsonDecoder(Verification, { unknown: "ignore" });
@@ -24,6 +25,7 @@ Usage: rollcall operator verify [options]
   flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale")],
   async run(context) {
     using api = await createApiClient(context);
+    using progress = new Progress(context, "Comparing the servers");
     const { Tables, Servers } = await prefixErrors(
       "Error verifying the servers",
       api.fetch("PUT", "/v1/operator/verify").then(decodeVerification),
@@ -37,12 +39,12 @@ Usage: rollcall operator verify [options]
       server.Status === "unknown" ? "-" : String(server.Index),
       server.Status === "equal" && isAlone ? "not compared with any server" : describe(server),
     ]);
-    context.stdout(`${formatTable([["Table", "Records", "Hash"], ...tables])}\n\n`);
-    context.stdout(`${formatTable([["Server", "Index", "State"], ...servers])}\n`);
+    progress.print(`${formatTable([["Table", "Records", "Hash"], ...tables])}\n\n`);
+    progress.print(`${formatTable([["Server", "Index", "State"], ...servers])}\n`);
     for (const verdict of new Set(Servers?.map(({ Verdict }) => Verdict))) {
       const names = Servers?.filter(({ Verdict }) => Verdict === verdict).map(({ Name }) => Name);
       const advice = adviceFor(verdict);
-      if (advice !== "") context.stdout(`\n${names?.join(", ")}: ${advice}\n`);
+      if (advice !== "") progress.print(`\n${names?.join(", ")}: ${advice}\n`);
     }
     const statuses = new Set(Servers?.map(({ Status }) => Status));
     if (statuses.has("different")) return 2;

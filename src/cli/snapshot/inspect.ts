@@ -2,6 +2,7 @@
 import { slicesOfFile } from "../../platform/index.ts";
 import { Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
+import { Progress } from "../progress.ts";
 import { alignTabs } from "../table.ts";
 import { openSnapshotFile, readSnapshot } from "./snapshot-file.ts";
 
@@ -24,7 +25,7 @@ Usage: rollcall snapshot inspect [options] FILE
     flag("text", "kvfilter", "Only keys with this prefix, for -kvdetails."),
   ],
   async run(context) {
-    const { flags, stdout } = context;
+    const { flags } = context;
     const format = flags.text("format") || "pretty";
     if (format !== "pretty" && format !== "json") {
       throw new Failure(`Error outputting enhanced snapshot data: Unknown format: ${format}`);
@@ -33,7 +34,9 @@ Usage: rollcall snapshot inspect [options] FILE
     const byType = new SizeTable();
     const byKey = new SizeTable();
     await using file = await openSnapshotFile(context);
-    const { ID, Size, Index, Term, Version } = await readSnapshot(slicesOfFile(file), (record) => {
+    using progress = new Progress(context, "Reading the snapshot");
+    const slices = progress.track("Reading the snapshot", slicesOfFile(file), file.sizeBytes);
+    const { ID, Size, Index, Term, Version } = await readSnapshot(slices, (record) => {
       const { type, key, sizeBytes } = record;
       byType.add(type, sizeBytes);
       if (key === undefined || !flags.bool("kvdetails")) return;
@@ -45,13 +48,13 @@ Usage: rollcall snapshot inspect [options] FILE
       const StatsKV = byKey.rows.length === 0 ? null : byKey.rows;
       const sizes = { TotalSize: byType.totalBytes, TotalSizeKV: byKey.totalBytes };
       const json = JSON.stringify({ Meta, Stats: byType.rows, StatsKV, ...sizes }, null, 3);
-      stdout(`${json}\n`);
+      progress.print(`${json}\n`);
       return 0;
     }
     const lines = Object.entries(Meta).map(([name, value]) => ` ${name}\t${value}`);
     lines.push("", ...byType.lines("Type"));
     if (byKey.rows.length > 0) lines.push("", ...byKey.lines("Key Name"));
-    stdout(`${alignTabs(lines.join("\n"))}\n`);
+    progress.print(`${alignTabs(lines.join("\n"))}\n`);
     return 0;
   },
 };

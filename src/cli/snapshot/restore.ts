@@ -3,6 +3,7 @@ import { slicesOfFile } from "../../platform/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, type Command } from "../command.ts";
+import { Progress } from "../progress.ts";
 import { openSnapshotFile } from "./snapshot-file.ts";
 
 export const snapshotRestore: Command = {
@@ -20,9 +21,11 @@ Usage: rollcall snapshot restore [options] FILE
   async run(context) {
     await using file = await openSnapshotFile(context);
     using api = await createApiClient(context);
-    const restoring = api.fetch("PUT", "/v1/snapshot", { body: slicesOfFile(file) });
+    using progress = new Progress(context, "Connecting to the agent");
+    const body = progress.track("Restoring the snapshot", slicesOfFile(file), file.sizeBytes);
+    const restoring = api.fetch("PUT", "/v1/snapshot", { body });
     await prefixErrors("Error restoring snapshot", restoring);
-    context.stdout("Restored snapshot\n");
+    progress.print("Restored snapshot\n");
     return 0;
   },
 };

@@ -5,6 +5,7 @@ import { createApiClient, readAgentSelf, unexpectedStatus, type ApiClient } from
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, prefixStreamErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
+import { Progress } from "../progress.ts";
 import { readFileArgument, verifySnapshot } from "./snapshot-file.ts";
 
 const SAVE_ERROR = "Error saving snapshot";
@@ -30,19 +31,22 @@ Usage: rollcall snapshot save [options] FILE
     ),
   ],
   async run(context) {
-    const { args, platform, stdout } = context;
+    const { args, platform } = context;
     const given = readFileArgument(args);
     const parts = context.flags.text("append-filename").split(",");
     using api = await createApiClient(context);
     const file = insertBeforeExtension(given, await namePartsOf(api, parts));
+    using progress = new Progress(context, "Waiting for the snapshot");
     const saving = api.stream({ method: "GET", path: "/v1/snapshot" });
     const archive = prefixStreamErrors(SAVE_ERROR, await prefixErrors(SAVE_ERROR, saving));
     let index = 0;
-    const writing = replaceWithSlices(platform, file, archive, async (written) => {
-      index = (await prefixErrors("Error verifying snapshot file", verifySnapshot(written))).Index;
+    const slices = progress.track("Saving the snapshot", archive);
+    const writing = replaceWithSlices(platform, file, slices, async (written) => {
+      const verifying = verifySnapshot(progress.track("Verifying the snapshot", written));
+      index = (await prefixErrors("Error verifying snapshot file", verifying)).Index;
     });
     await prefixErrors("Error writing snapshot file", writing);
-    stdout(`Saved and verified snapshot to index ${index}\n`);
+    progress.print(`Saved and verified snapshot to index ${index}\n`);
     return 0;
   },
 };

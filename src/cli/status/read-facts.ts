@@ -34,7 +34,7 @@ const UNHEALTHY = 429;
 /** @throws {RollcallError} if the settings of the connection are invalid */
 export async function readFacts(context: CommandContext, timeoutMs: number): Promise<Facts> {
   const config = await readApiConfig(context);
-  using api = new ApiClient(config, context.platform);
+  using api = new ApiClient(config, context.platform, context.setAdvice);
   const deadline = new AbortController();
   const { signal } = deadline;
   using _timer = context.platform.clock.after(timeoutMs, () => deadline.abort());

@@ -4,11 +4,18 @@ import { clientFlags } from "../client-flags.ts";
 import { Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { formatTable, printable } from "../table.ts";
+import { painterFor, type Paint, type Style } from "../terminal.ts";
 import { readFacts } from "./read-facts.ts";
 import { serversOf, topicsOf, worstLevel, type Level, type Server, type Topic } from "./topics.ts";
 
 /** The convention of Nagios, which most monitoring programs understand. */
 const EXIT_CODES: Readonly<Record<Level, number>> = { ok: 0, warning: 1, critical: 2, unknown: 3 };
+const STYLES: Readonly<Record<Level, Style>> = {
+  ok: "green",
+  warning: "yellow",
+  critical: "red",
+  unknown: "magenta",
+};
 const DEFAULT_TIMEOUT_MS = 5000;
 const SHOWN_PROBLEMS_MAX = 5;
 
@@ -59,10 +66,12 @@ Usage: rollcall status [options]
       stdout(`${JSON.stringify({ Status, Ignored, Topics, Servers }, null, 2)}\n`);
     else {
       const max = flags.bool("all") ? Infinity : SHOWN_PROBLEMS_MAX;
-      const topics = Topics.flatMap((topic) => formatTopic(topic, max));
+      const paint = painterFor(context, "stdout");
+      const topics = Topics.flatMap((topic) => formatTopic(topic, max, paint));
       const note = Ignored.length === 0 ? "" : ` (ignoring ${Ignored.join(", ")})`;
-      const lines = [`Status: ${Status}${note}`, "", ...topics, ...formatServers(Servers)];
-      stdout(lines.map((line) => `${printable(line).trimEnd()}\n`).join(""));
+      const verdict = `Status: ${paint(STYLES[Status], Status)}${note}`;
+      const lines = [verdict, "", ...topics, ...formatServers(Servers)];
+      stdout(lines.map((line) => `${line.trimEnd()}\n`).join(""));
     }
     return EXIT_CODES[Status];
   },
@@ -79,14 +88,20 @@ function ignoredNames(topics: readonly Topic[], values: readonly string[]): stri
 }
 
 /** Problems that follow each other and have the same runbook name it once. */
-function formatTopic({ Name, Status, Summary, Problems }: Topic, max: number): string[] {
+function formatTopic(
+  { Name, Status, Summary, Problems }: Topic,
+  max: number,
+  paint: Paint,
+): string[] {
   const shown = Problems.slice(0, max);
   const restCount = Problems.length - shown.length;
   return [
-    `${Name.padEnd(14)}${Status.padEnd(10)}${Summary}`,
-    ...shown.flatMap(({ Text, Runbook }, at) =>
-      shown[at + 1]?.Runbook === Runbook ? `  - ${Text}` : [`  - ${Text}`, `    See ${Runbook}`],
-    ),
+    `${Name.padEnd(14)}${paint(STYLES[Status], Status.padEnd(10))}${printable(Summary)}`,
+    ...shown
+      .flatMap(({ Text, Runbook }, at) =>
+        shown[at + 1]?.Runbook === Runbook ? `  - ${Text}` : [`  - ${Text}`, `    See ${Runbook}`],
+      )
+      .map(printable),
     ...(restCount > 0 ? [`  - and ${restCount} more, which -all prints`] : []),
   ];
 }

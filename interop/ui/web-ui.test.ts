@@ -57,7 +57,8 @@ describe("web UI", () => {
   async function visit(path: string, options = {}): Promise<CheckedPage> {
     const opened = await openPage(browser, cluster.origin, options);
     await opened.page.goto(`${cluster.origin}/ui/${path}`);
-    await opened.page.waitForSelector("main h1");
+    // A page that loads slowly shows its heading before it reacts to keys.
+    await opened.page.waitForSelector("main h1:not([aria-busy] h1)");
     return opened;
   }
 

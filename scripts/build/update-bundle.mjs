@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { ROOT, runOrExit } from "../run-program.mjs";
 import { checkoutNode } from "./node-programs.mjs";
 
-const INPUT_FOLDERS = ["src", "client", "ui", "bin", "scripts/build"];
+const INPUT_FOLDERS = ["src", "client", "ui", "docs", "bin", "scripts/build"];
 const INPUT_FILES = ["package.json", "package-lock.json", "tsconfig.json", "LICENSE"];
 /** The names of files and folders that cannot change the bundle. */
 const IGNORED = /^(node_modules|dist|testdata)$|^\.|\.test\.ts$/;

@@ -7,7 +7,7 @@ import { hrefOf, queryValue } from "../location.ts";
 import { nodeHealths, nodesTitle, type NodeHealth } from "../nodes.ts";
 import { Choice, TextFilter } from "../parts/filters.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
-import { Rows } from "../parts/rows.tsx";
+import { Rows, type Column } from "../parts/rows.tsx";
 import { Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
 import { Since } from "../parts/since.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
@@ -65,7 +65,7 @@ export function NodesPage() {
         {shown.length > 0 && (
           <Rows
             label="Nodes"
-            columns={["", "Node", "Address", ["Services", "right"], "Notes", ["Since", "right"]]}
+            columns={columnsOf(shown)}
             items={held.items}
             keyOf={({ name }) => name}
             stateOf={({ status }) => status}
@@ -79,6 +79,15 @@ export function NodesPage() {
     </>
   );
 }
+
+const columnsOf = (nodes: readonly NodeHealth[]): readonly Column[] => [
+  "",
+  "Node",
+  "Address",
+  ["Services", "right"],
+  "Notes",
+  nodes.some(({ sinceMs }) => sinceMs > 0) ? ["Since", "right"] : "",
+];
 
 function Cells({ node, dc }: { readonly node: NodeHealth; readonly dc: string }) {
   const { name, address, status, instances, isServer, reason, sinceMs } = node;

@@ -125,7 +125,7 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
               <span role="cell">{Leader ? "leader" : Voter ? "voter" : roleOfNonvoter(ID)}</span>
               <span role="cell">
                 {SerfStatus === "alive"
-                  ? (Condition ?? (Leader ? "" : `contact ${roundContact(LastContact)}`))
+                  ? (Condition ?? (Leader ? "current" : `contact ${roundContact(LastContact)}`))
                   : SerfStatus}
               </span>
               <span role="cell">

@@ -12,6 +12,7 @@ import {
   type RouteCard,
   type TargetHealth,
 } from "../routing.ts";
+import { manualHref } from "./first-step.tsx";
 import { Graph, type GraphColumn, type GraphEdge } from "./graph.tsx";
 import { InstanceStrip, StatusIcon } from "./status-icon.tsx";
 import "./routing-graph.css";
@@ -174,6 +175,15 @@ function Chain({
         {!hasEntries &&
           "No service-router, service-splitter or service-resolver changes the way to this service."}
       </p>
+      {!hasEntries && (
+        <p class="detail">
+          Routes apply only to connections through the service mesh, and not to lookups with DNS or
+          HTTP.{" "}
+          <a class="guide" href={manualHref("docs/mesh/routing.md")} target="_blank">
+            Read more in the manual
+          </a>
+        </p>
+      )}
       <Graph
         label={`Routing of ${chain.ServiceName}`}
         columns={columns.filter(({ nodes }) => nodes.length > 0)}

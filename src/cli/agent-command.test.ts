@@ -65,6 +65,14 @@ const shutdownLines = (stdout: string): string[] =>
     .flatMap((line) => /\[INFO\]  agent: (.*)/.exec(line)?.[1] ?? [])
     .filter((line) => /^(Caught|Grace|Requesting|shutdown|Exit)/.test(line));
 
+test("the banner names the version of Rollcall before that of Consul", async () => {
+  const { output, signals, exitCode, waitUntilRunning } = start(createPlatform(), "-dev");
+  await waitUntilRunning();
+  signals.get("SIGINT")?.();
+  await exitCode();
+  expect(output.stdout).toMatch(/^==> .*\n +Rollcall: '[\d.]+'\n +Version: '1.16.4'\n/m);
+});
+
 const GRACEFUL = ["Gracefully shutting down agent...", "Graceful exit completed"];
 const IMMEDIATE = ["Graceful shutdown disabled. Exiting"];
 test.each<[flags: readonly string[], SignalName, code: number, messages: readonly string[]]>([

@@ -12,8 +12,8 @@ interface Task {
 /** Each command of the top level belongs to exactly one task, which a test checks. */
 const TASKS: readonly Task[] = [
   {
-    title: "Run an agent",
-    names: ["agent", "validate", "reload", "join", "leave"],
+    title: "Try Rollcall, or run an agent",
+    names: ["demo", "agent", "validate", "reload", "join", "leave"],
     example: "agent -dev",
   },
   {

@@ -34,7 +34,9 @@ export function FirstStep({ title, text, command, needs, guide }: FirstStepProps
       <Command text={command} />
       {agentSettings.hasAcls && (
         <p class="detail">
-          {withCode(`The command needs a token with \`${needs}\` in \`CONSUL_HTTP_TOKEN\`.`)}
+          {withCode(
+            `If the command is denied, set \`CONSUL_HTTP_TOKEN\` to a token with \`${needs}\`.`,
+          )}
         </p>
       )}
       <p>

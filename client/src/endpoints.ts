@@ -2637,7 +2637,7 @@ export interface AutopilotConfiguration {
   readonly LastContactThreshold: string;
   /** The number of log entries that a server may be behind the leader before it counts as unhealthy. Default: 250. */
   readonly MaxTrailingLogs: number;
-  /** Failed voters are removed only while this many voters remain. With 0 (the default), the number is the highest `bootstrap_expect` of the voters, and at least 3. */
+  /** Failed voters are removed only while this many voters remain. With 0 (the default), the number is 3, unless a server that leaves needs the removal. */
   readonly MinQuorum: number;
   /** How long a new server must be healthy before it becomes a voter. Default: `10s`. */
   readonly ServerStabilizationTime: string;
@@ -2660,7 +2660,7 @@ export interface AutopilotConfigurationInput {
   readonly LastContactThreshold?: number | string;
   /** The number of log entries that a server may be behind the leader before it counts as unhealthy. Default: 250. */
   readonly MaxTrailingLogs?: number;
-  /** Failed voters are removed only while this many voters remain. With 0 (the default), the number is the highest `bootstrap_expect` of the voters, and at least 3. */
+  /** Failed voters are removed only while this many voters remain. With 0 (the default), the number is 3, unless a server that leaves needs the removal. */
   readonly MinQuorum?: number;
   /** How long a new server must be healthy before it becomes a voter. Default: `10s`. */
   readonly ServerStabilizationTime?: number | string;
@@ -5465,8 +5465,12 @@ export interface ServerHealth {
 export interface ServerReport {
   /** Node name of the server */
   readonly Name: string;
-  /** Reason why the server gave no report; if set, the other fields are empty */
+  /** Address of the server's RPC port, as host:port */
+  readonly Address: string;
+  /** Reason why the server gave no report; if set, the fields from `Condition` on are empty */
   readonly Error: string;
+  /** Address of the server's leader if that leader belongs to another cluster, and otherwise empty. Such a server gives no report */
+  readonly OtherLeader: string;
   /** current, behind, stalled or damaged */
   readonly Condition: string;
   /** Cause of the condition; empty for a current server */

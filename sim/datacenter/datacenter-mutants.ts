@@ -261,6 +261,7 @@ async function runReconciler(context: MutationContext, store: Store): Promise<vo
         await datacenter.sleep(POLL_MS);
     },
     members: () => members,
+    removeFormerPeer: () => {},
     reconcilePeer: () => Promise.resolve(),
   });
   while (!lifetime.isOver) {

@@ -42,7 +42,7 @@ import { announceFaults } from "./pools/fault-tags.ts";
 import type { GatewayTunnel } from "./pools/gateway-tunnel.ts";
 import { PoolJoiner } from "./pools/pool-joiner.ts";
 import { Pools } from "./pools/pools.ts";
-import { loadServer, startRole, type Role } from "./role.ts";
+import { loadServer, startRole } from "./role.ts";
 import { RpcRate } from "./rpc-rate.ts";
 import { watchConfig } from "./config-watcher.ts";
 import { sendCoordinates } from "./send-coordinates.ts";
@@ -59,6 +59,7 @@ import {
   type Core,
   type StartAgentOptions,
 } from "./core.ts";
+import { createDeparture } from "./departure.ts";
 import { createLocalAgent } from "./create-local-agent.ts";
 import { createUserEvents, handlePoolEvents } from "./pools/pool-events.ts";
 import { reloadConfig } from "./reload-config.ts";
@@ -78,7 +79,10 @@ export interface Agent extends AsyncDisposable {
    * @throws {RollcallError} if no member could be joined
    */
   joinConfigured(pool: PoolName): Promise<number | undefined>;
-  /** Leaves the pools, and resolves when the leave has been propagated. Dispose of the agent afterwards. */
+  /**
+   * Leaves the pools, and resolves when the leave has been propagated. Dispose of the agent
+   * afterwards. A server whose leave would cost the quorum logs that, and stays a member.
+   */
   leave(): Promise<void>;
   /** Transfers leadership and clients to other servers. Call it before a stop without a leave. */
   handOver(): Promise<void>;
@@ -247,9 +251,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   }
   const markAsJoining = () => (role.kind === "client" ? role.markAsJoining() : undefined);
   const joiner = scope.use(new PoolJoiner({ ...shared, onExhausted: onFailure, markAsJoining }));
-  let leaving: Promise<void> | undefined;
-  const leave = (): Promise<void> =>
-    (leaving ??= registrations.endSync().then(() => leavePools(role, pools)));
+  const { leave, leaveIfSafe, handOver } = createDeparture(core, registrations);
 
   const { delegate } = core;
   const serverOptions = { platform, logger, meter: metrics, memory, config: core.config, delegate };
@@ -307,11 +309,8 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     dumpMetrics: () => dumpMetrics(metrics.measured()),
     reload,
     joinConfigured: (pool) => joiner.joinOnce(pool),
-    leave,
-    handOver: async () => {
-      await role.transferLeadership();
-      await role.drain();
-    },
+    leave: leaveIfSafe,
+    handOver,
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
 }
@@ -488,10 +487,4 @@ function followMeshRoots(
       }),
     );
   }
-}
-
-async function leavePools(role: Role, pools: Pools): Promise<void> {
-  await role.transferLeadership();
-  await pools.leave();
-  await role.waitForRemoval();
 }

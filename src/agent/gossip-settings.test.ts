@@ -25,11 +25,25 @@ const createPlatform = (): SimPlatform => simPlatform({ seed: "pools", hostname:
 const createSecondPlatform = (platform: SimPlatform): SimPlatform =>
   simPlatform({ seed: "pools-b", hostname: "b", beside: platform });
 
-function start(name: Name, platform: SimPlatform, hcl = "", mode = "-dev"): Promise<TestAgent> {
+const MODES = {
+  "-dev": ["-dev"],
+  "-server": ["-server", "-bootstrap-expect=1", "-data-dir=/data"],
+  client: ["-data-dir=/data"],
+  /** A server without a cluster, which can share its pools with another server. */
+  joining: ["-server", "-data-dir=/data"],
+};
+
+async function start(
+  name: Name,
+  platform: SimPlatform,
+  hcl = "",
+  mode: keyof typeof MODES = "-dev",
+): Promise<TestAgent> {
   const host = HOSTS[name];
-  const argv = [mode, `-node=${name}`, `-bind=${host}`, `-client=${host}`];
-  const durable = mode === "-server" ? ["-bootstrap-expect=1", "-data-dir=/data"] : [];
-  return startTestAgent(`${QUICK}\n${hcl}`, { platform, argv: [...argv, ...durable] });
+  const argv = [...MODES[mode], `-node=${name}`, `-bind=${host}`, `-client=${host}`];
+  const running = await startTestAgent(`${QUICK}\n${hcl}`, { platform, argv });
+  const stop = async (): Promise<void> => running[Symbol.asyncDispose]();
+  return { ...running, [Symbol.asyncDispose]: () => platform.clock.until(stop()) };
 }
 
 /** Returns the status of each member in an agent's list. */
@@ -53,8 +67,8 @@ const BOTH_WAN = { "a.dc1": ALIVE, "b.dc1": ALIVE };
 
 async function startPair(hclA: string, hclB: string) {
   const platform = createPlatform();
-  const a = await start("a", platform, hclA);
-  const b = await start("b", createSecondPlatform(platform), hclB);
+  const a = await start("a", platform, hclA, "joining");
+  const b = await start("b", createSecondPlatform(platform), hclB, "joining");
   const { clock } = platform;
   return {
     a,
@@ -96,9 +110,10 @@ test.each([
       "b",
       createSecondPlatform(platform),
       `${join} = ["${HOSTS.a}"], ${interval} = "7s"`,
+      "joining",
     );
     await platform.clock.run(6000);
-    await using a = await start("a", platform);
+    await using a = await start("a", platform, "", "joining");
     expect(await membersOf(a, "a", pool)).not.toHaveProperty(pool === "wan" ? "b.dc1" : "b");
     await platform.clock.run(2000);
     expect(await membersOf(a, "a", pool)).toEqual(pool === "wan" ? BOTH_WAN : BOTH);
@@ -115,8 +130,13 @@ test.each([
 
 test("serf_lan and serf_wan are the bind addresses of the pools", async () => {
   const platform = createPlatform();
-  await using a = await start("a", platform, 'serf_lan = "10.0.0.21", serf_wan = "10.0.0.22"');
-  await using b = await start("b", createSecondPlatform(platform));
+  await using a = await start(
+    "a",
+    platform,
+    'serf_lan = "10.0.0.21", serf_wan = "10.0.0.22"',
+    "joining",
+  );
+  await using b = await start("b", createSecondPlatform(platform), "", "joining");
   const joined = (address: string, pool: string) =>
     b.send({ method: "PUT", path: `/v1/agent/join/${address}${pool}` }, HOSTS.b);
   expect((await joined(HOSTS.a, "")).status).toBe(500);
@@ -209,12 +229,7 @@ test("disable_keyring_file does not write the key to disk", async () => {
 
 /** Runs the client b once, on the disk of `machine`. @returns the error of its join, and its log */
 async function joinOnce(machine: SimPlatform, hcl: string): Promise<string> {
-  await using b = await start(
-    "b",
-    machine,
-    `${hcl}\nstart_join = ["${HOSTS.a}"]`,
-    "-data-dir=/data",
-  );
+  await using b = await start("b", machine, `${hcl}\nstart_join = ["${HOSTS.a}"]`, "client");
   const outcome = await machine.clock.until(
     b.agent.joinConfigured("lan").then(() => "joined", String),
   );
@@ -319,11 +334,26 @@ test("advertise_reconnect_timeout: a client can be removed sooner, also from the
   expect([await membersOf(a, "a"), await nodes()]).toEqual([{ a: ALIVE }, 1]);
 });
 
+test.each(["-dev", "joining"] as const)(
+  "a development server refuses a second server: %s",
+  async (mode) => {
+    const platform = createPlatform();
+    await using a = await start("a", platform);
+    await using b = await start("b", createSecondPlatform(platform), "", mode);
+    const { body } = await b.send({ method: "PUT", path: `/v1/agent/join/${HOSTS.a}` }, HOSTS.b);
+    expect(body).toContain('"-dev -server=false"');
+    expect([await membersOf(a, "a"), await membersOf(b, "b")]).toEqual([
+      { a: ALIVE },
+      { b: ALIVE },
+    ]);
+  },
+);
+
 test("rejoin_after_leave: whether an agent rejoins its pool after it has left", async () => {
   const rejoins = async (hcl: string): Promise<boolean> => {
     const platform = createPlatform();
     const first = await start("a", platform, hcl, "-server");
-    await using b = await start("b", createSecondPlatform(platform));
+    await using b = await start("b", createSecondPlatform(platform), "server = false");
     await b.send({ method: "PUT", path: `/v1/agent/join/${HOSTS.a}` }, HOSTS.b);
     await platform.clock.run(1000);
     const left = first.agent.leave();
@@ -388,14 +418,22 @@ test.each([
 ])("the %s pool admits a server of Rollcall %s: %s", async (pool, rollcall, isAdmitted) => {
   const platform = createPlatform();
   const { clock } = platform;
-  await using a = await start("a", platform);
+  await using a = await start("a", platform, "", "joining");
   await using other = await startSerf({
     platform: createSecondPlatform(platform),
     logger: noLogger,
     name: "b",
     bind: { host: HOSTS.b, port: 8301 },
     protocol: 4,
-    tags: { role: "consul", dc: "dc1", port: "8300", vsn: "2", build: "1.16.4:", rollcall },
+    tags: {
+      role: "consul",
+      dc: "dc1",
+      port: "8300",
+      vsn: "2",
+      build: "1.16.4:",
+      ft_pv: "1",
+      rollcall,
+    },
     profile: LAN_PROFILE,
     compilePattern,
     listener: () => {},

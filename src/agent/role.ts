@@ -101,7 +101,9 @@ export function serverPool(pools: Pools, config: RuntimeConfig): ServerPool {
   const { lan, wan } = pools;
   const { nodeName } = config;
   return {
-    members: () => lan.members().map((member) => toPoolMember(member)),
+    members: () => lan.members().map((member) => pools.toLanMember(member)),
+    askJoinAddresses: (signal) => pools.askJoinAddresses(signal),
+    withdrawBootstrap: () => pools.withdrawBootstrap(),
     joinAddresses: () => serverGossipAddresses(lan.members()),
     primaryKey: () => lan.primaryKey && encodeBase64(lan.primaryKey),
     announceLeader: () => lan.fireEvent(NEW_LEADER_EVENT, new TextEncoder().encode(nodeName)),

@@ -168,7 +168,7 @@ export interface Settings {
     readonly last_contact_threshold?: string;
     /** Maximum number of log entries that a healthy server is behind the leader. Default: 250. */
     readonly max_trailing_logs?: number;
-    /** Failed voters are removed only while this many voters remain. 0: the highest `bootstrap_expect` of the voters, and at least 3. Default: 0. */
+    /** Failed voters are removed only while this many voters remain. 0 means 3, unless a server that leaves needs the removal. Default: 0. */
     readonly min_quorum?: number;
     /** Time that a new server must be healthy before it becomes a voter. Default: "10s". */
     readonly server_stabilization_time?: string;
@@ -187,7 +187,7 @@ export interface Settings {
   readonly bind_addr?: string;
   /** Lets the server elect itself leader. Only for a datacenter with a single server. Default: false. */
   readonly bootstrap?: boolean;
-  /** Number of servers to wait for before a new cluster elects a leader. By default, autopilot also keeps this many voters. Use the same value on all servers. Default: 0. */
+  /** Number of servers to wait for before a new cluster elects a leader. Use the same value on all servers. Default: 0. */
   readonly bootstrap_expect?: number;
   /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. */
   readonly ca_file?: string;

@@ -2,6 +2,7 @@
  * Options of a gossip node, the delegate that it calls (memberlist: `Delegate`, `EventDelegate` …), the interface of a
  * running node, and the default profiles.
  */
+import type { MemberList, SurveyLimits } from "./survey.ts";
 import type { IpAddress, Logger, Meter, Network, Platform } from "../platform/index.ts";
 import type { Keyring } from "./keyring.ts";
 import type { GossipMember } from "./member.ts";
@@ -91,7 +92,16 @@ export interface Gossip extends AsyncDisposable {
    * @returns the number of successful exchanges
    * @throws {RollcallError} `net/dial` with the reason for each address if all failed; the signal's reason
    */
-  join(addresses: readonly string[], options: { readonly signal: AbortSignal }): Promise<number>;
+  join(
+    addresses: readonly string[],
+    options: {
+      readonly signal: AbortSignal;
+      /** The resolved addresses to skip, as `survey` returns them. */
+      readonly except?: readonly string[];
+    },
+  ): Promise<number>;
+  /** Returns the members that the nodes at the addresses know, without joining them. */
+  survey(addresses: readonly string[], limits: SurveyLimits): Promise<readonly MemberList[]>;
   /** Announces `delegate.meta()` again. @throws {RollcallError} `request/refused` if the broadcast times out */
   updateMeta(options: { readonly timeoutMs: number; readonly signal?: AbortSignal }): Promise<void>;
   /** Announces that this node leaves, and waits until the broadcast was sent. @throws as `updateMeta` */

@@ -16,6 +16,7 @@ import { Awareness } from "./awareness.ts";
 import { advertisedAddress, bindUdpAndTcp, type Binding } from "./binding.ts";
 import { Broadcasts } from "./broadcasts.ts";
 import { deadlineSignal, Streams, type StreamResponse } from "./streams.ts";
+import { survey, type MemberList, type SurveyLimits } from "./survey.ts";
 import type { Gossip, GossipOptions } from "./gossip-options.ts";
 import { parseZonedIp } from "../go/index.ts";
 import { GossipRounds } from "./gossip-rounds.ts";
@@ -241,7 +242,7 @@ class GossipNode implements Gossip {
 
   join(
     addresses: readonly string[],
-    { signal }: { readonly signal: AbortSignal },
+    { signal, except }: { readonly signal: AbortSignal; readonly except?: readonly string[] },
   ): Promise<number> {
     return joinAll(addresses, {
       network: this.#options.platform.network,
@@ -250,6 +251,18 @@ class GossipNode implements Gossip {
       keyAdvice: this.#options.keyAdvice,
       logger: this.#logger,
       signal,
+      except,
+    });
+  }
+
+  /** Returns the members that the nodes at the addresses know, without joining them. */
+  survey(addresses: readonly string[], limits: SurveyLimits): Promise<readonly MemberList[]> {
+    return survey(addresses, {
+      ...limits,
+      clock: this.#clock,
+      network: this.#options.platform.network,
+      defaultPort: this.#binding.port,
+      pushPulls: this.#pushPulls,
     });
   }
 

@@ -13,3 +13,4 @@ export { retransmitLimit, TransmitQueue } from "./transmit-queue.ts";
 export type { Take, Transmission } from "./transmit-queue.ts";
 export type { MemberAddress } from "./member.ts";
 export type { GossipNetwork } from "./gossip-options.ts";
+export type { MemberList, SurveyLimits } from "./survey.ts";

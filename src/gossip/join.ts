@@ -12,6 +12,8 @@ interface JoinOptions {
   readonly pushPulls: Pick<PushPulls, "exchange">;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  /** The resolved addresses to skip, as `host:port`. */
+  readonly except?: readonly string[] | undefined;
   readonly keyAdvice?: string | undefined;
 }
 
@@ -35,6 +37,7 @@ export async function joinAll(addresses: readonly string[], options: JoinOptions
     signal.throwIfAborted();
     try {
       for (const address of await addressesOf(text, options)) {
+        if (options.except?.includes(hostPort(address)) === true) continue;
         try {
           await options.pushPulls.exchange(address, "join", { signal });
           joinedCount += 1;
@@ -53,7 +56,7 @@ export async function joinAll(addresses: readonly string[], options: JoinOptions
 }
 
 /** @throws {RollcallError} for an invalid address or an unknown host name */
-async function addressesOf(
+export async function addressesOf(
   text: string,
   { network, defaultPort }: Pick<JoinOptions, "network" | "defaultPort">,
 ): Promise<readonly MemberAddress[]> {

@@ -56,13 +56,21 @@ export class PushPulls {
     const { streams, clock, meter, logger } = this.#options;
     logger.debug(`memberlist: Initiating push/pull sync with: ${hostPort(to)}`);
     const startedAt = clock.now();
-    const body = this.#localState(purpose);
-    const reply = await streams.exchange(to, { kind: "pushPull", body }, options);
-    if (reply.kind !== "pushPull") {
-      throw new RollcallError("net/dial", `unexpected response to a push/pull: ${reply.kind}`);
-    }
-    await streams.run(this.#merge(reply.body, purpose), to);
+    const state = await this.#request(to, this.#localState(purpose), options);
+    await streams.run(this.#merge(state, purpose), to);
     meter.sample("memberlist.pushPullNode", clock.now() - startedAt);
+  }
+
+  /**
+   * Returns the members that another node knows. The request has no members and the reply is not
+   * merged, so neither pool changes.
+   *
+   * @throws if the other node is unreachable
+   */
+  async pull(to: IpAddress, signal: AbortSignal): Promise<readonly GossipMember[]> {
+    const empty = { Join: false, nodes: [], userState: new Uint8Array(0) };
+    const { nodes } = await this.#request(to, empty, { signal });
+    return nodes.map((node) => memberOfNode(node, this.#options.port));
   }
 
   /** Exchanges state with a random alive member. */
@@ -88,6 +96,18 @@ export class PushPulls {
       reply: { kind: "pushPull", body: this.#localState(purpose) },
       afterReply: this.#tryMerge(request, purpose),
     };
+  }
+
+  async #request(
+    to: IpAddress,
+    body: PushPull,
+    options: { readonly signal?: AbortSignal },
+  ): Promise<PushPull> {
+    const reply = await this.#options.streams.exchange(to, { kind: "pushPull", body }, options);
+    if (reply.kind !== "pushPull") {
+      throw new RollcallError("net/dial", `unexpected response to a push/pull: ${reply.kind}`);
+    }
+    return reply.body;
   }
 
   *#tryMerge(request: PushPull, purpose: Purpose): Generator<void, void> {

@@ -20,7 +20,7 @@ export const AutopilotConfig = stored(
     }),
     MinQuorum: uint64({
       description:
-        "Failed voters are removed only while this many voters remain. With 0 (the default), the number is the highest `bootstrap_expect` of the voters, and at least 3.",
+        "Failed voters are removed only while this many voters remain. With 0 (the default), the number is 3, unless a server that leaves needs the removal.",
     }),
     ServerStabilizationTime: duration({
       output: "string",

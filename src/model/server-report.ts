@@ -17,8 +17,14 @@ export const DEMO_DIRECTORY_PREFIX = "rollcall-demo-";
 
 export const ServerReport = struct("ServerReport", {
   Name: text({ description: "Node name of the server" }),
+  Address: text({ description: "Address of the server's RPC port, as host:port" }),
   Error: text({
-    description: "Reason why the server gave no report; if set, the other fields are empty",
+    description:
+      "Reason why the server gave no report; if set, the fields from `Condition` on are empty",
+  }),
+  OtherLeader: text({
+    description:
+      "Address of the server's leader if that leader belongs to another cluster, and otherwise empty. Such a server gives no report",
   }),
   Condition: text({ description: "current, behind, stalled or damaged" }),
   Reason: text({ description: "Cause of the condition; empty for a current server" }),

@@ -8,7 +8,8 @@ export interface PoolMember {
   /** An IP address as text. */
   readonly address: string;
   readonly tags: Tags;
-  readonly status: "alive" | "leaving" | "left" | "failed" | "reaped";
+  /** The status in gossip, or `foreign` for a live server that belongs to another cluster. */
+  readonly status: "alive" | "leaving" | "left" | "failed" | "reaped" | "foreign";
   readonly protocol: { readonly current: number; readonly min: number; readonly max: number };
 }
 
@@ -33,7 +34,12 @@ export const isConsul = ({ tags }: RemoteServer): boolean =>
   tags?.Features !== undefined && tags.Features["pv"] === undefined;
 
 /** @returns undefined for a member that is not a server */
-export function knownServer({ name, address, status, tags }: PoolMember): KnownServer | undefined {
+export function knownServer({
+  name,
+  address,
+  status,
+  tags,
+}: Omit<PoolMember, "protocol">): KnownServer | undefined {
   const server = serverOf(tags);
   if (server === undefined) return undefined;
   const at = hostPort({ host: address, port: server.Port });

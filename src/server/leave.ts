@@ -1,13 +1,40 @@
-/** Removes a server from its cluster: transfers leadership, and waits until the others have removed the server. */
-import { messageOf } from "../errors/index.ts";
+/**
+ * The leave of a server, as that server performs it: it checks that the cluster can spare its vote,
+ * transfers leadership, and keeps voting until the leader has removed it.
+ */
+import { messageOf, refused } from "../errors/index.ts";
 import { pause, type Clock, type Logger } from "../platform/index.ts";
-import type { Consensus } from "./consensus.ts";
+import type { RpcPool } from "../rpc/index.ts";
+import type { Consensus, RaftMember } from "./consensus.ts";
+import { runsConsul } from "./feature-gates.ts";
+import {
+  hasMajority,
+  isImpairedCondition,
+  planVoterChange,
+  type ObservedPeer,
+  type VoterPolicy,
+} from "./leader/plan-voter-change.ts";
+import type { ServerLookup } from "./routing/server-lookup.ts";
 
-/** As in Consul. */
+/** The time for which a server waits for its removal, as in Consul. */
 const REMOVAL_WAIT_MS = 5000;
+/** The number of such waits while the quorum depends on this server. They outlast an election. */
+const REMOVAL_WAIT_COUNT = 8;
 const POLL_MS = 50;
+const RESPONSE_TIMEOUT_MS = 2000;
 
-/** Transfers leadership to another server, if this server is the leader and there is another voter. */
+export interface LeaveOptions {
+  readonly consensus: Consensus;
+  readonly lookup: ServerLookup;
+  readonly rpc: Pick<RpcPool, "call">;
+  readonly clock: Clock;
+  readonly ownId: string;
+  readonly policy: () => VoterPolicy;
+  /** The time in which requests are still answered, because agents learn of the leave late. */
+  readonly drainMs: number;
+}
+
+/** Transfers leadership, if this server is the leader and there is another voter. */
 export async function transferLeadershipAway(consensus: Consensus, logger: Logger): Promise<void> {
   if (!consensus.isLeader || consensus.members.filter(({ isVoter }) => isVoter).length < 2) return;
   try {
@@ -18,26 +45,100 @@ export async function transferLeadershipAway(consensus: Consensus, logger: Logge
   }
 }
 
-interface RemovalWait {
-  readonly consensus: Consensus;
-  readonly ownId: string;
-  readonly clock: Clock;
-  /** Time during which requests are still answered, since other agents are notified of the leave with a delay. */
-  readonly drainMs: number;
+/**
+ * Checks that the leader will be able to remove this server. The last server of a cluster may always
+ * leave, and so may a server whose cluster has lost its quorum already.
+ *
+ * @throws {RollcallError} `request/refused`, with the safe way to leave
+ */
+export async function requireSafeLeave(options: LeaveOptions): Promise<void> {
+  const { lookup, ownId } = options;
+  const peers = await observePeers(options);
+  const voters = peers.filter(({ isVoter }) => isVoter);
+  const successors = peers.filter(
+    ({ id, isLive, isVoter }) =>
+      id !== ownId && isLive && (isVoter || lookup.byId(id)?.tags.NonVoter === false),
+  );
+  if (successors.length === 0 || !hasMajority(voters, ({ isLive }) => isLive)) return;
+
+  // A leader that runs Consul removes a server at once, without demoting failed voters first.
+  const mayConsulLead = successors.some(({ id }) => runsConsul(lookup.byId(id)));
+  const policy = { ...options.policy(), ...(mayConsulLead && { CleanupDeadServers: false }) };
+  // The leader is about to remove a server that was forced to leave, whatever the policy.
+  const staying = peers.filter(({ id, isLive }) => isLive || lookup.byId(id) !== undefined);
+  const { refusal } = planVoterChange(staying, policy, { kind: "remove", id: ownId });
+  if (refusal !== undefined) throw refused(`This server cannot leave now: ${refusal}`);
 }
 
-/** Resolves when this server is no longer a Raft peer, or after `drainMs` and `REMOVAL_WAIT_MS`. */
-export async function waitForRemoval({
-  consensus,
-  ownId,
-  clock,
-  drainMs,
-}: RemovalWait): Promise<void> {
+/**
+ * Resolves when this server is no longer a Raft peer, or when the quorum does not depend on it.
+ *
+ * @throws {RollcallError} `request/refused` if the leader has not removed a server that it needs
+ */
+export async function waitForRemoval(options: LeaveOptions): Promise<void> {
+  const { consensus, ownId, clock, drainMs } = options;
   const isMember = (): boolean => consensus.members.some(({ id }) => id === ownId);
   // Without another voter, no other server can take the writes of its clients, or remove it.
-  if (consensus.members.every(({ id, isVoter }) => id === ownId || !isVoter)) return;
+  const isAlone = (): boolean =>
+    consensus.members.every(({ id, isVoter }) => id === ownId || !isVoter);
+  const isWaiting = (): boolean => isMember() && !isAlone();
+  if (isAlone()) return;
+
   const { signal } = new AbortController();
   await pause(clock, drainMs, signal);
-  const deadline = clock.now() + REMOVAL_WAIT_MS;
-  while (isMember() && clock.now() < deadline) await pause(clock, POLL_MS, signal);
+  for (let count = 0; count < REMOVAL_WAIT_COUNT; count += 1) {
+    const deadline = clock.now() + REMOVAL_WAIT_MS;
+    while (isWaiting() && clock.now() < deadline) await pause(clock, POLL_MS, signal);
+    if (!isWaiting() || !(await isNeededForQuorum(options))) return;
+  }
+  throw refused(
+    'The leader has not removed this server, and the quorum needs its vote. Check the other servers with "rollcall status", and then repeat the leave',
+  );
+}
+
+async function isNeededForQuorum(options: LeaveOptions): Promise<boolean> {
+  const { rpc, ownId } = options;
+  const voters = (await observePeers(options)).filter(({ isVoter }) => isVoter);
+  const isOtherLive = ({ id, isLive }: ObservedPeer): boolean => isLive && id !== ownId;
+  if (!hasMajority(voters, ({ isLive }) => isLive) || hasMajority(voters, isOtherLive))
+    return false;
+
+  // A removed server does not always receive the entry that removes it.
+  const ownAddress = voters.find(({ id }) => id === ownId)?.address ?? "";
+  const limits = { timeoutMs: RESPONSE_TIMEOUT_MS };
+  const replies = await Promise.allSettled(
+    voters
+      .filter(isOtherLive)
+      .map((voter) => rpc.call(voter, "Status.Peers", { Datacenter: "" }, limits)),
+  );
+  return replies.some((reply) => reply.status === "rejected" || reply.value.includes(ownAddress));
+}
+
+/** Calls each Raft peer, because gossip needs seconds to notice a failure. */
+function observePeers(options: LeaveOptions): Promise<readonly ObservedPeer[]> {
+  return Promise.all(
+    options.consensus.members.map(async (member) => {
+      const name = options.lookup.byId(member.id)?.name ?? member.address;
+      const condition = await readCondition(options, member, name);
+      const isLive = condition !== undefined;
+      return { ...member, name, isLive, isImpaired: isImpairedCondition(condition) };
+    }),
+  );
+}
+
+/** Returns the condition that a peer reports; undefined if the peer does not respond. */
+async function readCondition(
+  { consensus, lookup, rpc, ownId }: LeaveOptions,
+  member: RaftMember,
+  name: string,
+): Promise<string | undefined> {
+  if (member.id === ownId) return consensus.condition.kind;
+
+  const address = lookup.addressOf(member.id, member.address);
+  if (address === undefined) return undefined;
+  const limits = { timeoutMs: RESPONSE_TIMEOUT_MS };
+  return rpc.call({ name, address }, "Status.RaftStats", {}, limits).then(
+    ({ Condition }) => Condition,
+    () => undefined,
+  );
 }

@@ -2,7 +2,7 @@
 import type { Duplex } from "node:stream";
 import type { CheckServiceNode, NetworkCoordinate } from "../model/index.ts";
 import type { IpAddress } from "../platform/index.ts";
-import type { KeyringRequest, KeyringResponse, PoolMember } from "../rpc/index.ts";
+import type { KeyringRequest, KeyringResponse, KnownServer, PoolMember } from "../rpc/index.ts";
 
 /** The LAN pool. */
 export interface ServerPool {
@@ -10,6 +10,13 @@ export interface ServerPool {
   members(): readonly PoolMember[];
   /** Returns the gossip addresses of the live servers, with which other agents can join the pool. */
   joinAddresses(): readonly string[];
+  /**
+   * Returns the live servers of this datacenter that the agents of `retry_join` and `start_join`
+   * know, without joining them. Addresses that do not answer in time are omitted.
+   */
+  askJoinAddresses(signal: AbortSignal): Promise<readonly KnownServer[]>;
+  /** Removes the tag `bootstrap`, because a leader does not add a second server with that tag. */
+  withdrawBootstrap(): void;
   /** Returns the key that encrypts gossip, in base64; undefined: gossip is not encrypted. */
   primaryKey(): string | undefined;
   /** Announces this server as the new leader to all members. */

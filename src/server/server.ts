@@ -6,7 +6,7 @@ import type { PermissionSource } from "../acl/index.ts";
 import type { GrpcService } from "../grpc/index.ts";
 import { SYSTEM_METADATA } from "../model/index.ts";
 import { DisposableScope, type Gauge } from "../platform/index.ts";
-import { callerOf } from "../rpc/index.ts";
+import { callerOf, knownServer } from "../rpc/index.ts";
 import type {
   DatacenterMap,
   Delegate,
@@ -22,7 +22,12 @@ import type { Consensus } from "./consensus.ts";
 import { timeCalls } from "./call-timer.ts";
 import type { AnswerDns } from "./dataplane/index.ts";
 import { serverGauges, stateGauges } from "./gauges.ts";
-import { transferLeadershipAway, waitForRemoval } from "./leave.ts";
+import {
+  requireSafeLeave,
+  transferLeadershipAway,
+  waitForRemoval,
+  type LeaveOptions,
+} from "./leave.ts";
 import { RaftConsensus } from "./raft-consensus.ts";
 import { datacenterMaps } from "./routing/datacenter-router.ts";
 import { RequestLimits } from "./routing/request-limits.ts";
@@ -81,11 +86,17 @@ export interface Server extends AsyncDisposable {
   readonly instances: CatalogInstances;
   /** Reports a change of a LAN member. */
   memberChanged(member: PoolMember): void;
+  /** @throws {RollcallError} `request/refused` if a leave would cost the cluster its quorum */
+  requireSafeLeave(): Promise<void>;
   /** Transfers leadership to another server, if possible. Call it before leaving the LAN pool. */
   transferLeadership(): Promise<void>;
   /** Asks clients to use other servers, and waits until their calls have ended. Call it before a stop without a leave. */
   drain(): Promise<void>;
-  /** Resolves once this server is no longer a Raft peer, or after a timeout. Call it after leaving the LAN pool. */
+  /**
+   * Resolves once the cluster no longer needs this server. Call it after leaving the LAN pool.
+   *
+   * @throws {RollcallError} `request/refused` if the quorum still needs this server after a timeout
+   */
   waitForRemoval(): Promise<void>;
 }
 
@@ -201,7 +212,7 @@ async function start(setup: ServerSetup): Promise<Server> {
   if (hasRaft) await startRaft(setup, consensus, raft.history);
   await parts.usage.start();
   isOpen = true;
-  const bootstrap = hasRaft ? scope.use(await bootstrapCluster(setup, consensus, rpc)) : undefined;
+  const bootstrap = hasRaft ? await bootstrapCluster(setup, consensus, rpc) : undefined;
   const established = leaderLoop.start();
   // A development agent is the leader at once.
   if (!hasRaft) await established;
@@ -215,6 +226,15 @@ async function start(setup: ServerSetup): Promise<Server> {
         (await rpc.call(server, "Status.RaftStats", {}, { timeoutMs })).WallMs,
     }),
   );
+  const leaveOptions: LeaveOptions = {
+    consensus,
+    lookup,
+    rpc,
+    clock: platform.clock,
+    ownId: nodeId,
+    policy: () => routines.autopilotConfig,
+    drainMs: config.leaveDrainTimeMs,
+  };
 
   return {
     kind: "server",
@@ -255,15 +275,15 @@ async function start(setup: ServerSetup): Promise<Server> {
     memberChanged: (member) => {
       lookup.update(member);
       parts.usage.memberChanged(member);
-      bootstrap?.check();
+      if (knownServer(member) !== undefined) void bootstrap?.check();
       routines.memberChanged(member);
     },
+    requireSafeLeave: () => requireSafeLeave(leaveOptions),
     transferLeadership: () => transferLeadershipAway(consensus, logger),
     drain: () => port.drain(),
     waitForRemoval: () => {
       isLeaving = true;
-      const drainMs = config.leaveDrainTimeMs;
-      return waitForRemoval({ consensus, ownId: nodeId, clock: platform.clock, drainMs });
+      return waitForRemoval(leaveOptions);
     },
     async [Symbol.asyncDispose]() {
       isLeaving = true;

@@ -1,60 +1,74 @@
 /**
- * Keeps the servers of another cluster with the same datacenter name out of the LAN pool. Raft, the leader and client agents
- * know only the servers of that pool, so they do not add, follow or call any other.
+ * Keeps apart the servers of two clusters with the same datacenter name. A server of another cluster
+ * is refused by the LAN pool. If it is a member already, it gets the status `foreign`. Raft, the
+ * leader and client agents neither add, follow nor call such a server.
  *
- * A leader without a cluster ID creates one. Servers announce it in a gossip tag, and store it in `raft/cluster-id`. It is not
- * in the replicated state, so a restore or a recovery does not change it.
+ * The first leader creates the cluster ID when it is elected, before it replicates its first entry.
+ * Servers announce the ID in a gossip tag, and store it (cluster-file.ts). It is not in the
+ * replicated state, so a restore or a recovery does not change it.
  *
  * These rules prevent the split of an honest cluster:
- *   1. A server without an ID is admitted: it is new, or runs Consul or Rollcall 1.1.0.
- *   2. A Raft peer is admitted with any ID, and servers take the ID of their peers. So two IDs in one cluster become one.
- *   3. An agent without an ID only stays with the servers that are alive. After their loss, it accepts a rebuilt cluster.
+ *   1. A server without an ID is admitted: it is new, or runs Consul.
+ *   2. A Raft peer is admitted with any ID, and servers take the ID of their leader. So two IDs in
+ *      one cluster become one.
+ *   3. An agent without an ID stays with the cluster that has most live servers. After their loss,
+ *      it accepts a rebuilt cluster.
  */
-import { join } from "node:path";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { ipText } from "../../go/index.ts";
-import type { Candidate, Serf, SerfMember } from "../../gossip/serf/index.ts";
+import type { Candidate, MemberEventKind, Serf, SerfMember } from "../../gossip/serf/index.ts";
 import type { Tags } from "../../gossip/serf/wire/index.ts";
-import {
-  every,
-  readReplaceable,
-  verifiedText,
-  withChecksum,
-  type Logger,
-  type Platform,
-} from "../../platform/index.ts";
+import { every, KeyedQueue, type Logger, type Platform } from "../../platform/index.ts";
 import type { Server } from "../../server/index.ts";
+import {
+  NO_CLUSTER,
+  readClusterFile,
+  toStoredMember,
+  writeClusterFile,
+  type StoredMember,
+} from "./cluster-file.ts";
 
 const CLUSTER_TAG = "cluster";
-/** All tags of a member share 512 bytes. */
+/** The length of an ID. It is short, because all tags of a member share 512 bytes. */
 const ID_BYTES = 6;
 const ID_FORMAT = /^[\da-f]{12}$/;
+/** The interval at which the Raft configuration is read, because its changes cause no event. */
 const POLL_MS = 5000;
 
-interface StoredIdentity {
-  /** "" on a client agent, and on a server that has none yet. */
-  readonly id: string;
-  /** The node IDs of the Raft configuration. They are stored too, because a server rejoins the pool before Raft has started. */
-  readonly peers: readonly string[];
-}
-interface LiveServer {
-  readonly clusterId: string;
+/** Another server of the LAN pool that is alive or has failed. */
+interface PoolServer {
+  readonly member: SerfMember;
   readonly nodeId: string;
-  readonly host: string;
+  /** Its cluster ID; "" if it has none, or is not alive. */
+  readonly clusterId: string;
+  /** The time at which this agent received the entry. */
+  readonly seenAt: number;
 }
 interface ClusterIdentityOptions {
   readonly platform: Platform;
   readonly logger: Logger;
   readonly config: RuntimeConfig;
 }
-type RaftView = Pick<Server["consensus"], "members" | "leader" | "isLeader">;
+type RaftView = Server["consensus"];
 
 export class ClusterIdentity {
   readonly #options: ClusterIdentityOptions;
-  /** The other live servers that have a cluster ID, by name. */
-  readonly #servers = new Map<string, LiveServer>();
-  #own: StoredIdentity = { id: "", peers: [] };
+  /** The other servers, by name. */
+  readonly #servers = new Map<string, PoolServer>();
+  /** The number of those servers for each cluster ID. */
+  readonly #serverCounts = new Map<string, number>();
+  /** The stored Raft peers that gossip has not reported since the start. */
+  #unseenPeers: readonly StoredMember[] = [];
+  readonly #writes = new KeyedQueue();
+  #own = NO_CLUSTER;
+  /** The cluster that this agent belongs to: by its own ID, or by rule 3. */
+  #currentId = "";
+  /** The cluster of most servers in the member list that is being merged, until its first server. */
+  #joiningId = "";
+  /** Called when `isForeign` may have changed for servers that have not changed themselves. */
+  onClusterChange = (): void => {};
+  #onServerChange = (): void => {};
 
   constructor(options: ClusterIdentityOptions) {
     this.#options = options;
@@ -64,95 +78,240 @@ export class ClusterIdentity {
     return this.#own.id === "" ? {} : { [CLUSTER_TAG]: this.#own.id };
   }
 
-  /** Reads the file of a server. If it is missing or damaged, the server gets the ID from its peers. @throws {RollcallError} `disk/failed` */
+  /** Whether this agent has an ID, or knows another live server. */
+  get hasCluster(): boolean {
+    const servers = [...this.#servers.values()];
+    return this.#own.id !== "" || servers.some(({ member }) => member.status === "alive");
+  }
+
+  /**
+   * Reads the file of a server.
+   *
+   * @throws {RollcallError} `disk/failed`
+   */
   async load(): Promise<void> {
     const { platform, config } = this.#options;
     if (!config.server || config.devMode) return;
-    const bytes = await readReplaceable(platform.disk, this.#path);
-    try {
-      const { id, peers } = JSON.parse(verifiedText(bytes ?? new Uint8Array(0))) as StoredIdentity;
-      if (ID_FORMAT.test(id) && Array.isArray(peers)) this.#own = { id, peers };
-    } catch {
-      // The next change replaces the file.
-    }
+    this.#own = await readClusterFile(platform, config.dataDir);
+    this.#unseenPeers = this.#own.members;
+    this.#currentId = this.#own.id;
   }
 
   /** Takes each change of another member. */
-  memberChanged({ name, addr, tags, status }: SerfMember): void {
-    const clusterId = clusterIdOf(tags);
-    if (status !== "alive" || clusterId === "") this.#servers.delete(name);
-    else this.#servers.set(name, { clusterId, nodeId: tags["id"] ?? "", host: ipText(addr) });
-  }
+  memberChanged(member: SerfMember, event: MemberEventKind): void {
+    const { name, tags, status } = member;
+    const nodeId = tags["id"] ?? "";
+    this.#unseenPeers = this.#unseenPeers.filter(
+      (peer) => peer.name !== name && peer.tags["id"] !== nodeId,
+    );
 
-  /** @throws {RollcallError} `gossip/refused` for a running server of another cluster */
-  admit(members: readonly Candidate[]): void {
-    const { id, peers } = this.#own;
-    for (const { name, addr, tags, state } of members) {
-      const theirs = clusterIdOf(tags);
-      if (theirs === "" || state !== "alive" || name === this.#options.config.nodeName) continue;
-      if (peers.includes(tags["id"] ?? "")) continue;
-      const host = ipText(addr);
-      // Servers that were rebuilt at their addresses answer pings, so their old entries would never fail.
-      if (id === "" && this.#servers.get(name)?.host === host) continue;
-      const ours = id || mostCommonId([...this.#servers.values()], "");
-      if (ours === "" || ours === theirs) continue;
-      throw new RollcallError(
-        "gossip/refused",
-        `Member '${name}' at ${host} is a server of another cluster: its cluster ID is ${theirs}, and this agent belongs to ${ours}. ` +
-          `Check the addresses in retry_join. If one cluster replaces the other, stop the remaining servers of the old one. ` +
-          `To move an agent to another cluster, run "rollcall leave" on it, delete "serf" and "raft" in its data directory, and start it again`,
-      );
+    const previous = this.#servers.get(name);
+    const isServer = tags["role"] === "consul" && status !== "left" && event !== "reap";
+    if (previous === undefined && !isServer) return;
+    this.#count(previous?.clusterId ?? "", -1);
+    this.#servers.delete(name);
+    if (isServer) {
+      const clusterId = status === "alive" ? clusterIdOf(tags) : "";
+      const seenAt = this.#options.platform.clock.now();
+      this.#servers.set(name, { member, nodeId, clusterId, seenAt });
+      this.#count(clusterId, 1);
     }
+
+    this.#updateCurrentId();
+    this.#onServerChange();
   }
 
-  /** Keeps the ID of this server equal to that of its Raft peers, until disposed. */
+  /** Returns whether these are the tags of a server of another cluster. */
+  isForeign(tags: Tags): boolean {
+    const theirs = clusterIdOf(tags);
+    const ours = this.#currentId || this.#joiningId;
+    if (theirs === "" || ours === "" || theirs === ours) return false;
+    return !this.#own.peers.includes(tags["id"] ?? "");
+  }
+
+  /**
+   * Checks one member, or the member list of a join. A list that also has a server of this cluster
+   * is accepted, and each of its members is then checked alone.
+   *
+   * @throws {RollcallError} `gossip/refused` for a running server of another cluster
+   */
+  admit(members: readonly Candidate[]): void {
+    const { nodeName } = this.#options.config;
+    const servers = identifiedServers(members).filter(({ name }) => name !== nodeName);
+    if (this.#currentId === "" && members.length > 1) this.#joiningId = clusterOf(servers);
+
+    const [first] = servers;
+    const isAdmitted = (server: Candidate): boolean =>
+      !this.isForeign(server.tags) || this.#isLiveMember(server);
+    if (first === undefined || servers.some(isAdmitted)) return;
+    throw new RollcallError(
+      "gossip/refused",
+      `Member '${first.name}' at ${ipText(first.addr)} is a server of another cluster: its cluster ID is ${clusterIdOf(first.tags)}, and this agent belongs to ${this.#currentId || this.#joiningId}. ` +
+        `Check the addresses in retry_join. If one cluster replaces the other, stop the remaining servers of the old one. ` +
+        `To move an agent to another cluster, run "rollcall leave" on it, delete "serf" and "raft" in its data directory, and start it again`,
+    );
+  }
+
+  /** Keeps the ID and the file of this server up to date, until disposed. */
   follow(lan: Serf, raft: RaftView): Disposable {
-    const { platform, logger } = this.#options;
+    const { clock } = this.#options.platform;
+    let pending: Disposable | undefined;
+    const update = (): void => {
+      pending = undefined;
+      if (lan.state !== "alive") return;
+      this.#restoreFailedPeers(lan, raft);
+      this.#updateOwn(lan, raft);
+    };
+    // Raft and gossip report a change in the middle of a step, and thousands can come together.
+    const updateSoon = (): void => void (pending ??= clock.after(0, update));
+
+    update();
+    this.#onServerChange = updateSoon;
+    const poll = every(clock, POLL_MS, updateSoon);
+    const subscriptions = [raft.subscribe(updateSoon), raft.onCondition(updateSoon)];
+    return {
+      [Symbol.dispose]: () => {
+        this.#onServerChange = () => {};
+        for (const part of [poll, ...subscriptions, pending]) part?.[Symbol.dispose]();
+      },
+    };
+  }
+
+  /**
+   * A server that was rebuilt at its address answers the pings for its old entry, which would never
+   * fail. So its new tags are accepted, and show that it is foreign.
+   */
+  #isLiveMember({ name, addr }: Candidate): boolean {
+    const member = this.#servers.get(name)?.member;
+    return member?.status === "alive" && ipText(member.addr) === ipText(addr);
+  }
+
+  #count(clusterId: string, change: number): void {
+    if (clusterId === "") return;
+    const count = (this.#serverCounts.get(clusterId) ?? 0) + change;
+    if (count === 0) this.#serverCounts.delete(clusterId);
+    else this.#serverCounts.set(clusterId, count);
+  }
+
+  #updateCurrentId(): void {
+    const previous = this.#currentId;
+    this.#currentId = this.#own.id || mostCommon(this.#serverCounts, previous);
+    if (this.#currentId !== "") this.#joiningId = "";
+    if (this.#currentId !== previous && previous !== "") this.onClusterChange();
+  }
+
+  /**
+   * Gossip does not pass on failed members, so a restarted server would know neither the name nor
+   * the features of a failed Raft peer. This adds such peers to the pool as failed, once the Raft
+   * configuration is known to be current.
+   */
+  #restoreFailedPeers(lan: Serf, { condition, leader, members }: RaftView): void {
+    if (leader === undefined || condition.kind !== "current") return;
+    for (const peer of this.#unseenPeers) {
+      if (!members.some(({ id }) => id === peer.tags["id"])) continue;
+      lan.restoreFailed({ ...peer, addr: Uint8Array.from(peer.addr) });
+    }
+    this.#unseenPeers = [];
+  }
+
+  #updateOwn(lan: Serf, raft: RaftView): void {
+    const { platform, logger, config } = this.#options;
     const warn = (error: unknown): void =>
       logger.warn("Failed to store or announce the cluster ID", { error: messageOf(error) });
-    return every(platform.clock, POLL_MS, () => {
-      const peers = raft.members.map(({ id }) => id);
-      const next = { id: this.#chooseId(raft, peers), peers };
-      const previous = this.#own;
-      if (lan.state !== "alive" || JSON.stringify(next) === JSON.stringify(previous)) return;
-      this.#own = next;
-      platform.disk.replace(this.#path, withChecksum(JSON.stringify(next))).catch(warn);
-      if (next.id === previous.id) return;
-      logger.info("The cluster ID of this server has changed", { id: next.id });
-      const { [CLUSTER_TAG]: _previous, ...others } = lan.local.tags;
-      lan.setTags({ ...others, ...this.tags }).catch(warn);
-    });
+
+    const peers = new Set(raft.members.map(({ id }) => id));
+    const servers = [...this.#servers.values()];
+    const members = servers
+      .filter(({ nodeId }) => peers.has(nodeId))
+      .map(({ member }) => toStoredMember(member))
+      .concat(this.#unseenPeers)
+      .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    const next = { id: this.#chooseId(raft, servers, peers), peers: [...peers], members };
+    const previous = this.#own;
+    if (JSON.stringify(next) === JSON.stringify(previous)) return;
+
+    this.#own = next;
+    this.#writes
+      .run("file", () => writeClusterFile(platform, config.dataDir, this.#own))
+      .catch(warn);
+    this.#updateCurrentId();
+    // A server with another ID is foreign only while it is no Raft peer.
+    if ([...this.#serverCounts.keys()].some((id) => id !== next.id)) this.onClusterChange();
+    if (next.id === previous.id) return;
+
+    logger.info("The cluster ID of this server has changed", { id: next.id });
+    const { [CLUSTER_TAG]: _previous, ...others } = lan.local.tags;
+    lan.setTags({ ...others, ...this.tags }).catch(warn);
   }
 
-  #chooseId({ leader, isLeader }: RaftView, peers: readonly string[]): string {
+  #chooseId(raft: RaftView, servers: readonly PoolServer[], peers: ReadonlySet<string>): string {
+    const { clock, random } = this.#options.platform;
     const { id } = this.#own;
-    // A server whose log was deleted may join any cluster.
-    if (peers.length === 0) return "";
-    if (isLeader && id !== "") return id;
-    const live = [...this.#servers.values()].filter(({ nodeId }) => peers.includes(nodeId));
-    const ofLeader = live.find(({ nodeId }) => nodeId === leader?.id)?.clusterId;
-    // A server that autopilot has removed has no leader. It needs the ID of its former peers to be added again.
-    const known = ofLeader ?? mostCommonId(live, id);
-    if (known !== "" || !isLeader) return known;
-    const random = this.#options.platform.random.fork("cluster ID");
-    return Buffer.from(random.bytes(ID_BYTES)).toString("hex");
-  }
+    if (raft.isLeader && id !== "") return id;
 
-  get #path(): string {
-    return join(this.#options.config.dataDir, "raft", "cluster-id");
+    // A leader that was wiped and restarted with its node ID announces the ID of a new cluster
+    // before its followers miss it. So another ID counts only if the leader has made contact since.
+    const identified = servers.filter(({ clusterId }) => clusterId !== "");
+    const leader = identified.find(({ nodeId }) => nodeId === raft.leader?.id);
+    const contactAt = clock.now() - (raft.lastContactMs ?? Infinity);
+    if (leader !== undefined) return id === "" || contactAt > leader.seenAt ? leader.clusterId : id;
+
+    // A server whose log was deleted may join any cluster.
+    if (peers.size === 0) return "";
+
+    // A removed server has no leader, and needs the ID of its former peers to be added again.
+    const livePeers = identified.filter(({ nodeId }) => peers.has(nodeId));
+    const counts = countIds(livePeers.map(({ clusterId }) => clusterId));
+    const common = mostCommon(counts);
+    if (id !== "") return (counts.get(common) ?? 0) > peers.size / 2 ? common : id;
+    if (common !== "" || !raft.isLeader) return common;
+    return Buffer.from(random.fork("cluster ID").bytes(ID_BYTES)).toString("hex");
   }
 }
 
-/** Returns "" for a member without a valid ID. */
+/**
+ * Selects the cluster to which most of the member lists belong. A tie goes to the cluster with more
+ * live servers.
+ *
+ * @returns the lists that belong to other clusters
+ */
+export function selectForeignLists<List extends { readonly members: readonly Candidate[] }>(
+  lists: readonly List[],
+): readonly List[] {
+  const identified = lists
+    .map((list) => ({ list, servers: identifiedServers(list.members) }))
+    .filter(({ servers }) => servers.length > 0)
+    .toSorted((a, b) => b.servers.length - a.servers.length);
+  const selected = mostCommon(countIds(identified.map(({ servers }) => clusterOf(servers))));
+  return identified
+    .filter(({ servers }) => clusterOf(servers) !== selected)
+    .map(({ list }) => list);
+}
+
+/** Returns the cluster ID in the tags of a server; "" for a member without a valid ID. */
 function clusterIdOf({ role, [CLUSTER_TAG]: id = "" }: Tags): string {
   return role === "consul" && ID_FORMAT.test(id) ? id : "";
 }
 
-/** Returns the cluster ID that most of the servers have; `preferred` unless another one is more common. */
-function mostCommonId(servers: readonly LiveServer[], preferred: string): string {
+/** Returns the live servers that have a cluster ID. */
+function identifiedServers(members: readonly Candidate[]): readonly Candidate[] {
+  return members.filter(({ tags, state }) => state === "alive" && clusterIdOf(tags) !== "");
+}
+
+/** Returns the cluster ID that most of the servers have. */
+function clusterOf(servers: readonly Candidate[]): string {
+  return mostCommon(countIds(servers.map(({ tags }) => clusterIdOf(tags))));
+}
+
+function countIds(ids: readonly string[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  for (const { clusterId } of servers) counts.set(clusterId, (counts.get(clusterId) ?? 0) + 1);
-  let best = preferred;
+  for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + 1);
+  return counts;
+}
+
+/** Returns the ID with the highest count, or "". A tie goes to `preferred`, then to the first ID. */
+function mostCommon(counts: ReadonlyMap<string, number>, preferred = ""): string {
+  let best = counts.has(preferred) ? preferred : "";
   for (const [id, count] of counts) if (count > (counts.get(best) ?? 0)) best = id;
   return best;
 }

@@ -5,7 +5,6 @@
 import { messageOf } from "../../errors/index.ts";
 import { afterRunningFor, type Clock, type Logger } from "../../platform/index.ts";
 import { knownServer, type KnownServer } from "../../rpc/index.ts";
-import { toPoolMember } from "./members.ts";
 import type { Pools } from "./pools.ts";
 
 const INTERVAL_MS = 30_000;
@@ -60,7 +59,7 @@ export class FloodJoin implements Disposable {
     const { pools, datacenter } = this.#options;
     const { lan, wan } = pools;
     return lan.members().flatMap((member) => {
-      const server = knownServer(toPoolMember(member));
+      const server = knownServer(pools.toLanMember(member));
       if (server === undefined || server.tags.Datacenter !== datacenter) return [];
       if (server.status !== "alive" || server.tags.WanJoinPort === 0) return [];
       const isInWan = wan?.member(`${server.name}.${datacenter}`)?.status === "alive";

@@ -19,6 +19,7 @@ import { openKeyring } from "./keyring-file.ts";
 import type { NameConflict } from "./name-conflict.ts";
 import {
   admitAddresses,
+  admitBesideServer,
   admitToLan,
   admitToWan,
   admitVersions,
@@ -125,11 +126,12 @@ export async function startPool(
     disableCoordinates: config.disableCoordinates,
     compilePattern: regexMatcher,
     listener: (event) => {
-      for (const member of "members" in event ? event.members : []) {
+      if (!("members" in event)) return;
+      for (const member of event.members) {
         nodeIds.update(member);
         if (member.name === poolNodeName(config, pool)) continue;
         onOtherMember();
-        identity?.cluster.memberChanged(member);
+        identity?.cluster.memberChanged(member, event.kind);
         // For the pool, names that differ in case are no conflict.
         if (member.status === "alive") identity?.nameConflict.report(member);
       }
@@ -141,6 +143,7 @@ export async function startPool(
       admitVersions(members);
       if (pool === "lan") admitToLan(members, own);
       else admitToWan(members);
+      if (pool === "lan" && config.server) admitBesideServer(members, config);
       identity?.cluster.admit(members);
     },
   });

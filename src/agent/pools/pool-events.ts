@@ -5,7 +5,7 @@ import { AgentTasks } from "../agent-tasks.ts";
 import { FloodJoin } from "./flood-join.ts";
 import type { LocalState } from "../local/local-state.ts";
 import type { Registrations } from "../local/registrations.ts";
-import { externalNodeServers, toPoolMember } from "./members.ts";
+import { externalNodeServers } from "./members.ts";
 import { RemoteExec } from "../remote-exec.ts";
 import { UserEvents } from "../user-events.ts";
 import type { Core } from "../core.ts";
@@ -60,7 +60,8 @@ export function handlePoolEvents(
     pools.lan.subscribe((event) => {
       if (event.kind === "query") return tasks.notify(event.query);
       if (event.kind !== "user") {
-        for (const member of event.members) role.memberChanged(toPoolMember(member, event.kind));
+        for (const member of event.members)
+          role.memberChanged(pools.toLanMember(member, event.kind));
         const hasServers = event.members.some(({ tags }) => serverOf(tags));
         if (hasServers && event.kind === "join") antiEntropy.serversChanged();
         if (!hasServers) return;
@@ -73,7 +74,12 @@ export function handlePoolEvents(
     }),
   );
   // Members that rejoined from the Serf snapshot may have joined before the subscription.
-  for (const member of pools.lan.members()) role.memberChanged(toPoolMember(member));
+  for (const member of pools.lan.members()) role.memberChanged(pools.toLanMember(member));
+  pools.identity.cluster.onClusterChange = () => {
+    const servers = pools.lan.members().filter(({ tags }) => serverOf(tags) !== undefined);
+    for (const server of servers) role.memberChanged(pools.toLanMember(server));
+    antiEntropy.serversChanged();
+  };
 }
 
 /** Starts the monitoring of external nodes, on servers only. */

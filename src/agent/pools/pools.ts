@@ -1,12 +1,24 @@
 /** The gossip pools of this agent, and the operations of the API that span both. */
-import { refused } from "../../errors/index.ts";
-import type { KeyOutcome, OldEvents, Serf } from "../../gossip/serf/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
+import type {
+  KeyOutcome,
+  MemberEventKind,
+  OldEvents,
+  Serf,
+  SerfMember,
+} from "../../gossip/serf/index.ts";
 import type { WireCoordinate } from "../../gossip/serf/wire/index.ts";
 import type { KeyringRequest, Member } from "../../http/index.ts";
-import { decodeBase64 } from "../../go/index.ts";
+import { decodeBase64, ipText } from "../../go/index.ts";
 import { DisposableScope } from "../../platform/index.ts";
-import type { KeyringResponse } from "../../rpc/index.ts";
-import { ClusterIdentity } from "./cluster-identity.ts";
+import {
+  knownServer,
+  type KeyringResponse,
+  type KnownServer,
+  type PoolMember,
+} from "../../rpc/index.ts";
+import { ClusterIdentity, selectForeignLists } from "./cluster-identity.ts";
+import { discoverAddresses } from "./discover-addresses.ts";
 import {
   poolsOf,
   startPool,
@@ -15,14 +27,20 @@ import {
   type PoolName,
 } from "./gossip-pool.ts";
 import { discardUnconfirmedKey } from "./keyring-file.ts";
-import { toApiMember } from "./members.ts";
+import { toApiMember, toPoolMember } from "./members.ts";
 import { NameConflict } from "./name-conflict.ts";
+
+/** The survey before a bootstrap. It asks all addresses, and outlasts the loss of a packet. */
+const BOOTSTRAP_SURVEY = { timeoutMs: 3000, addressCount: { min: 1, max: Infinity } };
+/** The survey before a first join. It is small, because each answer can have thousands of members. */
+const JOIN_SURVEY = { timeoutMs: 1000, addressCount: { min: 2, max: 5 } };
 
 export class Pools implements AsyncDisposable {
   readonly lan: Serf;
   /** Undefined on clients, and if its port is disabled. */
   readonly wan: Serf | undefined;
   readonly identity: LanIdentity;
+  readonly #options: PoolOptions;
   readonly #datacenter: string;
   readonly #scope: DisposableScope;
 
@@ -39,7 +57,7 @@ export class Pools implements AsyncDisposable {
       await identity.cluster.load();
       const lan = scope.use(await startPool(options, "lan", confirmKey, identity));
       nameConflict.start(lan);
-      return new Pools(lan, wan, identity, config.datacenter, scope);
+      return new Pools(lan, wan, identity, options, scope);
     } catch (error) {
       await scope[Symbol.asyncDispose]();
       throw error;
@@ -50,19 +68,53 @@ export class Pools implements AsyncDisposable {
     lan: Serf,
     wan: Serf | undefined,
     identity: LanIdentity,
-    datacenter: string,
+    options: PoolOptions,
     scope: DisposableScope,
   ) {
     this.lan = lan;
     this.wan = wan;
     this.identity = identity;
-    this.#datacenter = datacenter;
+    this.#options = options;
+    this.#datacenter = options.config.datacenter;
     this.#scope = scope;
   }
 
   members(pool: PoolName): readonly Member[] {
     const serf = pool === "lan" ? this.lan : this.wan;
     return serf?.members().map(toApiMember) ?? [];
+  }
+
+  /** Converts a member of the LAN pool, and marks a live server of another cluster as `foreign`. */
+  toLanMember(member: SerfMember, event?: MemberEventKind): PoolMember {
+    const converted = toPoolMember(member, event);
+    const isOther = member.name !== this.#options.config.nodeName && converted.status === "alive";
+    const isForeign = isOther && this.identity.cluster.isForeign(member.tags);
+    return isForeign ? { ...converted, status: "foreign" } : converted;
+  }
+
+  /** See `ServerPool.askJoinAddresses`. */
+  async askJoinAddresses(signal: AbortSignal): Promise<readonly KnownServer[]> {
+    const { startJoin, retryJoin } = this.#options.config.gossip.lan;
+    const addresses = await discoverAddresses([...startJoin, ...retryJoin], this.#options, signal);
+    const lists = await this.lan.survey(addresses, { ...BOOTSTRAP_SURVEY, signal });
+    return lists
+      .flatMap(({ members }) => members)
+      .filter(({ state }) => state === "alive" || state === "suspect")
+      .flatMap(
+        ({ name, addr, tags }) =>
+          knownServer({ name, address: ipText(addr), tags, status: "alive" }) ?? [],
+      )
+      .filter(({ datacenter }) => datacenter === this.#datacenter);
+  }
+
+  /** See `ServerPool.withdrawBootstrap`. */
+  withdrawBootstrap(): void {
+    const { bootstrap, ...others } = this.lan.local.tags;
+    if (bootstrap === undefined) return;
+    this.lan.setTags(others).catch((error: unknown) => {
+      const fields = { tag: "bootstrap", error: messageOf(error) };
+      this.#options.logger.warn("Failed to withdraw a gossip tag", fields);
+    });
   }
 
   /** Returns the coordinates of WAN members by name (`<node>.<datacenter>`). Empty if coordinates are disabled. */
@@ -87,7 +139,29 @@ export class Pools implements AsyncDisposable {
   ): Promise<number> {
     const serf = pool === "lan" ? this.lan : this.wan;
     if (serf === undefined) throw refused("this agent is not in the WAN pool");
-    return serf.join(addresses, { signal, oldEvents });
+    const except = pool === "lan" ? await this.#findForeignAddresses(addresses, signal) : [];
+    return serf.join(addresses, { signal, oldEvents, except });
+  }
+
+  /**
+   * Returns the addresses that belong to another cluster than most of them. An agent stays with the
+   * first cluster that it joins, and the first address can be a server that has lost its data.
+   */
+  async #findForeignAddresses(
+    addresses: readonly string[],
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    const hasCluster = (): boolean => this.identity.cluster.hasCluster;
+    if (hasCluster()) return [];
+
+    const lists = await this.lan.survey(addresses, { ...JOIN_SURVEY, signal });
+    const foreign = selectForeignLists(lists).map(({ address }) => address);
+    if (foreign.length === 0 || hasCluster()) return [];
+    this.#options.logger.warn(
+      'The join addresses belong to different clusters. This agent joins the cluster of most addresses; check the others with "rollcall status"',
+      { skipped: foreign.join(",") },
+    );
+    return foreign;
   }
 
   /**

@@ -29,7 +29,7 @@ const hidden = ({ isPartial }: Fact<unknown>, what: string, needs: string): Prob
 
 export function topicsOf(facts: Facts): readonly Topic[] {
   const topics = {
-    Servers: judgeServers(facts),
+    Servers: withOtherClusters(facts, judgeServers(facts)),
     Members: judgeMembers(facts),
     Services: judgeServices(facts),
     Backups: judgeBackups(facts),
@@ -84,6 +84,26 @@ const SERVER_RUNBOOKS: Readonly<Record<string, string>> = {
   full: "docs/runbooks/full-cluster.md",
   different: "docs/runbooks/different-data.md#a-server-differs",
 };
+
+/** Adds the live servers that follow another leader, and so accept writes that this cluster lacks. */
+function withOtherClusters({ reports }: Facts, findings: Findings): Findings {
+  const problems = (reports.value?.Servers ?? []).flatMap(({ Name, Address, OtherLeader }) => {
+    if (!OtherLeader) return [];
+    const text =
+      Address === OtherLeader
+        ? `${Name} leads another cluster`
+        : `${Name} follows ${OtherLeader}, the leader of another cluster`;
+    return problem(
+      "critical",
+      text,
+      "docs/runbooks/servers.md#a-server-belongs-to-another-cluster",
+    );
+  });
+  if (problems.length === 0) return findings;
+
+  const critical = findings.Problems.filter(({ Status }) => Status === "critical");
+  return { Summary: "The servers have different leaders", Problems: [...problems, ...critical] };
+}
 
 function judgeServers(facts: Facts): Findings {
   const { leader, health, members } = facts;

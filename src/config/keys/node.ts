@@ -23,7 +23,7 @@ export const NODE_KEYS: readonly KeyRow[] = [
   derived("bootstrap", "flag", false,
     "Lets the server elect itself leader. Only for a datacenter with a single server."),
   derived("bootstrap_expect", "int", 0,
-    "Number of servers to wait for before a new cluster elects a leader. By default, autopilot also keeps this many voters. Use the same value on all servers."),
+    "Number of servers to wait for before a new cluster elects a leader. Use the same value on all servers."),
   derived("read_replica", "flag", false,
     "Makes the server a [read replica](../internals/servers.md#read-replicas): it answers reads, and never votes."),
   derived("non_voting_server", "flag", false,

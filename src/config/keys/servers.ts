@@ -46,7 +46,7 @@ export const SERVER_KEYS: readonly KeyRow[] = [
     "Maximum number of log entries that a healthy server is behind the leader.",
     { debugName: "AutopilotMaxTrailingLogs" }),
   copied("autopilot.min_quorum", "uint", 0, "autopilot.minQuorum",
-    "Failed voters are removed only while this many voters remain. 0: the highest `bootstrap_expect` of the voters, and at least 3.",
+    "Failed voters are removed only while this many voters remain. 0 means 3, unless a server that leaves needs the removal.",
     { debugName: "AutopilotMinQuorum" }),
   copied("autopilot.server_stabilization_time", "duration", "10s", "autopilot.serverStabilizationTimeMs",
     "Time that a new server must be healthy before it becomes a voter.",

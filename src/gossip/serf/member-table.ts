@@ -130,6 +130,15 @@ export class SerfMemberTable {
     return { kind: status === "leaving" ? "leave" : "failed", member: entry.member };
   }
 
+  /** Adds a member that memberlist does not know as failed, unless its name is in the table. */
+  restoreFailed(known: Omit<SerfMember, "status">, now: Instant): MemberChange | undefined {
+    if (this.#entries.has(known.name)) return undefined;
+    const member: SerfMember = { ...known, status: "failed" };
+    const times = { statusLTime: 0, leaveLTime: 0, leaveTime: now };
+    this.#entries.set(member.name, { member, ...times, formerAddresses: [] });
+    return { kind: "failed", member };
+  }
+
   nodeUpdated(node: GossipMember): MemberChange | undefined {
     const entry = this.#entries.get(node.name);
     if (entry === undefined) return undefined;

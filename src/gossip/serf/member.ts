@@ -36,7 +36,7 @@ export interface Candidate {
   readonly state: NodeState;
 }
 
-const ADDRESS_BYTES = [4, 16];
+export const ADDRESS_BYTES = [4, 16];
 const NO_TAGS: Tags = Object.freeze({});
 
 /** Invalid tags are treated as none. */

@@ -72,6 +72,10 @@ export class SerfMembership implements Disposable {
     this.#report(this.table.nodeLeft(name, this.#options.clock.now()));
   }
 
+  restoreFailed(member: Omit<SerfMember, "status">): void {
+    this.#report(this.table.restoreFailed(member, this.#options.clock.now()));
+  }
+
   nodeUpdated(node: GossipMember): void {
     this.#report(this.table.nodeUpdated(node));
   }

@@ -14,13 +14,19 @@ import {
   waitAtMost,
   type IpAddress,
 } from "../../platform/index.ts";
-import { startGossip, type Gossip, type Keyring } from "../index.ts";
+import {
+  startGossip,
+  type Gossip,
+  type Keyring,
+  type MemberList,
+  type SurveyLimits,
+} from "../index.ts";
 import { encodeTags, type Tags, type WireCoordinate } from "./wire/index.ts";
 import { gossipDelegate, type OldEvents } from "./delegate.ts";
 import type { SerfListener } from "./events.ts";
 import type { KeyManager } from "./key-manager.ts";
 import { createClocks, type LamportClocks } from "./lamport-clock.ts";
-import type { SerfMember } from "./member.ts";
+import { ADDRESS_BYTES, candidateOf, type Candidate, type SerfMember } from "./member.ts";
 import { BROADCAST_TIMEOUT_MS } from "./membership.ts";
 import { SERF_DEFAULTS, type SerfOptions, type SerfSettings } from "./options.ts";
 import { createComponents, type Components, type LocalState } from "./components.ts";
@@ -189,15 +195,20 @@ export class Serf implements AsyncDisposable {
   /**
    * @param addresses `host`, `host:port` or `name/host:port`
    * @param options.oldEvents whether to deliver user events from before the join; default: deliver
+   * @param options.except resolved addresses to skip, as `survey` returns them
    * @returns the number of addresses that were joined
    * @throws {RollcallError} `net/dial` if all failed; `request/refused` after `leave`; the signal's reason
    */
   async join(
     addresses: readonly string[],
-    options: { readonly signal?: AbortSignal; readonly oldEvents?: OldEvents } = {},
+    options: {
+      readonly signal?: AbortSignal;
+      readonly oldEvents?: OldEvents;
+      readonly except?: readonly string[];
+    } = {},
   ): Promise<number> {
     if (this.#state !== "alive") throw refused("Serf can't Join after Leave or Shutdown");
-    const { signal = this.stopped, oldEvents = "deliver" } = options;
+    const { signal = this.stopped, oldEvents = "deliver", except = [] } = options;
     const ignoring = oldEvents === "ignore" ? 1 : 0;
     this.#self.joinsIgnoringOldEvents += ignoring;
     try {
@@ -206,12 +217,29 @@ export class Serf implements AsyncDisposable {
         await waitAtMost(this.#options.platform.clock, REJOIN_WAIT_MS, this.#rejoining);
         this.#rejoining = undefined;
       }
-      const joined = await this.#gossip.join(addresses, { signal });
+      const joined = await this.#gossip.join(addresses, { signal, except });
       if (joined > 0) this.#components.membership.broadcastJoin();
       return joined;
     } finally {
       this.#self.joinsIgnoringOldEvents -= ignoring;
     }
+  }
+
+  /** Returns the members that the nodes at the addresses know, without joining them. */
+  async survey(
+    addresses: readonly string[],
+    limits: SurveyLimits,
+  ): Promise<readonly MemberList<Candidate>[]> {
+    const lists = await this.#gossip.survey(addresses, limits);
+    return lists.map(({ address, members }) => ({
+      address,
+      members: members.filter(({ addr }) => ADDRESS_BYTES.includes(addr.length)).map(candidateOf),
+    }));
+  }
+
+  /** Adds a member from before a restart with the status `failed`, unless its name is known. */
+  restoreFailed(member: Omit<SerfMember, "status">): void {
+    this.#components.membership.restoreFailed(member);
   }
 
   /** Leaves the pool, and waits until the leave has spread. Dispose the node afterwards. */

@@ -45,6 +45,8 @@ export interface ConsulServer extends ServerTags {
   readonly Version: string;
   /** The tag `rollcall`, by which a feature gate tells the releases of Rollcall apart. */
   readonly RollcallVersion?: string;
+  /** The tag `cluster`. New servers and servers of Consul have none. */
+  readonly ClusterID?: string;
 }
 
 /** The protocol version of Consul since 0.7, and the range that it supports. */
@@ -110,6 +112,7 @@ export function serverOf(tags: Tags): ConsulServer | undefined {
     Build: tags["build"] ?? "",
     Version: version,
     ...(tags["rollcall"] !== undefined && { RollcallVersion: tags["rollcall"] }),
+    ...(tags["cluster"] !== undefined && { ClusterID: tags["cluster"] }),
     Acls: ACL_MODES[Number(tags["acls"])] ?? "unknown",
     Port: port,
     WanJoinPort: wanJoinPort,

@@ -28,7 +28,7 @@ function setup(
   const unresponsive = new Set<string>();
   const lastContacts = new Map<string, string>();
   /** Servers that respond to Raft messages. */
-  const followers = new Set<string>();
+  const followers = new Set(servers.flatMap(({ id, status }) => (status === "alive" ? id : [])));
   /** Last index of all logs; grows during requests. */
   const lastIndex = (): number => Math.floor(clock.now());
   const consensus: Partial<Consensus> = {
@@ -40,7 +40,11 @@ function setup(
       return lastIndex();
     },
     lastResponseMs: (id) => (followers.has(id) ? 50 : Infinity),
-    change: async (change) => void ("id" in change && removed.push(change.id)),
+    change: async ({ kind, id }) => {
+      removed.push(id);
+      const members = consensus.members?.filter((member) => kind !== "remove" || member.id !== id);
+      Object.assign(consensus, { members });
+    },
   };
   const statsOf = async ({ id }: KnownServer, timeoutMs: number): Promise<RaftStats> => {
     const stats = statsWith(conditions.get(id) ?? "current", lastIndex());
@@ -60,7 +64,7 @@ function setup(
       ),
     statsOf,
     isWrong: () => false,
-    forceLeave: async (name) => void removed.push(name),
+    forceLeave: async (name) => void (removed.includes(name) || removed.push(name)),
     onContact: () => {},
   });
   const healthy = (): readonly string[] =>
@@ -130,9 +134,10 @@ test.each([
 test.each([
   ["keeps one of three", "abc", "c", 3, 0n, []],
   ["keeps one of three without bootstrap_expect", "abc", "c", 0, 0n, []],
-  ["keeps two of five", "abcde", "de", 5, 0n, []],
+  ["removes two of five", "abcde", "de", 5, 0n, ["d", "e"]],
   ["removes a voter that has a replacement", "abcd", "d", 3, 0n, ["d"]],
-  ["removes one of two voters for one replacement", "abcdef", "ef", 5, 0n, ["e"]],
+  ["removes two of six", "abcdef", "ef", 5, 0n, ["e", "f"]],
+  ["removes one of two voters for one replacement", "abcdef", "ef", 5, 5n, ["e"]],
   ["keeps one of three after a shrink from five", "abc", "c", 5, 0n, []],
   ["removes a voter that has a replacement after a shrink", "abcd", "d", 5, 0n, ["d"]],
   ["removes a failed server that is no peer", "abc", "x", 3, 0n, ["x"]],
@@ -159,7 +164,7 @@ test.each([
   await clock.until(autopilot.start());
   await clock.run(9000);
   expect(removed).toEqual(expected);
-  followers.clear();
+  followers.delete("c");
   await clock.run(10_000);
   expect(removed).toContain("c");
   autopilot[Symbol.dispose]();

@@ -2,27 +2,38 @@
  * Autopilot (Consul: agent/consul/autopilot): checks the health of servers, promotes nonvoters and removes dead
  * servers. A server is healthy if it is alive in the LAN pool, its log has the current term and few missing entries,
  * it had recent contact to the leader, and its condition is `current`. A read replica is never promoted, and is demoted if it has a vote.
+ *
+ * Every change of the voters passes through `changeVoters`, and plan-voter-change.ts decides it.
  */
 import { messageOf } from "../../errors/index.ts";
 import { parseLastContact, MILLISECOND } from "../../go/index.ts";
 import type { AutopilotConfig, ServerState } from "../../model/index.ts";
 import { RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
 import type { KnownServer, RaftStats } from "../../rpc/index.ts";
-import type { Peer } from "../../raft/index.ts";
 import { HEARTBEAT_INTERVAL_MS, REPLICA_CONTACT_MS, type Consensus } from "../consensus.ts";
+import {
+  isImpairedCondition,
+  planVoterChange,
+  type ObservedPeer,
+  type VoterRequest,
+} from "./plan-voter-change.ts";
 
 const HEALTH_INTERVAL_MS = 2000;
 /** A server that responded to Raft messages within this time is not dead. */
 const RESPONSIVE_MS = 2000;
 /** Health checks between two rounds of promotions and removals. */
 const CHECKS_PER_CLEANUP = 5;
-/** The smallest number of voters that tolerates a failure. */
-const TOLERANT_VOTERS_MIN = 3;
 
 const DIFFERENT = {
   Condition: "different",
   Reason: 'its state differs from that of a majority of the voters; run "rollcall operator verify"',
 };
+
+const STEP_MESSAGES = {
+  addVoter: "Promoting server",
+  demote: "Demoting server",
+  remove: "removing server by ID",
+} as const;
 
 export interface AutopilotOptions {
   readonly clock: Clock;
@@ -47,6 +58,7 @@ export class Autopilot implements Disposable {
   #replicas = new Set<string>();
   readonly #warnings: RepeatLimit;
   #timer: Disposable | undefined;
+  #lastChange: Promise<unknown> = Promise.resolve();
   #checkCount = 0;
   #isClosed = false;
 
@@ -65,9 +77,21 @@ export class Autopilot implements Disposable {
     const { consensus, servers, clock } = this.#options;
     return statesOf(consensus, servers(), clock).map((state) => {
       const checked = this.#health.get(state.ID) ?? state;
-      // It can have been removed and added since. An operator who sees a voter stops the next server.
-      return checked.Voter && !state.Voter ? { ...checked, Voter: false } : checked;
+      // The vote can have changed since the check, and operators wait for it.
+      return { ...checked, Voter: state.Voter };
     });
+  }
+
+  /**
+   * Fulfills a request after all earlier ones, if that is safe. It also works before `start`.
+   *
+   * @returns the reason why the request is refused; undefined once the change is committed
+   * @throws {RollcallError} if this server loses its leadership
+   */
+  changeVoters(request: VoterRequest): Promise<string | undefined> {
+    const changing = this.#lastChange.then(() => this.#changeVoters(request));
+    this.#lastChange = changing.catch(() => {});
+    return changing;
   }
 
   [Symbol.dispose](): void {
@@ -164,128 +188,114 @@ export class Autopilot implements Disposable {
     return before?.Healthy === isHealthy ? before.StableSinceMs : this.#options.clock.wallMs();
   }
 
+  /** Plans again after each step, because a server can fail or return while a step is committed. */
+  async #changeVoters(request: VoterRequest): Promise<string | undefined> {
+    const { consensus, config, logger } = this.#options;
+    for (;;) {
+      const peers = this.#observePeers();
+      const { steps, refusal } = planVoterChange(peers, config(), request);
+      const step = steps?.[0];
+      if (step === undefined) return refusal;
+
+      const name = peers.find(({ id }) => id === step.id)?.name ?? "";
+      logger.info(STEP_MESSAGES[step.kind], { id: step.id, name });
+      // The next leader demotes this one. That needs no election timeout.
+      const isOwnDemotion = step.kind === "demote" && step.id === consensus.leader?.id;
+      await (isOwnDemotion ? consensus.transferLeadership() : consensus.change(step));
+      if (step.id === request.id) return undefined;
+    }
+  }
+
+  /**
+   * Returns the Raft peers. Responses to Raft messages decide whether a peer is live, because gossip
+   * notices a failure only after seconds, and the end of a partition only after up to a minute.
+   */
+  #observePeers(): readonly ObservedPeer[] {
+    const { consensus, servers } = this.#options;
+    const known = servers();
+    const byId = indexById(known);
+    const alive = known.filter(({ status }) => status === "alive");
+    const usedAddresses = new Set(alive.map(({ address }) => address));
+
+    return consensus.members.map((member) => {
+      const { id, address } = member;
+      const server = byId.get(id);
+      // The responses can be those of a new server at the same address.
+      const isReplaced = server?.status !== "alive" && usedAddresses.has(address);
+      const isResponding = consensus.lastResponseMs(id) < RESPONSIVE_MS && !isReplaced;
+      return {
+        ...member,
+        name: server?.name ?? address,
+        isLive: id === consensus.leader?.id || isResponding,
+        isImpaired: isImpairedCondition(this.#health.get(id)?.Condition),
+      };
+    });
+  }
+
   /** Promotes nonvoters that have been healthy for `ServerStabilizationTime`. */
   async #promote(): Promise<void> {
-    const { consensus, clock, config, logger } = this.#options;
+    const { clock, config } = this.#options;
     const stableMs = config().ServerStabilizationTime / MILLISECOND;
     for (const state of this.#health.values()) {
       if (state.Voter || !state.Healthy || this.#replicas.has(state.ID)) continue;
       if (clock.wallMs() - state.StableSinceMs < stableMs) continue;
-      logger.info("Promoting server", { id: state.ID, address: state.Address, name: state.Name });
-      await consensus.change({ kind: "addVoter", id: state.ID, address: state.Address });
+      await this.changeVoters({ kind: "promote", id: state.ID });
     }
   }
 
-  /** Demotes one voter that was restarted as a read replica, if the healthy ones among the other voters are a quorum. */
+  /** Demotes one voter that was restarted as a read replica. The leader comes last. */
   async #demote(): Promise<void> {
-    const { consensus, config, logger } = this.#options;
-    const voterIds = new Set(consensus.members.flatMap(({ id, isVoter }) => (isVoter ? id : [])));
-    const voters = this.states.filter(({ ID }) => voterIds.has(ID));
-    const replicas = voters.filter(({ ID }) => this.#replicas.has(ID));
+    const replicas = this.states.filter(({ ID, Voter }) => Voter && this.#replicas.has(ID));
     const replica = replicas.find(({ Leader }) => !Leader) ?? replicas[0];
     if (replica === undefined) return;
+
     const { ID: id, Name: name } = replica;
-    const others = voters.filter((voter) => voter !== replica);
-    const healthyCount = others.filter(({ Healthy }) => Healthy).length;
-    if (healthyCount <= others.length / 2 || others.length < Number(config().MinQuorum)) {
-      if (this.#warnings.admit(id) === undefined) return;
-      const text = "A read replica keeps its vote, since too few voters would remain. Add a voter.";
-      logger.warn(text, { name, healthy_voters: healthyCount });
-      return;
+    const reason = await this.changeVoters({ kind: "demote", id });
+    if (reason !== undefined && this.#warnings.admit(id) !== undefined) {
+      this.#options.logger.warn("A read replica keeps its vote", { name, reason });
     }
-    logger.info("Demoting server", { id, name });
-    // The next leader demotes this one. That needs no election timeout.
-    await (replica.Leader
-      ? consensus.transferLeadership()
-      : consensus.change({ kind: "demote", id }));
   }
 
-  /**
-   * Removes failed servers; voters only while they are a minority, and while enough voters remain. Unlike Consul, keeps servers that
-   * respond to Raft messages: after a partition, gossip can mark a server as failed for up to a minute after Raft has reached it again.
-   */
+  /** Removes the peers that neither Raft nor gossip reaches, and lets failed servers leave. */
   async #prune(): Promise<void> {
-    const { consensus, servers, config, logger } = this.#options;
-    const { CleanupDeadServers, MinQuorum } = config();
-    if (!CleanupDeadServers) return;
-    const known = servers();
-    const { members } = consensus;
-    const voterCount = members.filter(({ isVoter }) => isVoter).length;
-    const hasVote = new Map(members.map(({ id, isVoter }) => [id, isVoter]));
-    const isNonvoter = ({ id, tags }: KnownServer): boolean => !(hasVote.get(id) ?? !tags.NonVoter);
-    const byId = indexById(known);
-    const failed = known.filter((server) => {
-      const isNewest = byId.get(server.id) === server;
-      return server.status === "failed" && isNewest && !this.#isResponsive(server, known);
-    });
-    for (const server of failed) if (isNonvoter(server)) await this.#removeFailed(server);
-    const failedVoters = failed.filter((server) => !isNonvoter(server));
-    const staleMembers = members.filter(
-      (member) => !byId.has(member.id) && !this.#isResponsive(member, known),
-    );
-    for (const member of staleMembers) if (!member.isVoter) await this.#removeStale(member);
-    const staleVoters = staleMembers.filter(({ isVoter }) => isVoter);
-    const deadCount = failedVoters.length + staleVoters.length;
-    if (deadCount === 0) return;
-    if (deadCount > Math.floor((voterCount - 1) / 2)) {
-      logger.debug("Failed to remove dead servers: too many dead servers", { dead: deadCount });
-      return;
+    const { servers, config, logger } = this.#options;
+    if (!config().CleanupDeadServers) return;
+    const byId = indexById(servers());
+    const peers = this.#observePeers();
+    const silent = peers.filter(({ isLive }) => !isLive);
+    const leaving = selectFailedNonpeers([...byId.values()], peers);
+
+    // Stale peers come first, because they do not return, and so must not count as remaining voters.
+    const stale = silent.filter(({ id }) => !byId.has(id));
+    const failed = silent.filter(({ id }) => byId.get(id)?.status === "failed");
+    for (const { id, name } of [...stale, ...failed]) {
+      const kind = byId.has(id) ? "prune-failed" : "prune-stale";
+      const reason = await this.changeVoters({ kind, id });
+      if (reason !== undefined) logger.debug("will not remove a dead server", { name, reason });
+      else if (kind === "prune-failed") await this.#forceLeave(name);
     }
-    // A removal takes effect before it is committed. The returning server could then not replace a stalled one in the quorum.
-    const deadIds = new Set([...failedVoters, ...staleVoters].map(({ id }) => id));
-    const remaining = this.states.filter(({ ID, Voter }) => Voter && !deadIds.has(ID));
-    const impaired = remaining.filter(({ Condition }) => /^(stalled|damaged)$/.test(Condition));
-    if (impaired.length >= remaining.length / 2) {
-      logger.debug("will not remove dead servers: too many others are stalled or damaged");
-      return;
-    }
-    for (const server of failedVoters)
-      if (!hasVote.has(server.id)) await this.#removeFailed(server);
-    const voters = known.filter(({ id }) => hasVote.get(id));
-    const minQuorum = Number(MinQuorum) || defaultMinQuorum(voterCount, voters);
-    // Stale voters come first, because the removal of a server that has left may be under way.
-    const dead = [...staleVoters, ...failedVoters.filter(({ id }) => hasVote.has(id))];
-    for (const [removedCount, voter] of dead.entries()) {
-      if (voterCount - removedCount <= minQuorum) {
-        logger.debug("will not remove dead servers: there would be fewer than min_quorum", {
-          voters: voterCount - removedCount,
-          min_quorum: minQuorum,
-        });
-        return;
-      }
-      await ("name" in voter ? this.#removeFailed(voter) : this.#removeStale(voter));
-    }
+    for (const { name } of leaving) await this.#forceLeave(name);
   }
 
-  async #removeStale({ id, address }: Peer): Promise<void> {
-    this.#options.logger.info("Attempting removal of stale server", { id, address });
-    await this.#options.consensus.change({ kind: "remove", id });
-  }
-
-  #isResponsive({ id, address }: Peer, servers: readonly KnownServer[]): boolean {
-    if (this.#options.consensus.lastResponseMs(id) >= RESPONSIVE_MS) return false;
-    // The responses can be those of a new server at the same address.
-    return !servers.some(
-      (other) => other.address === address && other.id !== id && other.status === "alive",
-    );
-  }
-
-  async #removeFailed({ name }: KnownServer): Promise<void> {
+  async #forceLeave(name: string): Promise<void> {
     this.#options.logger.info("Attempting removal of failed server node", { name });
     await this.#options.forceLeave(name);
   }
 }
 
 /**
- * Returns the number of voters that autopilot keeps if `MinQuorum` is 0: the highest `bootstrap_expect` of the voters, and at least three.
- * A server that reboots then keeps its vote. Otherwise it would return without one, and the reboot of the next server would cost the quorum.
- *
- * A cluster with fewer voters than that was shrunk on purpose. It keeps an odd number, so that a replacement still displaces a dead voter.
+ * Selects the failed servers outside the Raft configuration that autopilot forces to leave. As in
+ * Consul, servers that could vote stay if they are half as many as the voters, or more.
  */
-function defaultMinQuorum(voterCount: number, voters: readonly KnownServer[]): number {
-  const expected = Math.max(TOLERANT_VOTERS_MIN, ...voters.map(({ tags }) => tags.Expect));
-  if (voterCount >= expected) return expected;
-  return voterCount % 2 === 1 ? voterCount : voterCount - 1;
+function selectFailedNonpeers(
+  servers: readonly KnownServer[],
+  peers: readonly ObservedPeer[],
+): readonly KnownServer[] {
+  const peerIds = new Set(peers.map(({ id }) => id));
+  const failed = servers.filter(({ id, status }) => status === "failed" && !peerIds.has(id));
+  const replicas = failed.filter(({ tags }) => tags.NonVoter);
+  const voterCount = peers.filter(({ isVoter }) => isVoter).length;
+  return failed.length - replicas.length < voterCount / 2 ? failed : replicas;
 }
 
 /** Of several servers with one ID, selects the one that is alive: an old name can still be known. */

@@ -3,7 +3,7 @@
  * replication, replicates ACLs from the primary datacenter, maintains ACL tokens and the mesh's certificate authority.
  */
 import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
-import { messageOf } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { MILLISECOND } from "../../go/index.ts";
 import {
   DEFAULT_AUTOPILOT,
@@ -102,14 +102,15 @@ export class LeaderRoutines {
 
   /** Starts all routines; they end with the scope. Resolves once the catalog contains the LAN members. */
   async start(scope: DisposableScope): Promise<void> {
-    this.#reconciler = scope.use(this.#newReconciler(scope));
+    const autopilot = scope.use(this.#newAutopilot());
+    this.#autopilot = autopilot;
+    scope.defer(() => (this.#autopilot = undefined));
+    this.#reconciler = scope.use(this.#newReconciler(scope, autopilot));
     scope.defer(() => (this.#reconciler = undefined));
     await this.#reconciler.start();
     const { verifier, tokens } = this.#options;
     scope.use(verifier.startDaily(() => tokens().replication));
-    this.#autopilot = scope.use(this.#newAutopilot());
-    scope.defer(() => (this.#autopilot = undefined));
-    void this.#autopilot.start();
+    void autopilot.start();
     this.#startAclRoutines(scope);
     this.#startMeshRoutines(scope);
     const { ca, config, platform, logger, store, apply } = this.#options;
@@ -208,6 +209,23 @@ export class LeaderRoutines {
     void this.#reconciler?.memberChanged(member);
   }
 
+  /**
+   * Removes a Raft peer for an operator.
+   *
+   * @throws {RollcallError} `request/refused` if that would cost the quorum; `raft/no-leader`
+   */
+  async removePeer(id: string): Promise<void> {
+    if (this.#autopilot === undefined) throw new RollcallError("raft/no-leader");
+    const refusal = await this.#autopilot.changeVoters({ kind: "remove", id });
+    if (refusal !== undefined) throw refused(`The peer cannot be removed now: ${refusal}`);
+  }
+
+  /** The stored settings of autopilot; before the first leader, those of the configuration. */
+  get autopilotConfig(): AutopilotConfig {
+    const { store, config } = this.#options;
+    return store.view().autopilot() ?? initialAutopilot(config);
+  }
+
   /** State of this datacenter's servers; only the leader knows their health. */
   get serverStates(): readonly ServerState[] {
     const { consensus, lookup, platform } = this.#options;
@@ -243,7 +261,7 @@ export class LeaderRoutines {
     return Math.max(...this.#replicators.map(({ lagMs }) => lagMs));
   }
 
-  #newReconciler(scope: DisposableScope): MemberReconciler {
+  #newReconciler(scope: DisposableScope, autopilot: Autopilot): MemberReconciler {
     const { platform, logger, meter, config, store, consensus, lookup } = this.#options;
     const { pool, apply, nodeId: ownId } = this.#options;
     const { datacenter, nodeName: ownName } = config;
@@ -254,6 +272,7 @@ export class LeaderRoutines {
         consensus,
         ownId,
         servers: () => lookup.all,
+        remove: (id) => autopilot.changeVoters({ kind: "remove", id }),
         featureMissingOn: (server) => this.#options.gates.featureMissingOn(server),
       }),
     );
@@ -269,17 +288,18 @@ export class LeaderRoutines {
       members: () => pool.members(),
       // A development agent has no Raft peers.
       reconcilePeer: config.devMode ? () => Promise.resolve() : (server) => peers.reconcile(server),
+      removeFormerPeer: (client) => peers.removeLater(client),
     });
   }
 
   #newAutopilot(): Autopilot {
-    const { platform, logger, config, nodeId, store, consensus } = this.#options;
+    const { platform, logger, config, nodeId, consensus } = this.#options;
     const { lookup, pool, rpc, onContact } = this.#options;
     return new Autopilot({
       clock: platform.clock,
       logger: logger.named("autopilot"),
       consensus,
-      config: () => store.view().autopilot() ?? initialAutopilot(config),
+      config: () => this.autopilotConfig,
       servers: () => lookup.all,
       statsOf: async (server, timeoutMs) =>
         server.id === nodeId

@@ -61,6 +61,7 @@ function setup({ writeMs = 0 } = {}) {
       if (result.kind === "refused") throw result.error;
     },
     members: () => members,
+    removeFormerPeer: () => {},
     reconcilePeer: () => Promise.resolve(),
   });
   const setMember = (next: PoolMember): void => {

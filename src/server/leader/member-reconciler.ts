@@ -38,6 +38,8 @@ export interface MemberReconcilerOptions {
   readonly members: () => readonly PoolMember[];
   /** Adds or removes the server as a Raft peer. */
   readonly reconcilePeer: (server: KnownServer) => Promise<void>;
+  /** Removes the Raft peer with the node ID of a client agent, if there is one. */
+  readonly removeFormerPeer: (client: Pick<KnownServer, "id" | "name">) => void;
 }
 
 const RECONCILE_INTERVAL_MS = 60_000;
@@ -141,6 +143,8 @@ export class MemberReconciler implements Disposable {
   async #applyStatus(member: PoolMember): Promise<void> {
     const server = knownServer(member);
     if (server !== undefined) await this.#options.reconcilePeer(server);
+    else this.#options.removeFormerPeer({ id: member.tags["id"] ?? "", name: member.name });
+
     const other = this.#otherOwnerOf(member);
     if (other !== undefined) {
       const names = { member: member.name, node: other.Node };
@@ -149,8 +153,10 @@ export class MemberReconciler implements Disposable {
     }
     switch (member.status) {
       case "alive":
+        if (server === undefined) await this.#deregisterFormerServer(member.name);
         return this.#registerAlive(member);
       case "failed":
+      case "foreign":
         return this.#registerFailed(member);
       case "left":
       case "reaped":
@@ -247,6 +253,23 @@ export class MemberReconciler implements Disposable {
     const { datacenter: Datacenter, apply } = this.#options;
     const node = { Datacenter, ID: tags["id"] ?? "", Node: name, Address: address };
     await apply({ type: "Register", body: { ...node, ...fields, Checks: null } });
+  }
+
+  /** Removes the service `consul` that a leader registered while this client agent was a server. */
+  async #deregisterFormerServer(name: string): Promise<void> {
+    const { store, logger, datacenter: Datacenter, apply } = this.#options;
+    // A user can register a service with that ID too, which lacks the metadata of a server.
+    const wasServer = store
+      .view()
+      .servicesOfNode(name)
+      .some(({ Service }) => Service.ID === CONSUL_SERVICE && Service.Meta?.["raft_version"]);
+    if (!wasServer) return;
+
+    logger.info("member is no longer a server, deregistering its service", { member: name });
+    await apply({
+      type: "Deregister",
+      body: { Datacenter, Node: name, ServiceID: CONSUL_SERVICE, CheckID: "" },
+    });
   }
 
   async #deregister(name: string, why: "left" | "reaped"): Promise<void> {

@@ -15,6 +15,28 @@ import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
 const server = (id: string, address: string, status: KnownServer["status"] = "alive") =>
   ({ name: id, id, address, status, tags: {} }) as KnownServer;
 
+const removeFrom = (consensus: Partial<Consensus>) => async (id: string) =>
+  void (await consensus.change?.({ kind: "remove", id }));
+
+test("repeats a refused removal until it succeeds", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const outcomes = ["no quorum", "no quorum", undefined, "not asked"];
+  const members = [{ id: "x", address: "b", isVoter: true }];
+  const consensus: Partial<Consensus> = { isLeader: true, members };
+  using reconciler = new RaftPeerReconciler({
+    clock,
+    logger: noLogger,
+    consensus: consensus as Consensus,
+    remove: async () => outcomes.shift(),
+    ownId: "own",
+    featureMissingOn: () => undefined,
+    servers: () => [],
+  });
+  await reconciler.reconcile(server("x", "b", "left"));
+  await clock.run(20_000);
+  expect(outcomes).toEqual(["not asked"]);
+});
+
 test.each<[what: string, pool: readonly KnownServer[], removed: readonly string[]]>([
   ["is removed after the time to refute it", [], ["x"]],
   ["stays a peer if it refutes that it left", [server("x", "b")], []],
@@ -34,6 +56,7 @@ test.each<[what: string, pool: readonly KnownServer[], removed: readonly string[
     clock,
     logger: noLogger,
     consensus: consensus as Consensus,
+    remove: removeFrom(consensus),
     ownId: "own",
     featureMissingOn: () => undefined,
     servers: () => [server("own", "a"), ...pool],
@@ -67,6 +90,7 @@ test.each<[what: string, pool: readonly KnownServer[], first: Change]>([
     clock: simPlatform({ seed: 1 }).clock,
     logger: noLogger,
     consensus: consensus as Consensus,
+    remove: removeFrom(consensus),
     ownId: "own",
     featureMissingOn: () => undefined,
     servers: () => [server("own", "a"), ...pool, added],
@@ -102,6 +126,7 @@ test.each([
     clock: simPlatform({ seed: 1 }).clock,
     logger: noLogger,
     consensus: consensus as Consensus,
+    remove: removeFrom(consensus),
     ownId: "s0",
     featureMissingOn: () => undefined,
     servers: () => pool,
@@ -118,6 +143,7 @@ test("does not add a server that would stop at the records of the state", async 
     clock: simPlatform({ seed: 1 }).clock,
     logger: noLogger,
     consensus: consensus as Consensus,
+    remove: removeFrom(consensus),
     ownId: "own",
     featureMissingOn: ({ id }) =>
       id === "old" ? { feature: "system metadata", record: "system metadata" } : undefined,

@@ -1,19 +1,21 @@
 /**
  * Reconciles the Raft peers with the servers of the LAN pool (Consul: agent/consul/leader.go, `joinConsulServer` and
- * `removeConsulServer`). A new server is added as a nonvoter, which autopilot promotes later. A server that left is
- * removed. A server with a new address keeps its vote.
+ * `removeConsulServer`). A new server is added as a nonvoter, which autopilot promotes later. A server that left or
+ * became a client agent is removed. A server with a new address keeps its vote.
  */
-import { messageOf } from "../../errors/index.ts";
-import type { Clock, Logger } from "../../platform/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
+import { RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
 import type { KnownServer } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus.ts";
 import type { MissingFeature } from "../feature-gates.ts";
 
 /**
  * Time between the leave of a server and its removal, in which the server can refute a forged message. A leaving server
- * waits longer for its removal.
+ * waits longer for its removal. A refused removal is repeated at the same interval.
  */
 const REMOVAL_DELAY_MS = 2000;
+
+type NamedNode = Pick<KnownServer, "id" | "name">;
 
 export interface RaftPeerReconcilerOptions {
   readonly clock: Clock;
@@ -22,6 +24,8 @@ export interface RaftPeerReconcilerOptions {
   readonly ownId: string;
   /** All servers of the LAN pool that have not left. */
   readonly servers: () => readonly KnownServer[];
+  /** Removes a peer if that is safe; otherwise returns the reason against it. */
+  readonly remove: (id: string) => Promise<string | undefined>;
   /** Returns a feature of the state that the server does not know. */
   readonly featureMissingOn: (server: KnownServer) => MissingFeature | undefined;
 }
@@ -30,26 +34,32 @@ export class RaftPeerReconciler implements Disposable {
   readonly #options: RaftPeerReconcilerOptions;
   /** Timers of removals, by server ID. */
   readonly #removals = new Map<string, Disposable>();
+  readonly #warnings: RepeatLimit;
   #work: Promise<void> = Promise.resolve();
+  #isClosed = false;
 
   constructor(options: RaftPeerReconcilerOptions) {
     this.#options = options;
+    this.#warnings = new RepeatLimit(options.clock);
   }
 
   /** Adds a server that is alive. Removes one that left after `REMOVAL_DELAY_MS`, unless it returns. */
   async reconcile(server: KnownServer): Promise<void> {
-    if (server.status === "left" || server.status === "reaped") this.#removeLater(server);
+    if (server.status === "left" || server.status === "reaped") this.removeLater(server);
     else if (server.status === "alive") await this.#enqueue(() => this.#add(server));
   }
 
   [Symbol.dispose](): void {
+    this.#isClosed = true;
     for (const timer of this.#removals.values()) timer[Symbol.dispose]();
     this.#removals.clear();
   }
 
-  #removeLater(server: KnownServer): void {
+  /** Removes the peer with this node ID after `REMOVAL_DELAY_MS`, unless it is a live server then. */
+  removeLater(server: NamedNode): void {
     const { id } = server;
-    if (this.#removals.has(id)) return;
+    const isPeer = this.#options.consensus.members.some((member) => member.id === id);
+    if (!isPeer || this.#removals.has(id) || this.#isClosed) return;
     const timer = this.#options.clock.after(REMOVAL_DELAY_MS, () => {
       this.#removals.delete(id);
       void this.#enqueue(() => this.#remove(server));
@@ -89,15 +99,17 @@ export class RaftPeerReconciler implements Disposable {
         fields,
       );
     }
-    if (tags.Bootstrap && this.#isSecondBootstrap(id)) return;
+    // A server with a cluster ID belongs to this cluster, because it would be foreign otherwise.
+    if (tags.Bootstrap && tags.ClusterID === undefined && this.#isSecondBootstrap(id)) return;
     for (const other of consensus.members) {
       if (other.address !== address) continue;
       if (other.id === id) return;
       // The previous server at this address is gone, unless the pool knows it at another address.
       const moved = servers().find((one) => one.id === other.id && one.address !== address);
       if (moved === undefined) {
+        const refusal = await this.#options.remove(other.id);
+        if (refusal !== undefined) throw refused(`cannot replace the peer ${address}: ${refusal}`);
         logger.info("removed server with duplicate address", { address });
-        await consensus.change({ kind: "remove", id: other.id });
       } else await this.#move(moved);
     }
     logger.info("adding raft peer", { name, id, address });
@@ -115,13 +127,17 @@ export class RaftPeerReconciler implements Disposable {
     await consensus.change({ kind: "addNonvoter", id, address: free });
   }
 
-  async #remove({ id, name }: KnownServer): Promise<void> {
-    const { consensus, logger, ownId, servers } = this.#options;
+  async #remove({ id, name }: NamedNode): Promise<void> {
+    const { logger, servers, remove } = this.#options;
     // The server may be back, possibly under another name.
     if (servers().some((server) => server.id === id && server.status === "alive")) return;
-    if (id === ownId || !consensus.members.some((member) => member.id === id)) return;
-    logger.info("removing server by ID", { id, name });
-    await consensus.change({ kind: "remove", id });
+
+    const reason = await remove(id).catch(messageOf);
+    if (reason === undefined) return;
+    if (this.#warnings.admit(id) !== undefined) {
+      logger.warn("A server that has left stays a Raft peer for now", { name, reason });
+    }
+    this.removeLater({ id, name });
   }
 
   /**

@@ -84,11 +84,12 @@ export class ServerLookup {
     // A renamed server keeps its ID, and the pool can still report its old name as failed. Such a report must not replace the
     // entry of the running server, so it does not change what is stored by ID.
     const isSuperseded = server.status !== "alive" && this.#byId.get(server.id)?.status === "alive";
+    const isUnknown = server.status === "reaped" || server.status === "foreign";
     if (!isSuperseded) {
-      if (server.status === "reaped") this.#addresses.delete(server.id);
+      if (isUnknown) this.#addresses.delete(server.id);
       else this.#addresses.set(server.id, server.address);
     }
-    if (server.status === "left" || server.status === "reaped") return;
+    if (server.status === "left" || isUnknown) return;
     const since = previous?.status === server.status ? previous.since : this.#clock.now();
     const entry = { ...server, since };
     this.#byName.set(server.name, entry);

@@ -4,7 +4,7 @@ import type { Command } from "../../model/index.ts";
 import { withoutDiskDeadlines } from "../../platform/index.ts";
 import { StreamTransport } from "../../raft/index.ts";
 import { outcomeOf, type RemoteServer, type RpcPool } from "../../rpc/index.ts";
-import { BootstrapExpect } from "../bootstrap-expect.ts";
+import { Bootstrapper } from "../bootstrapper.ts";
 import { inMemoryConsensus, type Consensus } from "../consensus.ts";
 import { monitorCpuStarvation } from "../cpu-starvation.ts";
 import { valueOf, type EndpointContext } from "../endpoints/index.ts";
@@ -17,6 +17,9 @@ import { timeCommands, timeTransport } from "../server-metrics.ts";
 import type { ApplyEffects } from "../state/index.ts";
 import { recordHistory } from "./record-history.ts";
 import type { LocalState, ServerSetup } from "./server-setup.ts";
+
+/** The time that another server has to name its Raft peers before a bootstrap. */
+const PEERS_TIMEOUT_MS = 5000;
 
 export interface RaftParts {
   readonly consensus: Consensus;
@@ -42,7 +45,7 @@ export function createRaft(
   const { platform, logger, meter, config, scope, self, lookup, metrics, onFailure } = setup;
   const { store } = state;
   const fsm = createStoreFsm(setup, state, onApplied);
-  const transport = createTransport(setup, () => consensus.members);
+  const transport = createTransport(setup, () => consensus);
   const nameOf = (id: string): string => lookup.byId(id)?.name ?? id;
   const consensus: Consensus = config.devMode
     ? inMemoryConsensus({ store, self, apply: metrics.timeFsmApply(fsm.applyCommand) })
@@ -133,8 +136,12 @@ function createStoreFsm(
 
 function createTransport(
   { platform, logger, config, tls, scope, self, lookup }: ServerSetup,
-  members: () => Consensus["members"],
+  consensus: () => Consensus,
 ): StreamTransport {
+  const members = (): Consensus["members"] => consensus().members;
+  // No other server of this cluster can lead or campaign then. A request would come from another
+  // cluster, whose entries Raft cannot tell from ours, because all logs begin with the same terms.
+  const leadsAlone = (): boolean => consensus().isLeader && members().length === 1;
   const isMember = (id: string): boolean => members().some((member) => member.id === id);
   const transport = scope.use(
     new StreamTransport({
@@ -148,7 +155,7 @@ function createTransport(
         lookup.byAddress(address)?.id ?? members().find((member) => member.address === address)?.id,
       // Any host can join an open gossip pool as a new server.
       hasAddress: (id, host) => lookup.hasAddress(id, host) && (id === undefined || isMember(id)),
-      isKnown: (id) => lookup.isKnown(id) || isMember(id),
+      isKnown: (id) => (lookup.isKnown(id) && !leadsAlone()) || isMember(id),
     }),
   );
   scope.use(tls.onChange("dialer", () => transport.replaceConnections()));
@@ -181,25 +188,36 @@ export async function startRaft(
   await consensus.start(metrics.timeLogWrites(storage));
 }
 
-/** Bootstraps a new cluster: at once with `bootstrap`, else when `bootstrap_expect` servers are known. */
+/** Starts to bootstrap a new cluster. Returns undefined if this server is not configured for that. */
 export async function bootstrapCluster(
-  { platform, logger, config, self, lookup }: ServerSetup,
+  { platform, logger, config, self, lookup, pool, scope }: ServerSetup,
   consensus: RaftConsensus,
   rpc: RpcPool,
-): Promise<BootstrapExpect> {
-  const { bootstrap, bootstrapExpect, datacenter } = config;
-  const expect = new BootstrapExpect({
-    clock: platform.clock,
-    logger,
-    expect: bootstrapExpect,
-    consensus,
-    servers: () => lookup.all,
-    peersOf: (server) => rpc.call(server, "Status.Peers", { Datacenter: datacenter }, {}),
-  });
-  if (bootstrap || bootstrapExpect === 1) await consensus.bootstrap([self]);
-  if (bootstrap || bootstrapExpect <= 1 || config.isReadReplica) expect[Symbol.dispose]();
-  else expect.check();
-  return expect;
+): Promise<Bootstrapper | undefined> {
+  const expect = config.bootstrap ? 1 : config.bootstrapExpect;
+  if (expect === 0 || (expect > 1 && config.isReadReplica)) return undefined;
+
+  const args = { Datacenter: config.datacenter };
+  const bootstrapper = scope.use(
+    new Bootstrapper({
+      clock: platform.clock,
+      logger,
+      self: { ...self, name: config.nodeName },
+      expect,
+      consensus,
+      servers: () => lookup.all,
+      askJoinAddresses: (signal) => pool.askJoinAddresses(signal),
+      peersOf: ({ name, address }) =>
+        rpc.call({ name, address }, "Status.Peers", args, { timeoutMs: PEERS_TIMEOUT_MS }),
+      onExistingCluster: () => pool.withdrawBootstrap(),
+    }),
+  );
+
+  // The start of the agent does not wait for other machines.
+  const checking = bootstrapper.check();
+  const { startJoin, retryJoin } = config.gossip.lan;
+  if (startJoin.length + retryJoin.length === 0) await checking;
+  return bootstrapper;
 }
 
 export interface Writes {

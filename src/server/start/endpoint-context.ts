@@ -72,7 +72,7 @@ export function createEndpointContext(
       servers: () => leader.routines.serverStates,
       serversIndex: () => consensus.membersIndex,
       transferTo: (id) => consensus.transferLeadership(id),
-      removePeer: async (id) => consensus.change({ kind: "remove", id }),
+      removePeer: (id) => leader.routines.removePeer(id),
     },
     datacenters: {
       names: () => wan.datacenters.names,

@@ -135,7 +135,7 @@ export class ServerUsage implements AsyncDisposable {
     const server = knownServer(member);
     if (server === undefined || server.id === this.#options.nodeId) return;
     // The pool also reports servers that have left long ago. These receive no calls.
-    const isPresent = server.status !== "left" && server.status !== "reaped";
+    const isPresent = !["left", "reaped", "foreign"].includes(server.status);
     if (this.#present.delete(server.id) || isPresent) this.#runs.markSeen(server, this.#nowMs);
     if (isPresent) this.#present.add(server.id);
     this.#informed.delete(server.id);

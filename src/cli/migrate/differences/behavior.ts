@@ -417,11 +417,27 @@ export const AGENTS: Rows = {
     reason: "Health checks cannot show these failures",
     noDetector: BY_OUTAGES,
   },
+  "unsafe-leave": {
+    subject: "`leave` or `remove-peer` would cost the cluster its quorum",
+    consul: "The command succeeds, and the cluster has no leader afterward",
+    rollcall:
+      "The leader first takes the vote from failed servers. If it cannot, [the command fails](../internals/servers.md#leave-and-failure), and names the safe way",
+    reason: "A planned change must not need a recovery",
+    noDetector: BY_OUTAGES,
+  },
+  "second-bootstrap": {
+    subject: "A server with `bootstrap` and without data, or with `-dev`, joins another server",
+    consul: "Both servers lead, or they combine two different logs",
+    rollcall:
+      "The server [joins the existing cluster](../internals/servers.md#bootstrap) without a bootstrap. With `-dev`, the join fails",
+    reason: "The servers of one cluster must have the same data",
+    noDetector: BY_OUTAGES,
+  },
   "dead-voters": {
     subject: "A voting server fails, while autopilot's setting `MinQuorum` is 0",
     consul: "Autopilot removes the server. If the server comes back, it has no vote at first",
     rollcall:
-      "If fewer than three voters, or fewer than `bootstrap_expect`, would remain, the server [keeps its vote](../internals/servers.md#failed-servers) until a replacement votes",
+      "If fewer than three voters would remain, the server [keeps its vote](../internals/servers.md#failed-servers) until a replacement votes, or until another server leaves",
     reason: "Rebooting one server after the other must not cost the cluster its quorum",
     difference: [
       'Autopilot keeps a failed voter until it has a replacement. To shrink the cluster, use "leave" or "force-leave". A MinQuorum of 1 keeps the behavior of Consul.',

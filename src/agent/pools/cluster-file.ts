@@ -1,0 +1,61 @@
+/**
+ * `raft/cluster-id`: the ID of a server's cluster, and what gossip last said about its Raft peers.
+ * A server needs both before Raft has started, because it rejoins the LAN pool first.
+ */
+import { join } from "node:path";
+import type { SerfMember } from "../../gossip/serf/index.ts";
+import {
+  readReplaceable,
+  verifiedText,
+  withChecksum,
+  type Platform,
+} from "../../platform/index.ts";
+
+/** A member of the LAN pool, in a form that JSON can hold. */
+export type StoredMember = Omit<SerfMember, "addr" | "status"> & {
+  readonly addr: readonly number[];
+};
+
+export interface StoredCluster {
+  /** The cluster ID; "" on a client agent, and on a server that has none yet. */
+  readonly id: string;
+  /** The node IDs of the Raft configuration. */
+  readonly peers: readonly string[];
+  /** The last gossip entry of each other Raft peer. Version 1.2.0 did not store them. */
+  readonly members: readonly StoredMember[];
+}
+
+export const NO_CLUSTER: StoredCluster = { id: "", peers: [], members: [] };
+
+const pathOf = (dataDir: string): string => join(dataDir, "raft", "cluster-id");
+
+/**
+ * Reads the file. Returns `NO_CLUSTER` if it is missing or damaged, and the server then gets the ID
+ * from its peers.
+ *
+ * @throws {RollcallError} `disk/failed`
+ */
+export async function readClusterFile({ disk }: Platform, dataDir: string): Promise<StoredCluster> {
+  const bytes = await readReplaceable(disk, pathOf(dataDir));
+  try {
+    const stored = JSON.parse(verifiedText(bytes ?? new Uint8Array(0))) as Partial<StoredCluster>;
+    const { id, peers, members = [] } = stored;
+    const isValid = typeof id === "string" && Array.isArray(peers) && Array.isArray(members);
+    return isValid ? { id, peers, members } : NO_CLUSTER;
+  } catch {
+    return NO_CLUSTER;
+  }
+}
+
+/** @throws {RollcallError} `disk/failed` */
+export function writeClusterFile(
+  { disk }: Platform,
+  dataDir: string,
+  cluster: StoredCluster,
+): Promise<void> {
+  return disk.replace(pathOf(dataDir), withChecksum(JSON.stringify(cluster)));
+}
+
+export function toStoredMember({ status: _status, ...member }: SerfMember): StoredMember {
+  return { ...member, addr: [...member.addr] };
+}

@@ -1,0 +1,67 @@
+/** Asks several addresses for the members of their pools, without joining those pools. */
+import { afterRunningFor, hostPort, type Clock, type Network } from "../platform/index.ts";
+import { addressesOf } from "./join.ts";
+import type { GossipMember } from "./member.ts";
+import type { PushPulls } from "./push-pull.ts";
+
+export interface SurveyLimits {
+  readonly signal: AbortSignal;
+  /** The time for the answers. The host names have the same time before, to be resolved. */
+  readonly timeoutMs: number;
+  /** Fewer resolved addresses than `min` are not asked, and of more than `max` only the first. */
+  readonly addressCount: Readonly<Record<"min" | "max", number>>;
+}
+
+/** The answer of one address. */
+export interface MemberList<Member = GossipMember> {
+  /** The resolved address, as `host:port`. */
+  readonly address: string;
+  readonly members: readonly Member[];
+}
+
+interface SurveyOptions extends SurveyLimits {
+  readonly clock: Clock;
+  readonly network: Pick<Network, "resolve">;
+  readonly defaultPort: number;
+  readonly pushPulls: Pick<PushPulls, "pull">;
+}
+
+/**
+ * Asks the addresses at the same time, and returns their answers in the order of the addresses. An
+ * address that is invalid, unreachable or too slow is omitted; a join reports such errors.
+ */
+export async function survey(
+  addresses: readonly string[],
+  options: SurveyOptions,
+): Promise<readonly MemberList[]> {
+  const { addressCount, pushPulls } = options;
+  const resolved = await collectInTime(addresses, options, (text) => addressesOf(text, options));
+  const targets = [...new Map(resolved.flat().map((target) => [hostPort(target), target]))];
+  if (targets.length < addressCount.min) return [];
+
+  const asked = targets.slice(0, addressCount.max);
+  return collectInTime(asked, options, async ([address, target], signal) => ({
+    address,
+    members: await pushPulls.pull(target, signal),
+  }));
+}
+
+/** Runs `ask` for all items at once, and returns the results that arrive before the timeout. */
+async function collectInTime<Item, Result>(
+  items: readonly Item[],
+  { clock, timeoutMs, signal: stopped }: SurveyOptions,
+  ask: (item: Item, signal: AbortSignal) => Promise<Result>,
+): Promise<readonly Result[]> {
+  const outcomes = await Promise.allSettled(
+    items.map(async (item) => {
+      stopped.throwIfAborted();
+      const timeout = new AbortController();
+      using _timer = afterRunningFor(clock, timeoutMs, () => timeout.abort());
+      const signal = AbortSignal.any([stopped, timeout.signal]);
+      // A lookup of a host name cannot be canceled.
+      const aborted = new Promise<never>((_, reject) => signal.addEventListener("abort", reject));
+      return await Promise.race([ask(item, signal), aborted]).finally(() => timeout.abort());
+    }),
+  );
+  return outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));
+}

@@ -1,6 +1,6 @@
 /** Starts the cluster and the shop of `rollcall demo`, with their files in a temporary directory. */
 import { join } from "node:path";
-import { DEMO_DIRECTORY_PREFIX } from "../model/index.ts";
+import { createUuid, demoDirectoryName } from "../model/index.ts";
 import type { Disk } from "../platform/index.ts";
 import { DemoCluster } from "./demo-cluster.ts";
 import type { DemoContext } from "./demo-context.ts";
@@ -27,7 +27,7 @@ export async function startDemo(context: DemoContext): Promise<Demo> {
 async function createDirectory({ platform, scope }: DemoContext): Promise<string> {
   const { disk, host, random } = platform;
   const parent = host.env(host.os === "windows" ? "TEMP" : "TMPDIR") || "/tmp";
-  const path = join(parent, DEMO_DIRECTORY_PREFIX + Buffer.from(random.bytes(6)).toString("hex"));
+  const path = join(parent, demoDirectoryName(createUuid(random.bytes(16))));
   await disk.makeDirectory(path, { mode: 0o700 });
   scope.defer(() => removeTree(disk, path));
   return path;

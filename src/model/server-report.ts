@@ -12,8 +12,12 @@ const Expiry = struct("CertificateExpiry", {
   }),
 });
 
-/** Begins the name of the directory that has the data directories of `rollcall demo`. */
-export const DEMO_DIRECTORY_PREFIX = "rollcall-demo-";
+/** Returns a name for the directory that has the data directories of `rollcall demo`. */
+export const demoDirectoryName = (uuid: string): string => `rollcall-demo-${uuid.slice(-12)}`;
+
+/** Whether a server's data ends with its process, as under `-dev` and in `rollcall demo`. */
+export const hasTemporaryData = ({ Error, DataDir }: ServerReport): boolean =>
+  Error === "" && (DataDir === "" || /\brollcall-demo-[\da-f]{12}[/\\]server-\d$/.test(DataDir));
 
 export const ServerReport = struct("ServerReport", {
   Name: text({ description: "Node name of the server" }),

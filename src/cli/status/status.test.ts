@@ -173,8 +173,19 @@ test.for([
   expect([exitCode, /\bok\b/.test(stdout)]).toEqual([3, false]);
 });
 
-test("ignored topics are printed, but do not decide the exit code", async () => {
+test("gives a development agent no advice for production", async () => {
   await using agent = await startTestAgent("");
+  const { text, exitCode } = await runStatus(agent);
+  expect(text).not.toContain("See docs/");
+  expect(exitCode).toBe(0);
+});
+
+test("ignored topics are printed, but do not decide the exit code", async () => {
+  await using cluster = await startAgentCluster(1, "");
+  const agent = await cluster.leader();
+  const { clock, disk } = agent.platform;
+  disk.capacityBytes = 50e9;
+  await clock.until(new Promise<void>((resolve) => clock.after(30_000, resolve)));
   expect((await runStatus(agent, "-ignore=backups")).exitCode).toBe(1);
   const { text, exitCode } = await runStatus(agent, "-ignore=backups,Servers");
   expect(text).toMatch(/^Status: ok \(ignoring Servers, Backups\)\n.*no scheduled backups/s);

@@ -3,6 +3,7 @@ import { ServerReport, zeroValue } from "../../model/index.ts";
 import type { Facts } from "./read-facts.ts";
 import { topicsOf } from "./topics.ts";
 
+const DEMO_DIRECTORY = "/tmp/rollcall-demo-0123456789ab/server-1";
 const UNREAD = { error: "not read" };
 const NO_FACTS: Facts = {
   leader: UNREAD,
@@ -72,6 +73,21 @@ test.for<[topic: string, expected: string, facts: Partial<Facts>]>([
   ["Backups", "warning /b has no recent backup", backup({})],
   ["Backups", "warning disk full", backup({ LastError: "disk full" })],
   ["Backups", "warning The leader makes no scheduled backups", backup({ Location: "" })],
+  ["Backups", "ok", { ...backup({ Location: "" }), ...report({ DataDir: DEMO_DIRECTORY }) }],
+  ["Backups", "warning disk full", { ...backup({ LastError: "disk full" }), ...report({}) }],
+  ...[{ Error: "it runs Consul" }, { DataDir: "/srv/rollcall-demo-shop/server-1" }].map(
+    (fields): [string, string, Partial<Facts>] => [
+      "Backups",
+      "warning The leader makes no scheduled backups",
+      { ...backup({ Location: "" }), ...report(fields) },
+    ],
+  ),
+  ["Disks", "ok", report({ DataDir: DEMO_DIRECTORY, DiskFreeBytes: 5e8 })],
+  [
+    "Disks",
+    `critical s1 has 10 MB free in ${DEMO_DIRECTORY}, and should have 100 MB`,
+    report({ DataDir: DEMO_DIRECTORY, DiskFreeBytes: 1e7 }),
+  ],
   [
     "Members",
     "warning a: clock is about 1h ahead of the other servers",

@@ -3,7 +3,7 @@
  * `health-rules`, and the thresholds are those of packaging/monitoring/prometheus-alerts.yml.
  */
 import * as rules from "../../health-rules/index.ts";
-import { DATA_SHARE, type ServerReport } from "../../model/index.ts";
+import { DATA_SHARE, hasTemporaryData, type ServerReport } from "../../model/index.ts";
 import type { Fact, Facts } from "./read-facts.ts";
 
 /** Worst first. An unknown topic can hide a critical problem, so it counts as worse than a warning. */
@@ -26,6 +26,12 @@ const unknown = (text: string): Problem =>
 const unread = (error: string): Findings => ({ Summary: "", Problems: [unknown(error)] });
 const hidden = ({ isPartial }: Fact<unknown>, what: string, needs: string): Problem[] =>
   isPartial ? [unknown(`The token may not see all ${what}: it needs ${needs}`)] : [];
+
+/** Whether all servers run under `-dev` or in the demo. Advice for production is then omitted. */
+function isTrial({ reports }: Facts): boolean {
+  const servers = reports.value?.Servers ?? [];
+  return servers.length > 0 && servers.every(hasTemporaryData);
+}
 
 export function topicsOf(facts: Facts): readonly Topic[] {
   const topics = {
@@ -122,7 +128,7 @@ function judgeServers(facts: Facts): Findings {
   if (health.value !== undefined) {
     const text = "The cluster stops if one server fails";
     const single = problem("warning", text, "docs/runbooks/servers.md#add-a-server");
-    const Problems = isAtRisk && faults.length === 0 ? [single] : faults;
+    const Problems = isAtRisk && faults.length === 0 && !isTrial(facts) ? [single] : faults;
     return { Summary: rules.serversTitle(health.value), Problems };
   }
   const servers = members.isPartial === false ? gossipServers(members) : undefined;
@@ -211,10 +217,12 @@ function judgeServices({ catalog, leader, members }: Facts): Findings {
   return { Summary, Problems: [...doubts, ...failing, ...withdrawn] };
 }
 
-function judgeBackups({ backup }: Facts): Findings {
+function judgeBackups(facts: Facts): Findings {
+  const { backup } = facts;
   if (backup.error !== undefined) return unread(backup.error);
   const { Location, Healthy, LastError } = backup.value;
   if (Location === "") {
+    if (isTrial(facts)) return { Summary: "Temporary data needs no backups", Problems: [] };
     const text = "The leader makes no scheduled backups";
     return { Summary: "", Problems: [problem("warning", text, "docs/operate/backups.md")] };
   }
@@ -293,14 +301,17 @@ function judgeCertificates(reports: readonly ServerReport[]): Findings {
 
 /** A server needs room for two more copies of its data, for a snapshot and a backup, and this reserve for its log. */
 const DISK_RESERVE_BYTES = 1e9;
+/** The log of the demo stays small, and so may the file system for temporary files. */
+const DEMO_RESERVE_BYTES = 1e8;
 
 function judgeDisks(reports: readonly ServerReport[]): Findings {
   const disks = reports
     .filter(({ DataDir }) => DataDir !== "")
     .toSorted((a, b) => a.DiskFreeBytes - b.DiskFreeBytes);
+  const reserveBytes = reports.every(hasTemporaryData) ? DEMO_RESERVE_BYTES : DISK_RESERVE_BYTES;
   const Problems = disks.flatMap(({ Name, DataDir, DiskFreeBytes, StateSizeBytes }) => {
     if (DiskFreeBytes < 0) return unknown(`${Name} cannot measure the free space in ${DataDir}`);
-    const neededBytes = DISK_RESERVE_BYTES + 2 * StateSizeBytes;
+    const neededBytes = reserveBytes + 2 * StateSizeBytes;
     if (DiskFreeBytes >= neededBytes) return [];
     return problem(
       DiskFreeBytes < neededBytes / 4 ? "critical" : "warning",

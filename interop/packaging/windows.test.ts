@@ -93,4 +93,13 @@ describe("the executable for Windows", () => {
     await waitForLeader();
     expect((await http(address, "/v1/kv/color?raw")).body).toBe("blue");
   });
+
+  test("plays the tour of the demo, and deletes its files", async () => {
+    const { code } = await run(commandOf("tour.log", "demo -tour -http-port=0"));
+    expect(outputOf("tour.log")).toContain("The tour has passed.");
+    expect(code, outputOf("tour.log")).toBe(0);
+
+    const found = await run(["find", join(directory, "wine"), "-name", "rollcall-demo-*"]);
+    expect(found.stdout).toBe("");
+  });
 });

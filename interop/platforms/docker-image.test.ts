@@ -74,6 +74,12 @@ describe("the container image", { tags: dockerTags("docker-26") }, () => {
     return container;
   }
 
+  test("runs the demo", async () => {
+    await using container = await Container.start(box, "", "demo -client=0.0.0.0");
+    await container.waitFor("curl -fsS $(hostname):8700", /teapot/);
+    expect(await container.exec("curl -fsS localhost:8500/ui/")).toContain("<html");
+  });
+
   test("starts a development agent, and has the tools of Consul's image", async () => {
     await using container = await startAgent("--hostname container");
     expect(await userOfAgent(container)).toBe("100:1000");

@@ -18,6 +18,7 @@ import { LOOPBACK, waitUntil, type DemoContext } from "./demo-context.ts";
 /** The servers of dc1. */
 export const SERVERS = ["server-1", "server-2", "server-3"] as const;
 export type NodeName = (typeof SERVERS)[number] | "client-1" | "client-2" | "server-4";
+export type ServerRole = Readonly<{ name: NodeName; role: "leader" | "follower" | "down" }>;
 
 export class DemoCluster implements AsyncDisposable {
   readonly #context: DemoContext;
@@ -45,6 +46,10 @@ export class DemoCluster implements AsyncDisposable {
       }),
     );
 
+    // The other agents cache the token that they get from any server, so all must have the update.
+    await waitUntil(context, "all servers have the permissions", () =>
+      Promise.all(SERVERS.map((one) => this.connect(one).acl.token.list({ consistency: "stale" }))),
+    );
     for (const node of ["server-4", "client-1", "client-2"] as const) await this.startAgent(node);
     const { catalog } = this.connect("client-1");
     await waitUntil(context, "dc1 reaches dc2", () => catalog.nodes({ dc: "dc2" }));
@@ -80,15 +85,18 @@ export class DemoCluster implements AsyncDisposable {
     return new Client({ address: this.agent(node).httpAddress, token, runtime, attempts: 1 });
   }
 
-  /** Returns the server of dc1 that reports itself as the leader; undefined during an election. */
-  async findLeader(): Promise<NodeName | undefined> {
-    for (const server of SERVERS) {
-      const address = await this.connect(server)
-        .status.leader()
-        .catch(() => undefined);
-      if (address === `${LOOPBACK}:${this.agent(server).ports.server}`) return server;
-    }
-    return undefined;
+  /** Asks each server of dc1 for its role. */
+  readRoles(): Promise<readonly ServerRole[]> {
+    const read = async (name: NodeName): Promise<ServerRole> => {
+      try {
+        const leader = await this.connect(name).status.leader({ consistency: "stale" });
+        const isLeader = leader === `${LOOPBACK}:${this.agent(name).ports.server}`;
+        return { name, role: isLeader ? "leader" : "follower" };
+      } catch {
+        return { name, role: "down" };
+      }
+    };
+    return Promise.all(SERVERS.map(read));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

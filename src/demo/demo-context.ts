@@ -27,7 +27,7 @@ const WAIT_MAX_MS = 60_000;
 
 /**
  * Repeats `attempt` until it neither throws nor returns false or undefined.
- * @param goal completes the sentence "Waited in vain until …"
+ * @param goal completes the sentence "Timed out while waiting until …"
  * @throws {Error} after `maxMs`, or the reason of the signal
  */
 export async function waitUntil<T>(
@@ -56,5 +56,5 @@ export async function waitUntil<T>(
   }
 
   signal.throwIfAborted();
-  throw new Error(`Waited in vain until ${goal}${cause}`);
+  throw new Error(`Timed out while waiting until ${goal}${cause}`);
 }

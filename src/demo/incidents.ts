@@ -19,6 +19,9 @@ interface Step {
   run(): AsyncGenerator<string, void>;
 }
 
+/** The demo writes this key after each election, to prove that writes work. */
+const ELECTED_KEY = "demo/last-elected";
+
 type Parts = DemoContext & Readonly<{ cluster: DemoCluster; shop: Shop }>;
 
 export const createIncidents = (parts: Parts): readonly Incident[] =>
@@ -63,7 +66,12 @@ function instanceCrash(parts: Parts): Incident {
 function leaderCrash(parts: Parts): Incident {
   const { cluster } = parts;
   const { kv, operator } = cluster.connect("client-1");
-  const waitForLeader = () => waitUntil(parts, "dc1 has a leader", () => cluster.findLeader());
+  const waitForLeader = () =>
+    waitUntil(
+      parts,
+      "dc1 has a leader",
+      async () => (await cluster.readRoles()).find(({ role }) => role === "leader")?.name,
+    );
   let crashed: NodeName | undefined;
 
   const cause: Step = {
@@ -77,7 +85,7 @@ function leaderCrash(parts: Parts): Incident {
 
       const leader = await waitForLeader();
       await waitUntil(parts, "a write succeeds", () =>
-        kv.put("demo/last-elected", leader).then(() => true),
+        kv.put(ELECTED_KEY, leader).then(() => true),
       );
       yield `The other two have elected ${leader}, and writes work again.`;
     },
@@ -91,8 +99,8 @@ function leaderCrash(parts: Parts): Incident {
 
       const own = cluster.connect(server).kv;
       await waitUntil(parts, `${server} has caught up`, async () => {
-        const expected = await kv.get("demo/last-elected");
-        const stored = await own.get("demo/last-elected", { consistency: "stale" });
+        const expected = await kv.get(ELECTED_KEY);
+        const stored = await own.get(ELECTED_KEY, { consistency: "stale" });
         const { Servers } = await operator.health();
         const voters = (Servers ?? []).filter(({ Healthy, Voter }) => Healthy && Voter);
         return stored?.text() === expected?.text() && voters.length === SERVERS.length;
@@ -120,6 +128,7 @@ function serviceOutage(parts: Parts): Incident {
     async *run() {
       yield "Restarting payments in dc1";
       for (const id of instances) await shop.startInstance(id);
+      for (const id of instances) await shop.waitForCheck(id, "passing");
       await waitForOrder(parts, "is paid in dc1", ({ payments }) => payments !== "payments-dc2");
       yield "Orders are paid in dc1 again.";
     },

@@ -25,6 +25,8 @@ export function typedName({ program, platform: { host } }: CliHost): string {
   return name.includes(" ") ? `"${name}"` : name;
 }
 
+const uiAddressOf = ({ cluster }: Demo): string => `${cluster.agent("client-1").httpAddress}/ui/`;
+
 export class DemoScreen {
   readonly #cli: CliHost;
   readonly #paint: Paint;
@@ -46,12 +48,11 @@ export class DemoScreen {
     this.print(`${title}: starting six agents in two datacenters, and a shop ...`);
   }
 
-  printAddresses({ cluster, shop }: Demo): void {
-    const ui = `${cluster.agent("client-1").httpAddress}/ui/`;
+  printAddresses(demo: Demo): void {
     this.print(
       "",
-      `  Web UI  ${this.#paint("cyan", ui)}`,
-      `  Shop    ${this.#paint("cyan", shop.url)}`,
+      `  Web UI  ${this.#paint("cyan", uiAddressOf(demo))}`,
+      `  Shop    ${this.#paint("cyan", demo.shop.url)}`,
       "",
       "For each order, storefront calls checkout, which calls products and payments.",
       "These services find each other through Rollcall, which checks their health.",
@@ -71,7 +72,7 @@ export class DemoScreen {
     this.print(
       "",
       "Try these in another terminal:",
-      `  ${program} status${flag}`,
+      `  ${program} health${flag}`,
       `  ${program} services register${flag} -name=blog -port=3000`,
       `  ${program} kv put${flag} ${DISCOUNT_KEY} 25`,
       `  ${lookup}`,
@@ -98,14 +99,13 @@ export class DemoScreen {
   /** @param state undefined if it could not be read */
   showPanel(demo: Demo, state: DemoState | undefined): void {
     if (!this.#canRedraw) return;
-    const rule = "─".repeat(WIDTH);
     const panel = [
       "",
-      rule,
+      `── ${uiAddressOf(demo)} `.padEnd(WIDTH, "─"),
       `Servers   ${state ? this.#formatServers(state) : "unknown"}`,
       `Services  ${state ? this.#formatServices(state) : "unknown"}`,
       `Orders    ${this.#formatOrders(demo)}`,
-      rule,
+      "─".repeat(WIDTH),
       ...this.#formatMenu(demo),
     ];
     this.#draw([], panel);
@@ -117,7 +117,7 @@ export class DemoScreen {
 
   #formatServers({ servers }: DemoState): string {
     return servers
-      .map(({ name, role }) => `${name} ${this.#paint(role === "failed" ? "red" : "green", role)}`)
+      .map(({ name, role }) => `${name} ${this.#paint(role === "down" ? "red" : "green", role)}`)
       .join("  ");
   }
 

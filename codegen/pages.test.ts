@@ -119,6 +119,10 @@ test("each command is run by a test, or has a mark with the reason", () => {
   });
 });
 
+test("no command has a comment, which an interactive zsh passes on as arguments", () => {
+  expectNoFaults(({ written }) => findAll(written, /^ *\$ (.* # .*)$/gm));
+});
+
 /** The flags of each command, from the generated reference. Its first section has those that all commands share. */
 const [[, SHARED_FLAGS] = ["", []], ...COMMAND_FLAGS] = read("docs/reference/commands.md")
   .split(/^### /m)

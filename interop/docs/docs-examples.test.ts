@@ -20,7 +20,6 @@ const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].f
 
 /** The tags of the pages that need further programs. */
 const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
-  "README.md": ["consul-1_8"],
   "examples/README.md": ["haproxy", "prometheus"],
   "docs/mesh/envoy.md": ["envoy"],
   "docs/mesh/api-gateway.md": ["envoy"],
@@ -46,6 +45,19 @@ const GUIDES = [
   "mesh/api-gateway",
 ].map((name) => `docs/${name}.md`);
 
+const FIRST_PAGES = ["README.md", "docs/get-started/getting-started.md"];
+/** The other tutorials for one machine. Like the first pages, they must also work on a Mac. */
+const TUTORIALS = `
+  get-started/demo services/register services/health-checks services/dns services/http
+  services/prepared-queries services/external-nodes services/watching kv/keys kv/sessions kv/locks
+  datacenters/federation datacenters/peering security/access-control mesh/service-mesh
+  operate/health operate/history operate/status operate/usage`
+  .trim()
+  .split(/\s+/)
+  .map((name) => `docs/${name}.md`);
+/** From this heading on, the guide to federation is for several machines. */
+const SEVERAL_MACHINES = "## Add a datacenter to a secure cluster";
+
 /** Returns the text of a page. Its commands do not use /tmp, which all test runs share. */
 const read = (page: string): string =>
   readFileSync(`${root}${page}`, "utf8").replaceAll("/tmp/", "./");
@@ -63,11 +75,7 @@ async function runBlocks(blocks: readonly Block[]): Promise<void> {
 }
 
 for (const page of pages) {
-  const tags = [
-    ...tagsOfPage(page),
-    ...(page === "docs/get-started/getting-started.md" ? ["gate"] : []),
-  ];
-  test.concurrent(page, { tags }, async () => {
+  test.concurrent(page, { tags: tagsOfPage(page) }, async () => {
     const blocks = parsePage(page === MOVING ? forConsul18(read(MOVING) + read(BACK)) : read(page));
     const notRun = blocks.filter((block) => block.kind === "not run");
     if (notRun.length > 0) {
@@ -75,6 +83,15 @@ for (const page of pages) {
       console.log(`Blocks of ${page} that are not run:\n${lines.join("\n")}`);
     }
     await runBlocks(blocks);
+  });
+}
+
+for (const page of [...FIRST_PAGES, ...TUTORIALS]) {
+  const tags = [...tagsOfPage(page), "zsh", "ip", ...(FIRST_PAGES.includes(page) ? ["gate"] : [])];
+  test.concurrent(`${page} in zsh, with only 127.0.0.1`, { tags }, async () => {
+    const [text = ""] = read(page).split(SEVERAL_MACHINES);
+    using shell = PageShell.likeMacOs();
+    await shell.runBlocks([prepare("! ip route get 127.0.0.2"), ...parsePage(text)]);
   });
 }
 

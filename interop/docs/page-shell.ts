@@ -34,6 +34,17 @@ const LOOPBACK_UP = `socket(S, 2, 2, 0) && ioctl(S, 0x8914, $_ = pack("a16s", "l
 /** The tags of a test with a shell: its namespaces, and the programs that most pages use without installing them. */
 export const SHELL_TAGS = ["user-namespaces", "perl", "curl", "dig", "jq", "openssl", "pkill"];
 
+/**
+ * zsh is interactive, because only then does it take `#` for an argument, as it does for a reader.
+ * Without `setsid`, it would use the terminal of the tests.
+ */
+const SHELLS = {
+  bash: ["bash"],
+  zsh: "setsid env PS1= PS2= zsh --no-rcs --no-zle --no-prompt-sp --no-prompt-cr --no-bg-nice -is".split(
+    " ",
+  ),
+};
+
 type Command = Extract<Block, { kind: "command" }>;
 
 export class PageShell implements Disposable {
@@ -44,9 +55,18 @@ export class PageShell implements Disposable {
   /** Exit codes of the commands, from file descriptor 3. */
   readonly #exitCodes: AsyncIterator<string>;
   #outputCount = 0;
+  readonly #isZsh: boolean;
+
+  /** Returns a shell with the defaults of macOS: zsh, and no loopback address but 127.0.0.1. */
+  static likeMacOs(): PageShell {
+    const shell = new PageShell(UNSHARE, "zsh");
+    shell.#send("ip address del 127.0.0.1/8 dev lo && ip address add 127.0.0.1/32 dev lo || exit");
+    return shell;
+  }
 
   /** @param enter the command that runs the shell in its namespaces; by default it creates new ones */
-  constructor(enter: readonly string[] = UNSHARE) {
+  constructor(enter: readonly string[] = UNSHARE, name: keyof typeof SHELLS = "bash") {
+    this.#isZsh = name === "zsh";
     mkdirSync(this.#workingDirectory);
     for (const name of LINKED_ENTRIES) {
       symlinkSync(join(root, name), join(this.#workingDirectory, name));
@@ -54,7 +74,7 @@ export class PageShell implements Disposable {
     // Otherwise curl prints its progress, since the output is not a terminal.
     writeFileSync(join(this.#home, ".curlrc"), "silent\nshow-error\n");
     const [command = "", ...args] = enter;
-    this.#shell = spawn(command, [...args, "bash"], {
+    this.#shell = spawn(command, [...args, ...SHELLS[name]], {
       stdio: ["pipe", "ignore", "ignore", "pipe"],
     });
     const exitCodes = createInterface({ input: this.#shell.stdio[3] as Readable });
@@ -123,10 +143,12 @@ export class PageShell implements Disposable {
 
   async #run(command: string): Promise<{ code: number; printed: string }> {
     const output = this.#createOutputFile();
+    // In zsh, a group in braces takes a job number, so `kill %1` would miss a page's first job.
+    const redirected = this.#isZsh
+      ? `exec >${output} 2>&1\n${command}`
+      : `{ ${command}\n} >${output} 2>&1 </dev/null 3>&-`;
     // `jobs` removes the shell's own messages about ended jobs from the output.
-    this.#send(
-      `jobs >/dev/null 2>&1\n{ ${command}\n} >${output} 2>&1 </dev/null 3>&-\necho $? >&3`,
-    );
+    this.#send(`jobs >/dev/null 2>&1\n${redirected}\necho $? >&3`);
     const exitCode = await Promise.race([
       this.#exitCodes.next(),
       sleep(COMMAND_DEADLINE_MS, undefined, { ref: false }),

@@ -26,7 +26,7 @@ const AGENT_ROW = [
 const SETUP = `
 cd secure
 rollcall tls ca create
-rollcall tls cert create -server -additional-ipaddress=127.0.0.21
+rollcall tls cert create -server
 rollcall tls cert create -cli
 export CONSUL_HTTP_ADDR=localhost:8501 CONSUL_HTTP_SSL=true CONSUL_GRPC_ADDR=https://localhost:8503 CONSUL_CACERT=$PWD/consul-agent-ca.pem
 export CONSUL_CLIENT_CERT=$PWD/dc1-cli-consul-0.pem CONSUL_CLIENT_KEY=$PWD/dc1-cli-consul-0-key.pem

@@ -10,7 +10,7 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 
 const AGENT = "http://127.0.0.1:8500";
-const DNS_SERVERS = ["127.0.0.1:8600", "127.0.0.11:8600"];
+const DNS_SERVERS = ["127.0.0.1:8600", "127.0.0.1:11600"];
 const INTERVAL_MS = 50;
 /** For an agent that restarts on a busy machine. */
 const RETRY_LIMIT_MS = 120_000;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes the screenshot of the web UI for README.md, from the cluster of its tests. Requires chromium (tools.sh).
+# Takes the pictures of the web UI, from the cluster of its tests, and of the demo. Requires chromium and tmux.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 pictures=$(mktemp -d)
@@ -7,3 +7,4 @@ trap 'rm -rf "$pictures"' EXIT
 npm run --silent build
 SCREENSHOTS=$pictures npx vitest run interop/ui/web-ui.test.ts -t "all pages"
 cp "$pictures/services-desktop-light.png" docs/drawings/web-ui.png
+.cache/node/node scripts/release/demo-picture.ts

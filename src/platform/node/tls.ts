@@ -156,6 +156,14 @@ const SYSTEM_CONTEXT: TlsContext = {};
 /** A security level of OpenSSL, as the end of a list of ciphers. "" is the default level. */
 type SecurityLevel = "" | ":@SECLEVEL=0" | ":@SECLEVEL=1";
 
+/** The signature algorithms of level 0. OpenSSL offers those with SHA-1 only if a list names them. */
+const SIGNATURES_WITH_SHA1 = [
+  ...["256", "384", "512"].map(
+    (bits) => `ECDSA+SHA${bits}:rsa_pss_rsae_sha${bits}:rsa_pss_pss_sha${bits}:RSA+SHA${bits}`,
+  ),
+  "ed25519:ed448:ECDSA+SHA1:RSA+SHA1",
+].join(":");
+
 /** Level 0 also accepts certificates that are signed with SHA-1, so it must verify none. */
 function securityLevelOf({ acceptsWeakServers, skipVerify, context }: TlsOptions): SecurityLevel {
   if (!acceptsWeakServers || context?.ciphers?.includes("@SECLEVEL")) return "";
@@ -188,6 +196,7 @@ async function createContext(options: TlsContext, level: SecurityLevel): Promise
       ...(minVersion === undefined ? {} : { minVersion }),
       // As in Go. With DHE, a server can choose a group that costs its client one second of processor time.
       ciphers: (ciphers ?? `${tls.DEFAULT_CIPHERS}:!kDHE`) + level,
+      ...(level === ":@SECLEVEL=0" && getFips() === 0 ? { sigalgs: SIGNATURES_WITH_SHA1 } : {}),
       honorCipherOrder: prefersOwnCiphers,
       ...(ecdhCurve === undefined ? {} : { ecdhCurve }),
       // As in Go. Clients could use much CPU time with renegotiation. Without it, servers need not support RFC 5746.

@@ -6,9 +6,9 @@ import { execFileSync } from "node:child_process";
 import { eventually } from "../../interop/harness/programs.ts";
 import { openBrowser } from "../../interop/ui/browser.ts";
 
-const UI_SIZE = { width: 1060, height: 600 };
+const UI_SIZE = { width: 1140, height: 640 };
 const STYLE = `
-  body { margin: 0; width: ${UI_SIZE.width + 2}px; height: 850px; position: relative }
+  body { margin: 0; width: ${UI_SIZE.width + 2}px; height: 840px; position: relative }
   img { width: ${UI_SIZE.width}px; border: 1px solid #c5cad3; border-radius: 10px }
   pre { position: absolute; right: 24px; bottom: 0; margin: 0; padding: 16px 20px; color: #d5dae3;
     background: #171b22; border: 1px solid #59616e; border-radius: 10px; font: 14px/1.35 monospace }

@@ -87,7 +87,7 @@ async function fetchPayments({ client, platform }: InstanceContext): Promise<Res
   // Any server answers a stale read, so the shop also works during an election.
   const result = await client.query.execute("payments", { consistency: "stale" });
   const instance = result?.Nodes?.[0]?.Service;
-  if (!instance) throw new Error("no datacenter has a healthy instance");
+  if (!instance?.Port) throw new Error("no datacenter has a healthy instance");
 
   const address = hostPort({ host: instance.Address, port: instance.Port });
   return platformRuntime(platform).fetch(`http://${address}/`, {});

@@ -1,5 +1,5 @@
 /**
- * Parses HCL 1 like Consul 1.8, with the same error texts.
+ * Parses HCL 1 like Consul 1.16, with the same error texts.
  *
  *     document ▶ item*                item  ▶ key+ ("=" value | object) ","?
  *     object   ▶ "{" item* "}"        value ▶ literal | object | "[" value,* "]"

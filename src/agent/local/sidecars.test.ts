@@ -160,3 +160,16 @@ test("configured sidecars keep their ports after a restart, whatever the order o
     "a-sidecar-proxy": { Port: 21002 },
   });
 });
+
+test("refuses unknown fields in a sidecar, but not beside it, as Consul 1.16 does", async () => {
+  await using agent = await startTestAgent("");
+  const registerWith = (Connect: object) => register(agent, { Name: "a", Port: 1, Connect });
+  for (const SidecarService of [{ Typo: 1 }, { Proxy: { Typo: 1 } }, { Check: { Typo: 1 } }]) {
+    expect(await registerWith({ SidecarService })).toMatchObject({
+      status: 400,
+      body: 'Request decode failed: json: unknown field "Typo"',
+    });
+  }
+  const beside = await registerWith({ Typo: 1, SidecarService: { Connect: { Typo: 1 } } });
+  expect(beside.status).toBe(200);
+});

@@ -129,7 +129,7 @@ async function listServiceChecks(request: HttpRequest): Promise<HttpResponse> {
     ...catalogOptions(request),
     ...nearOf(request),
     ServiceName: requireParameter(request, "Missing service name"),
-    // Consul 1.8 does not filter checks by tag.
+    // Consul 1.16 does not filter checks by tag.
     ServiceTags: [],
     NodeMetaFilters: nodeMetaFilters(request),
   };

@@ -72,18 +72,20 @@ function kindOf(value: JsonValue): string {
   return Array.isArray(value) ? "array" : "object";
 }
 
-/** Structs with their own UnmarshalJSON, and how they treat unknown fields. From responses of Consul 1.8.7. */
-const OWN_DECODERS: Readonly<Record<string, "refuse" | "ignore">> = {
+/** Structs with their own UnmarshalJSON, and how they treat unknown fields in Consul 1.16.4. */
+const OWN_DECODERS: Readonly<Record<string, "refuse" | "ignore-here">> = {
   CheckDefinition: "refuse",
   ConnectProxyConfig: "refuse",
   DeregisterRequest: "refuse",
-  HealthCheckDefinition: "ignore",
-  ServiceConnect: "ignore",
+  HealthCheckDefinition: "ignore-here",
+  ServiceConnect: "ignore-here",
   ServiceDefinition: "refuse",
-  Session: "ignore",
+  Session: "ignore-here",
+  SidecarConnect: "ignore-here",
+  SidecarService: "refuse",
 };
 
-export function ownDecoderOf(schema: FieldSchema): "refuse" | "ignore" | undefined {
+export function ownDecoderOf(schema: FieldSchema): "refuse" | "ignore-here" | undefined {
   return OWN_DECODERS[schema["x-struct"] ?? ""];
 }
 
@@ -92,6 +94,7 @@ export const STRUCTS_WITHOUT_NAMESPACE_NOTE: ReadonlySet<string> = new Set([
   "CheckDefinition",
   "ConnectProxyConfig",
   "ServiceDefinition",
+  "SidecarService",
 ]);
 
 /** Unsigned fields of all structs. */

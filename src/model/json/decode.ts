@@ -97,7 +97,11 @@ function decodeOrAbort<T>(decode: () => T, context: DecodeContext): T | undefine
   }
 }
 
-type Unknown = "refuse" | "ignore";
+/**
+ * The treatment of unknown fields. "ignore" applies to the whole document. With "ignore-here", an
+ * inner struct with its own decoder can refuse them again.
+ */
+type Unknown = "refuse" | "ignore" | "ignore-here";
 
 function compile(schema: FieldSchema, unknown: Unknown, goType: string, initial?: object): Decode {
   const decode = compileValue(schema, unknown, goType, initial);
@@ -165,7 +169,7 @@ function compileStruct(
 ): Decode {
   const struct = schema["x-struct"] ?? "";
   const own = ownDecoderOf(schema);
-  const unknown = outerUnknown === "refuse" ? (own ?? "refuse") : "ignore";
+  const unknown = outerUnknown === "ignore" ? "ignore" : (own ?? outerUnknown);
   const zero = zeroRecordFactory(schema);
   const { exact, folded } = fieldKeysOf(schema, struct, unknown);
   const durations = Object.entries(schema.properties ?? {})

@@ -375,6 +375,29 @@ export const AGENTS: Rows = {
     reason: "A redirect must not reveal a secret to another host, or send it without encryption",
     noDetector: "Only the checked service knows whether it redirects",
   },
+  "json-type-errors": {
+    subject: "A field in the JSON body of a request has the wrong type",
+    consul:
+      "The error names the field by a path that depends on the Go release of the build. For a new intention, the status of an invalid body is 500",
+    rollcall: "The error can have another path, and its status is 400 also for an intention",
+    reason: "Both programs refuse the request, and the path has names from Consul's source code",
+    noDetector: BY_REQUESTS,
+  },
+  "hcl-numbers": {
+    subject:
+      "The rules of a policy have an invalid number, such as `08` or `1e`, under an unknown key",
+    consul: "The servers ignore the key",
+    rollcall: "The servers refuse the rules",
+    reason: "No rule takes a number, so such a key is a mistake",
+    detectedBy: "policies",
+  },
+  "leading-zeros": {
+    subject: "An IPv4 address has leading zeros, such as `010.0.0.1`",
+    consul: "Consul 1.16 does not treat the text as an IP address",
+    rollcall: "The numbers are decimal, so this address is `10.0.0.1`",
+    reason: "Consul 1.8 accepts such addresses, and existing records must keep their meaning",
+    noDetector: "Such an address does not work with Consul 1.16",
+  },
   "only-server-age": {
     subject: "The only server of a cluster was stopped for longer than `server_rejoin_age_max`",
     consul: "The server refuses to start",

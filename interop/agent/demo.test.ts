@@ -29,6 +29,10 @@ test("serves the web UI and the shop without a terminal, until Ctrl-C", async ()
   expect(await (await fetch(shop)).json()).toMatchObject({ total: "$18.00" });
   expect(readdirSync(directory)).toHaveLength(1);
 
+  // The empty page Peerings offers this command.
+  const flags = [`-http-addr=${new URL(ui).origin}`, "-name=other-cluster"];
+  expect(await run([ROLLCALL, "peering", "generate-token", ...flags])).toMatchObject({ code: 0 });
+
   expect(await demo.kill("SIGINT")).toBe(0);
   expect(readdirSync(directory)).toEqual([]);
 });

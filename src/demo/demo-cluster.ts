@@ -62,6 +62,7 @@ export class DemoCluster implements AsyncDisposable {
     const agent = await startEmbedded(platform, {
       mode: node.startsWith("server") ? "server" : "client",
       ports: "free",
+      hasPeeringPort: node.startsWith("server"),
       settings: { ...this.#sharedSettings(node), ...this.#roleSettings(node) },
       readWebUi,
       log: (line) => log(`${node}: ${line}`),
@@ -114,6 +115,8 @@ export class DemoCluster implements AsyncDisposable {
       log_level: "warn",
       // A closed agent neither leaves nor hands over its leadership, so the others see a crash.
       leave_on_terminate: false,
+      // By default, the error of a check that fails from its start would appear only after minutes.
+      check_update_interval: "1s",
       performance: { raft_multiplier: 1 },
       acl: {
         enabled: true,

@@ -62,6 +62,8 @@ const WEB_UI = fileURLToPath(new URL("../bin/web-ui.json", import.meta.url));
 const ATTEMPTS_MAX = 5;
 
 type StartOptions = AgentOptions & {
+  /** Whether the free ports include `grpc_tls`, which a server needs for peerings. */
+  readonly hasPeeringPort?: boolean;
   /** Returns the built web UI. By default, it is read from the files of the npm package. */
   readonly readWebUi?: () => Promise<Uint8Array | undefined>;
 };
@@ -73,7 +75,7 @@ export async function startEmbedded(
 ): Promise<EmbeddedAgent> {
   const { mode = "dev", ports = mode === "dev" ? "free" : "standard" } = options;
   for (let attempt = 1; ; attempt += 1) {
-    const found = ports === "free" ? await choosePorts(platform, options.settings) : {};
+    const found = ports === "free" ? await choosePorts(platform, options) : {};
     try {
       return await start(withDiskDeadlines(platform), options, mode, found);
     } catch (error) {
@@ -87,15 +89,16 @@ const PORTS = ["http", "dns", "serf_lan", "serf_wan", "server"] as const;
 
 async function choosePorts(
   { network }: Platform,
-  settings: Settings | undefined,
+  { settings, hasPeeringPort = false }: StartOptions,
 ): Promise<NonNullable<Settings["ports"]>> {
-  const wanted = PORTS.filter((name) => settings?.ports?.[name] === undefined);
+  const names = [...PORTS, ...(hasPeeringPort ? (["grpc_tls"] as const) : [])];
+  const wanted = names.filter((name) => settings?.ports?.[name] === undefined);
   // The firewalls of macOS and Windows ask the user about a program that listens on all addresses.
   const isLocal = settings?.bind_addr === LOOPBACK && settings.client_addr === LOOPBACK;
   const free = await freePorts(network, isLocal ? LOOPBACK : ANY_ADDRESS, wanted.length);
   // Other agents may use the standard gRPC ports.
   const { grpc = -1, grpc_tls = -1 } = settings?.ports ?? {};
-  return { ...Object.fromEntries(wanted.map((name, at) => [name, free[at]])), grpc, grpc_tls };
+  return { grpc, grpc_tls, ...Object.fromEntries(wanted.map((name, at) => [name, free[at]])) };
 }
 
 async function start(

@@ -15,6 +15,7 @@ import { Rows } from "../parts/rows.tsx";
 import { Failure, Loading, NothingVisible, PartialNote } from "../parts/states.tsx";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../parts/unused-filter.tsx";
 import { UsedBy } from "../parts/used-by.tsx";
+import { useAllowed } from "../permission.ts";
 import { useUsage } from "../read-usage.ts";
 import type { Page } from "../routes.ts";
 import { keyVerdicts, unknown } from "../usage.ts";
@@ -203,9 +204,10 @@ function KeyList({ dc, folder, opened, keys }: KeyListProps) {
 }
 
 function NoKeys({ folder }: { readonly folder: string }) {
+  const mayRead = useAllowed("key", `${folder}greeting`, "read");
   return (
     <>
-      {agentSettings.hasAcls && folder === "" && (
+      {!mayRead && folder === "" && (
         <NothingVisible title="No keys are visible" needs="`key:read`" />
       )}
       <FirstStep

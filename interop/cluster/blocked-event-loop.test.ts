@@ -2,6 +2,7 @@
  * Blocks the event loop of an agent for five seconds, in one LAN pool with a Consul agent and another Rollcall agent.
  * The blocked agent must mark no member as failed, nor may the others mark it as failed again after its refutation.
  * @module-tag consul-1_8
+ * @module-tag long
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";

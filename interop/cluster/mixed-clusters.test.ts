@@ -48,7 +48,10 @@ const FILLED_TABLES = [
 
 const isConsul = ({ implementation }: AgentProcess): boolean => implementation === "consul-1.8";
 
-describe.each(MIXTURES)("%s", { tags: ["consul-1_8"] }, (_, servers) => {
+// The gate has time for one mixture. In the last one, each program also follows a Rollcall leader.
+const TESTED_MIXTURES = MIXTURES.slice(IS_FULL_SIZE ? 0 : -1);
+
+describe.each(TESTED_MIXTURES)("%s", { tags: ["consul-1_8"] }, (_, servers) => {
   let cluster: Cluster;
   /** Rejections of the first server, which all others must return, too. */
   let expectedRejections: object | undefined;

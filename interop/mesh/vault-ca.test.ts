@@ -284,59 +284,63 @@ describe("Vault as the CA", () => {
     await expect(sign(requestFor({ uris: [shouted] }))).rejects.toThrow("must be written as");
   });
 
-  test("secondary datacenters of either provider follow a primary one of either provider", async () => {
-    const primary = authorityOf(withToken("wan"));
-    await primary.authority.initialize();
-    const secondaryOf = (initialProvider: string, datacenter: string) => {
-      const Config =
-        initialProvider === "vault"
-          ? { ...withToken("wan"), IntermediatePKIPath: `wan-${datacenter}` }
-          : {};
-      let stopped = new AbortController();
-      const secondary = authorityOf(Config, {
-        initialProvider,
-        datacenter,
-        primary: {
-          roots: async () => {
-            stopped.abort();
-            return { value: primary.roots(), meta: { Index: 1 } };
+  test(
+    "secondary datacenters of either provider follow a primary one of either provider",
+    { tags: "long" },
+    async () => {
+      const primary = authorityOf(withToken("wan"));
+      await primary.authority.initialize();
+      const secondaryOf = (initialProvider: string, datacenter: string) => {
+        const Config =
+          initialProvider === "vault"
+            ? { ...withToken("wan"), IntermediatePKIPath: `wan-${datacenter}` }
+            : {};
+        let stopped = new AbortController();
+        const secondary = authorityOf(Config, {
+          initialProvider,
+          datacenter,
+          primary: {
+            roots: async () => {
+              stopped.abort();
+              return { value: primary.roots(), meta: { Index: 1 } };
+            },
+            signIntermediate: (csr) => primary.authority.signIntermediate(csr),
           },
-          signIntermediate: (csr) => primary.authority.signIntermediate(csr),
-        },
-      });
-      return {
-        ...secondary,
-        follow: () => secondary.authority.maintain((stopped = new AbortController()).signal),
+        });
+        return {
+          ...secondary,
+          follow: () => secondary.authority.maintain((stopped = new AbortController()).signal),
+        };
       };
-    };
-    const [ofVault, builtIn] = [secondaryOf("vault", "dc2"), secondaryOf("consul", "dc3")];
-    const expectAllToSign = async (...roots: readonly string[]): Promise<void> => {
-      for (const secondary of [ofVault, builtIn]) {
-        await secondary.authority.initialize();
-        await secondary.follow();
-        for (const root of roots) await secondary.expectToSign(root);
-      }
-    };
-    const first = activeOf(primary.roots()).RootCert;
-    await expectAllToSign(first);
-    await primary.configure("consul", {});
-    const second = activeOf(primary.roots()).RootCert;
-    await expectAllToSign(first, second);
-    await ofVault.configure("consul", {});
-    await builtIn.configure("vault", {
-      ...withToken("wan"),
-      IntermediatePKIPath: "wan-dc3",
-      PrivateKeyBits: 521,
-    });
-    await expectAllToSign(first, second);
-    expect([ofVault, builtIn].map(({ store }) => store.view().ca.providerStates().length)).toEqual([
-      1, 0,
-    ]);
-  });
+      const [ofVault, builtIn] = [secondaryOf("vault", "dc2"), secondaryOf("consul", "dc3")];
+      const expectAllToSign = async (...roots: readonly string[]): Promise<void> => {
+        for (const secondary of [ofVault, builtIn]) {
+          await secondary.authority.initialize();
+          await secondary.follow();
+          for (const root of roots) await secondary.expectToSign(root);
+        }
+      };
+      const first = activeOf(primary.roots()).RootCert;
+      await expectAllToSign(first);
+      await primary.configure("consul", {});
+      const second = activeOf(primary.roots()).RootCert;
+      await expectAllToSign(first, second);
+      await ofVault.configure("consul", {});
+      await builtIn.configure("vault", {
+        ...withToken("wan"),
+        IntermediatePKIPath: "wan-dc3",
+        PrivateKeyBits: 521,
+      });
+      await expectAllToSign(first, second);
+      expect(
+        [ofVault, builtIn].map(({ store }) => store.view().ca.providerStates().length),
+      ).toEqual([1, 0]);
+    },
+  );
 
   test(
     "no request between sidecars fails: rotation, changes of provider, Vault sealed and unreachable",
-    { tags: ["envoy"] },
+    { tags: ["envoy", "long"] },
     async () => {
       await using scope = new DisposableScope();
       const platform = nodePlatform();

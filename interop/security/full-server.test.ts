@@ -120,7 +120,10 @@ async function fill({ write }: Kind): Promise<number> {
 const peakBytesOf = ({ child }: Program): number =>
   1024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))?.[1]);
 
-test.each(Object.entries(KINDS))(
+/** Only the full size comes near the memory limit, so two kinds are enough for the small quota. */
+const TESTED_KINDS = IS_FULL_SIZE ? KINDS : { keys: KINDS.keys, instances: KINDS.instances };
+
+test.each(Object.entries<Kind>(TESTED_KINDS))(
   "a server that is full of %s warns, refuses, keeps its lead, restarts, and accepts writes after deletes",
   async (name, kind) => {
     using limited = limitMemory();

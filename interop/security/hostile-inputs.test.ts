@@ -5,9 +5,9 @@
  * @module-tag ip
  */
 import { expect, test } from "vitest";
-import { DEADLINE_MS, run, TEST_TIMEOUT_MS } from "../harness/index.ts";
+import { DEADLINE_MS, IS_FULL_SIZE, run, TEST_TIMEOUT_MS } from "../harness/index.ts";
 
-const RUNS = Number(process.env["FUZZ_RUNS"] ?? 3000);
+const RUNS = Number(process.env["FUZZ_RUNS"] ?? (IS_FULL_SIZE ? 3000 : 1000));
 const SEED = process.env["SEED"] ?? "1";
 /** Ports and transports. */
 const KINDS = 8;

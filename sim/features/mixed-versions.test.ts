@@ -5,7 +5,7 @@ import { testSeeds } from "../harness/seed-tests.ts";
 
 testSeeds(
   "servers of mixed versions keep the gates",
-  { fixed: 20, random: 50 },
+  { fixed: 6, further: 14, random: 50 },
   async ({ from, count }) => {
     let operations = 0;
     for (let seed = from; seed < from + count; seed += 1) {

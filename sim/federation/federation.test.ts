@@ -5,7 +5,7 @@ import { testSeeds } from "../harness/seed-tests.ts";
 
 testSeeds(
   "queries are answered by the datacenter that they name, or fail",
-  { fixed: 3, random: 5 },
+  { fixed: 1, further: 2, random: 5 },
   async ({ from, count }) => {
     for (let seed = from; seed < from + count; seed += 1) {
       const { violation, timeline, sent, answered, keyRequests } = await runFederation(seed);

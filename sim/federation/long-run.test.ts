@@ -1,11 +1,10 @@
-// Two datacenters for 15 days; with `FULL_SIZE=1` for 400 days, and with a census of the heap.
+// Two datacenters for 400 days, with a census of the heap.
 import { expect, test } from "vitest";
 import type { Command } from "../../src/model/index.ts";
 import { Store } from "../../src/server/state/index.ts";
 import { runLong } from "./long-run.ts";
 
-const IS_FULL = process.env["FULL_SIZE"] === "1";
-const DAYS = IS_FULL ? 400 : 15;
+const DAYS = 400;
 
 /** Tables that one job a day does not fill up to their bound, by that bound. Each has the collections inside its entries too. */
 const BOUNDED: Readonly<Record<string, RegExp>> = {
@@ -26,17 +25,21 @@ const BOUNDED: Readonly<Record<string, RegExp>> = {
 const unbounded = (growing: object) =>
   Object.entries(growing).filter(([name]) => !Object.values(BOUNDED).some((one) => one.test(name)));
 
-test(`renews all certificates and keeps its tables small for ${DAYS} days`, async () => {
-  const { certificates, growing } = await runLong({ seed: 1, days: DAYS, takesCensus: IS_FULL });
-  const kinds = ["leaf at e1", "leaf at t1", "intermediate at t1"];
-  for (const kind of [
-    ...kinds,
-    ...["s1", "t1", "e1", "a1"].map((name) => `certificate of ${name}`),
-  ]) {
-    expect(certificates[kind], kind).toBeGreaterThan(Math.max(1, DAYS / 100));
-  }
-  expect(unbounded(growing)).toEqual([]);
-});
+test(
+  `renews all certificates and keeps its tables small for ${DAYS} days`,
+  { tags: "long" },
+  async () => {
+    const { certificates, growing } = await runLong({ seed: 1, days: DAYS, takesCensus: true });
+    const kinds = ["leaf at e1", "leaf at t1", "intermediate at t1"];
+    for (const kind of [
+      ...kinds,
+      ...["s1", "t1", "e1", "a1"].map((name) => `certificate of ${name}`),
+    ]) {
+      expect(certificates[kind], kind).toBeGreaterThan(Math.max(1, DAYS / 100));
+    }
+    expect(unbounded(growing)).toEqual([]);
+  },
+);
 
 test("finds a certificate file that nobody replaces", { tags: "long" }, async () => {
   await expect(runLong({ seed: 1, days: 9, isOperatorAbsent: true })).rejects.toThrow(

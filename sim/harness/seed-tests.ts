@@ -12,14 +12,21 @@ const SEED_MAX = 2 ** 40;
 /** For a large range that `SEEDS` selects. */
 const TIMEOUT_MS = 24 * 3_600_000;
 
-/** @param counts the numbers of fixed and of random seeds */
+interface SeedCounts {
+  readonly fixed: number;
+  /** The number of fixed seeds after the first ones, which only the scheduled suite runs. */
+  readonly further?: number;
+  readonly random: number;
+}
+
+/** Defines one test for each kind of seeds. */
 export function testSeeds(
   title: string,
-  counts: { readonly fixed: number; readonly random: number },
+  counts: SeedCounts,
   run: (range: SeedRange) => void | Promise<void>,
 ): void {
   const define = (kind: string, { from, count }: SeedRange): void => {
-    const tags = kind === "random" ? ["long"] : [];
+    const tags = kind === "random" || kind === "further" ? ["long"] : [];
     const options = kind === "given" && count > 100 ? { tags, timeout: TIMEOUT_MS } : { tags };
     test(`${title}: ${count} ${kind} seeds`, options, async () => {
       if (kind === "random") process.stdout.write(`${title}: SEED=${from} SEEDS=${count}\n`);
@@ -29,6 +36,9 @@ export function testSeeds(
   const { SEED, SEEDS = 1 } = process.env;
   if (SEED !== undefined) return define("given", { from: Number(SEED), count: Number(SEEDS) });
   define("fixed", { from: 1, count: counts.fixed });
+  if (counts.further !== undefined) {
+    define("further", { from: 1 + counts.fixed, count: counts.further });
+  }
   const from = Math.floor(nodePlatform().random.float() * SEED_MAX);
   // Each shard draws its own seeds, so only the number of shards matters.
   const shardCount = Number(process.env["SHARD"]?.split("/")[1] ?? 1);

@@ -470,17 +470,21 @@ test.each<[string, Command]>([
   expect(store.sizeBytes).toBeLessThan(before + 300);
 });
 
-test("the outputs of many checks exceed the quota only a little, and their statuses still pass", async () => {
-  const { store, settings, commit, apply } = quotaUnderTest();
-  commit(register("n1"));
-  const checkOf = (i: number) => ({ CheckID: String(i), ServiceID: "" });
-  for (let i = 0; i < 10_000; i += 1) commit(withCheck(checkOf(i)));
-  settings.quotaBytes = store.sizeBytes;
-  const failed = { Status: "critical", Output: "\u20ac".repeat(256) } as const;
-  for (let i = 0; i < 10_000; i += 1) await apply(withCheck({ ...checkOf(i), ...failed }));
-  expect(store.sizeBytes / settings.quotaBytes).toBeLessThan(1.06);
-  expect(store.view().check("n1", "9999")?.Status).toBe("critical");
-});
+test(
+  "the outputs of many checks exceed the quota only a little, and their statuses still pass",
+  { tags: "slow" },
+  async () => {
+    const { store, settings, commit, apply } = quotaUnderTest();
+    commit(register("n1"));
+    const checkOf = (i: number) => ({ CheckID: String(i), ServiceID: "" });
+    for (let i = 0; i < 10_000; i += 1) commit(withCheck(checkOf(i)));
+    settings.quotaBytes = store.sizeBytes;
+    const failed = { Status: "critical", Output: "\u20ac".repeat(256) } as const;
+    for (let i = 0; i < 10_000; i += 1) await apply(withCheck({ ...checkOf(i), ...failed }));
+    expect(store.sizeBytes / settings.quotaBytes).toBeLessThan(1.06);
+    expect(store.view().check("n1", "9999")?.Status).toBe("critical");
+  },
+);
 
 test("a full storage accepts a status without the tags that its check claims for a service that has none", async () => {
   const { store, commit, apply } = fullStorage();

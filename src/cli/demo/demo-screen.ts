@@ -151,7 +151,10 @@ export class DemoScreen {
   /** Replaces the panel with some lines and a new panel. One write avoids flicker. */
   #draw(lines: readonly string[], panel: readonly string[]): void {
     const join = (all: readonly string[]): string => all.map((line) => `${line}\n`).join("");
-    const below = panel.length > 0 ? WRAP_OFF + join(panel) + WRAP_ON : "";
+    // A terminal puts the last character of a cut line into its last column, where a digit could
+    // turn "2/2" into "2/1". So each line ends with a space.
+    const padded = panel.map((line) => `${line} `);
+    const below = panel.length > 0 ? WRAP_OFF + join(padded) + WRAP_ON : "";
     this.#cli.stdout(eraseLines(this.#panel.length) + join(lines) + below);
     this.#panel = panel;
   }

@@ -76,7 +76,7 @@ describe("the container image", { tags: dockerTags("docker-26") }, () => {
 
   test("runs the demo", async () => {
     await using container = await Container.start(box, "", "demo -client=0.0.0.0");
-    await container.waitFor("curl -fsS $(hostname):8700", /teapot/);
+    await container.waitFor("curl -fsS 127.0.0.2:8700", /teapot/);
     expect(await container.exec("curl -fsS localhost:8500/ui/")).toContain("<html");
   });
 

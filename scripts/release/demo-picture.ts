@@ -29,13 +29,13 @@ const waitForScreen = (text: string): Promise<string> =>
 const toHtml = (screen: string): string =>
   `<span>${screen.trim().replaceAll(/\u001b\[([\d;]*)m/g, '</span><span class="s$1">')}</span>`;
 
+const browser = await openBrowser();
 tmux("new-session", "-d", "-x80", "-y16", "env -u NO_COLOR bin/rollcall demo");
 try {
   await waitForScreen("Quit");
   tmux("send-keys", "2", "3");
   const screen = await waitForScreen(", payments-dc2");
 
-  await using browser = await openBrowser();
   const ui = await browser.newPage({ viewport: UI_SIZE, deviceScaleFactor: 1.5 });
   await ui.goto("http://127.0.0.1:8500/ui/");
   await ui.getByText("unreachable").first().waitFor();
@@ -45,5 +45,6 @@ try {
   await page.setContent(`<style>${STYLE}</style><img src="${image}"><pre>${toHtml(screen)}</pre>`);
   await page.locator("body").screenshot({ path: "docs/drawings/demo.png", omitBackground: true });
 } finally {
+  await browser.close();
   tmux("send-keys", "q");
 }

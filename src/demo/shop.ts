@@ -109,7 +109,10 @@ export class Shop implements AsyncDisposable {
     const order = await platformRuntime(platform)
       .fetch(this.url, {})
       .then(readResponse<Order>)
-      .catch((error: unknown) => void log(`An order has failed: ${messageOf(error)}`));
+      .catch((error: unknown) => {
+        log(`An order has failed: ${messageOf(error)}`);
+        return undefined;
+      });
     this.orders[order === undefined ? "failedCount" : "servedCount"] += 1;
     return (this.orders.last = order);
   }

@@ -265,7 +265,7 @@ describe("web UI", () => {
     await heading(page, "The only service is healthy");
     await Promise.all(cluster.servers.slice(1).map((server) => server.kill("SIGKILL")));
     await page.getByText(/^No leader since/).waitFor();
-    await heading(page, /service/);
+    await page.getByRole("heading", { name: /service/, level: 1 }).waitFor();
     await page.getByRole("link", { name: "What to do" }).click();
     await heading(page, "No leader: 1 of 3 servers is reachable, 2 are needed");
     await screenshot(page, "no leader");

@@ -12,7 +12,8 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 /** Returns the content of each file by its path in the web UI, such as `manual/kv/keys.html`. */
 export function buildManual() {
   const files = new Map([["manual/manual.css", readFileSync(join(root, "ui/manual.css"))]]);
-  for (const name of readdirSync(join(root, "docs"), { recursive: true }).toSorted()) {
+  const names = readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" });
+  for (const name of names.toSorted((a, b) => (a < b ? -1 : 1))) {
     const path = name.replaceAll(sep, "/");
     if (!isInManual(path)) continue;
     const bytes = readFileSync(join(root, "docs", name));
@@ -34,7 +35,7 @@ function renderPage(path, markdown) {
 <link rel="icon" href="data:,">
 <link rel="stylesheet" href="${top}manual.css">
 <nav><a href="${top}README.html">Rollcall manual</a> <a href="${top}../">Web UI</a></nav>
-<main>${new Marked({ renderer: createRenderer(path) }).parse(markdown)}</main>
+<main>${new Marked({ renderer: createRenderer(path) }).parse(markdown, { async: false })}</main>
 </html>`;
 }
 

@@ -131,7 +131,13 @@ async function readFaults(request: HealthRequest): Promise<MemberFaults> {
   );
 }
 
-async function get<T>({ api, signal }: HealthRequest, endpoint: string, query: Query = []) {
+type Decoded<T> = Readonly<{ value: T; index: bigint; isPartial: boolean }>;
+
+async function get<T>(
+  { api, signal }: HealthRequest,
+  endpoint: string,
+  query: Query = [],
+): Promise<Decoded<T>> {
   const path = `/v1/${endpoint}`;
   const { status, body, index, headers } = await api.send({ method: "GET", path, query, signal });
   if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);

@@ -17,7 +17,7 @@ const ROLLCALL =
     : [join(ROOT, "bin/rollcall")];
 
 const words = process.argv.slice(2);
-const hasCommand = words[0]?.startsWith("-") === false;
+const hasCommand = /^[^-]/.test(words[0] ?? "");
 
 await runOrExit([process.execPath, "scripts/build/update-bundle.mjs"]);
 await runOrExit([...ROLLCALL, ...(hasCommand ? words : ["demo", ...words])]);

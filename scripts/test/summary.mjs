@@ -26,7 +26,7 @@ const FAILURE_LINES_MAX = 8;
 const failure = (...lines) => ({ kind: "failed", text: lines.join("\n  ") });
 
 /** @type {(stage: Stage, file: string, test: JsonAssertionResult) => Outcome} */
-function classifyTest({ tagFilter, env }, file, { status, tags = [], fullName, failureMessages }) {
+function classifyTest({ tagFilter, env }, file, { status, tags, fullName, failureMessages }) {
   const title = `${file}: ${fullName}`;
   if (status === "passed") return { kind: "passed" };
   if (status === "pending") return failure(title, "has no result; its process may have crashed");

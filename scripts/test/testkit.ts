@@ -45,6 +45,7 @@ const FILES = {
   "scripts/build/node-programs.mjs":
     "export const checkoutNode = () => process.execPath, installCheckoutNode = () => {};",
   "client/src/index.ts": "",
+  "docs/README.md": "",
   "src/config/key-effects/testkit.ts": "",
   "src/tagged.test.ts": '{ tags: "slow" }',
   "sim/features/history.test.ts": "@module-tag slow",

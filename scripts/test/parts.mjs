@@ -17,6 +17,7 @@ const LONG_RUN = "sim/federation/long-run.test.ts";
 const HISTORY = "sim/features/history.test.ts";
 const WATCHED_INSTANCES = "sim/features/watched-instances.test.ts";
 const XDS = "interop/mesh/xds-comparison/";
+const PROCEDURES = "interop/consul-1.16/operator-procedures/";
 const MESH_ENTRIES = "interop/mesh/mesh-entries.test.ts";
 /** Each platform needs both cores, so each has a part of its own. */
 const PLATFORMS = ["docker", "systemd", "kubernetes"];
@@ -52,7 +53,8 @@ const ROWS = [
   { name: "mesh", files: ["interop/mesh/"], except: [XDS, MESH_ENTRIES], fileShards: 3 },
   { name: "mesh-entries", files: [MESH_ENTRIES], inputShards: 4 },
   { name: "xds", files: [XDS], inputShards: 5 },
-  { name: "consul-1.16", files: ["interop/consul-1.16/"], fileShards: 2 },
+  { name: "consul-1.16", files: ["interop/consul-1.16/"], except: [PROCEDURES], fileShards: 2 },
+  { name: "operator-procedures", files: [PROCEDURES] },
   { name: "consul-1.8", files: ["interop/consul-1.8/"] },
   { name: "docs", files: ["interop/docs/"] },
   { name: "hosts", files: ["interop/hosts/"] },

@@ -18,6 +18,7 @@ const SIMULATIONS = [
   "sim/security/hostile-weaknesses.test.ts",
   "sim/federation/long-run.test.ts",
   "sim/features/mixed-versions.test.ts",
+  "sim/operator/operator-run.test.ts",
   "sim/cluster/mutants.test.ts",
   "sim/federation/peering.test.ts",
   "sim/cluster/cluster-run.test.ts",

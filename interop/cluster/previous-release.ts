@@ -8,7 +8,7 @@ import { AGENT_NODE, run } from "../harness/programs.ts";
 
 export const PREVIOUS_RELEASE = {
   version: PREVIOUS_VERSION,
-  commit: "4a68c57e206c0b1977206454a27217111c0b7011",
+  commit: "9f9add57a1730360f185a7fdedc206de04199a36",
 } as const;
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -39,8 +39,8 @@ export async function buildPreviousRelease(): Promise<string> {
     await runOrThrow(["tar", "-xf", archive, "-C", build]);
     rmSync(archive);
     for (const [name, text] of Object.entries(SKIPPED_STEPS))
-      writeFileSync(join(build, "scripts", name), text);
-    await runOrThrow([AGENT_NODE, join(build, "scripts/bundle.mjs")]);
+      writeFileSync(join(build, "scripts/build", name), text);
+    await runOrThrow([AGENT_NODE, join(build, "scripts/build/bundle.mjs")]);
     // Another test file may have built it in the meantime.
     if (!existsSync(command)) renameSync(build, join(BUILDS, commit));
   } finally {

@@ -2,8 +2,7 @@
  * A cluster moves to Rollcall by a join, and goes back. The other program gets a log with a stamp after each type of command, first
  * from before its join and then live, and replays it after a crash. These are the versions that open the gate `stamps`.
  */
-import { readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Command, HistoryPage, Verification } from "../../src/model/index.ts";
 import { noLogger } from "../../src/platform/index.ts";
@@ -171,7 +170,7 @@ test("Consul 1.16.4 applies stamped commands", { tags: ["consul-1_16"] }, () =>
 );
 
 test(
-  "the previous release keeps the token of a change whose caller is unknown",
+  "the previous release and this one record the same author of a change",
   { tags: ["previous-release", "long"] },
   async () => {
     const command = [await buildPreviousRelease()];
@@ -181,30 +180,28 @@ test(
     await readWhenAvailable(leader.address, "/v1/acl/token/self");
     const previous = cluster.addServer({ command });
     expect(await waitUntilHealthy(cluster)).toBe(leader);
-    // An agent of the previous release does not say who its caller is.
     await send(previous.address, "PUT", "/v1/agent/service/register", { Name: "web" });
-    const expectAuthor = async (server: AgentProcess, more: object): Promise<void> => {
+    const expectAuthor = async (server: AgentProcess): Promise<void> => {
       const { Changes } = await eventually(
         "the registration is in the history",
         () =>
           send<HistoryPage>(server.address, "GET", "/v1/history?kind=service&service=web&stale"),
         (page) => page.Changes?.length === 1,
       );
-      const Author = { AccessorID: expect.stringContaining("-") as unknown, ...more };
+      const Author = { AccessorID: expect.stringContaining("-") as unknown };
       expect(Changes).toMatchObject([{ Time: expect.stringMatching(/^2/), Author }]);
     };
-    await expectAuthor(leader, { IsCallerUnknown: true });
-    await expectAuthor(previous, {});
+    await expectAuthor(leader);
+    await expectAuthor(previous);
     await expectEqualStates(leader);
 
     // Each version reads the log and the history that the other one has written.
     await Promise.all([leader.kill("SIGKILL"), previous.kill("SIGKILL")]);
-    rmSync(join(leader.dataDirectory, "data-format"));
     leader.start({ command });
     previous.start({ command: [ROLLCALL] });
     await waitUntilHealthy(cluster);
-    await expectAuthor(leader, {});
-    await expectAuthor(previous, { IsCallerUnknown: true });
+    await expectAuthor(leader);
+    await expectAuthor(previous);
     await expectEqualStates(previous);
   },
 );

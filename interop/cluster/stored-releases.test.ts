@@ -135,17 +135,17 @@ test.each(versions.filter((version) => !isSupported(version)))(
   },
 );
 
-// The log still has the commands of 1.0.0, among them one for an intention.
+// The log still has the commands of 1.1.0.
 test(
-  "a server starts on the data directory of 1.0.0 after the previous release has used it",
+  "a server starts on the data directory of 1.1.0 after the previous release has used it",
   { tags: ["previous-release"] },
   async () => {
     const command = [await buildPreviousRelease()];
-    await using server = startServer({ command, dataDirectory: await unpack("1.0.0") });
-    await expectStoredData("1.0.0");
+    await using server = startServer({ command, dataDirectory: await unpack("1.1.0") });
+    await expectStoredData("1.1.0");
     await server.kill("SIGKILL");
     server.start({ command: [ROLLCALL] });
-    await expectStoredData("1.0.0");
+    await expectStoredData("1.1.0");
   },
 );
 

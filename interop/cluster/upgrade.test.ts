@@ -129,7 +129,7 @@ test(
     await lead(trial);
     await writeRecords("trial");
     await waitForRaftSnapshot(trial);
-    await cluster.goBack(trial, previous);
+    await cluster.replace(trial, previous);
     await expectNoLoss(`${trial} has gone back`);
     await expectRecords();
 
@@ -156,15 +156,14 @@ test(
     // After the last server, the way back is the snapshot.
     await Promise.all(SERVERS.map((address) => cluster.stop(address, "SIGKILL")));
     for (const address of SERVERS) {
-      for (const name of ["raft", "data-format"])
-        rmSync(join(cluster.dataDir(address), name), { recursive: true });
+      rmSync(join(cluster.dataDir(address), "raft"), { recursive: true });
       cluster.start(address, previous);
     }
     await cluster.waitUntilHealthy();
     await runOrThrow([previous, "snapshot", "restore", ...CONNECTION, backup]);
     expect(await findLostKeys(keysOfBackup, CLIENT)).toEqual([]);
     await expectWatchAtClient("the servers have gone back");
-    await cluster.goBack(CLIENT, previous);
+    await cluster.replace(CLIENT, previous);
     await first.expectAt(CLIENT);
     expect(await send(CLIENT, "GET", "/v1/agent/services")).toHaveProperty(["final-app"]);
     await expectLeafOf(root, CLIENT, "restored");

@@ -1,7 +1,6 @@
 /** Three servers and a client agent with the files of `secure init`, whose programs change. */
-import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { expect } from "vitest";
 import { send, TOKEN } from "../consul-1.16/move-workload.ts";
 import { createDirectory, eventually, nextAddress, Program } from "../harness/index.ts";
 import { runOrThrow } from "./previous-release.ts";
@@ -80,15 +79,6 @@ export class UpgradingCluster implements AsyncDisposable {
     await this.stop(address, "SIGTERM");
     this.start(address, command);
     await this.waitUntilHealthy();
-  }
-
-  /** Follows "Go back" in docs/deploy/upgrading.md for one agent. */
-  async goBack(address: string, previous: string): Promise<void> {
-    await this.stop(address, "SIGTERM");
-    const validate = [previous, "validate", this.#configDir(address)];
-    await expect(runOrThrow(validate)).rejects.toThrow('follow "Go back"');
-    rmSync(join(this.dataDir(address), "data-format"));
-    await this.replace(address, previous);
   }
 
   /** Waits until all agents report the same leader, and returns its address. */

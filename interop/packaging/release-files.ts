@@ -88,8 +88,9 @@ export interface PreviousFiles {
 export async function buildPreviousFiles(): Promise<PreviousFiles> {
   const command = `git archive ${PREVIOUS_RELEASE.commit} | tar -x -C "$out"
     mkdir "$out/.cache"; ln -s "$PWD/.cache/node" "$out/.cache/"; ln -s "$PWD/node_modules" "$out/"; cd "$out"
-    echo "$3" >scripts/build-ui.mjs; "$1" scripts/bundle.mjs; "$1" scripts/build-exe.mjs linux-${process.arch} "$out/rollcall"
-    "$1" --input-type=module -e "$2" ./scripts/oci-image.mjs "$out/rollcall" previous "$out/image.tar"`;
+    echo "$3" >scripts/build/build-ui.mjs; "$1" scripts/build/bundle.mjs
+    "$1" scripts/build/build-exe.mjs linux-${process.arch} "$out/rollcall"
+    "$1" --input-type=module -e "$2" ./scripts/release/oci-image.mjs "$out/rollcall" previous "$out/image.tar"`;
   const inputs = ["interop/cluster/previous-release.ts"];
   const sources = await buildOnce("previous", inputs, [
     command,

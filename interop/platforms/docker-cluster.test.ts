@@ -80,8 +80,7 @@ test.concurrent(
     const install = sectionOf("deploy/image.md", "Start a secure cluster", "rollcall:previous");
     await shell.runBlocks([
       prints(`mkdir ~/old && ln -s ${previous.executable} ~/old/rollcall && PATH=~/old:$PATH`, ""),
-      // Version 1.1.0 has no token for the services of containers, so the lookup follows the upgrade.
-      ...install.slice(0, -1),
+      ...install,
       ...sectionOf("runbooks/README.md", "Connect"),
       ...runbook("Commands and paths"),
       prepare("bash writer.sh >/dev/null 2>&1 &"),

@@ -224,10 +224,8 @@ describeInstallation(
   (step) => {
     step("upgrades without the loss of an acknowledged write", async (shell) => {
       const { sources, imageArchive } = await buildPreviousFiles();
-      // The archive of that release lacks the name under which the kubelet finds the image.
-      // The test builds it without the web UI, to which the path of the probes would redirect.
+      // The test builds that release without the web UI, to which the path of the probes would redirect.
       await shell.output(`ctr -n k8s.io images import ${imageArchive}
-      ctr -n k8s.io images tag rollcall:previous docker.io/library/rollcall:previous
       helm install rollcall ${sources}/packaging/helm --wait --wait-for-jobs ${SMALL_REQUESTS} \\
         --set image=rollcall:previous,clients.enabled=true,servers.config.node_meta.role=server \\
         --set servers.config.ui_config.enabled=false

@@ -119,6 +119,6 @@ export async function buildPackages(tool: "dpkg-deb" | "rpmbuild" = "dpkg-deb"):
 /** Returns a directory with the deb of the previous release. A test needs the tag `previous-release`. */
 export async function buildPreviousPackages(): Promise<string> {
   const { sources, executable } = await buildPreviousFiles();
-  const script = join(sources, "scripts/linux-packages.mjs");
+  const script = join(sources, "scripts/release/linux-packages.mjs");
   return build(script, executable, PREVIOUS_RELEASE.version, "dpkg-deb");
 }

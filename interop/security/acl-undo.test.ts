@@ -4,7 +4,6 @@
  */
 import { Client } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { buildPreviousRelease } from "../cluster/previous-release.ts";
 import { Cluster, eventually, ROLLCALL, run, tagsOf, type AgentOptions } from "../harness/index.ts";
 
 const token = "00000000-0000-4000-8000-000000000001";
@@ -28,9 +27,4 @@ async function undoUnder(leader: AgentOptions): Promise<string> {
 
 test("under Consul", { tags: tagsOf("consul-1.16") }, async () => {
   expect(await undoUnder({ implementation: "consul-1.16" })).toContain("the leader runs Consul");
-});
-
-test("under the previous release", { tags: ["long", "previous-release"] }, async () => {
-  const command = [await buildPreviousRelease()];
-  expect(await undoUnder({ command })).toContain("Rollcall 1.2.0 or later");
 });

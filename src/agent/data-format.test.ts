@@ -25,23 +25,8 @@ test("an agent accepts its own format from a later release, and keeps the file",
 });
 
 test.each([
-  ["has created", "1.1.0", "/data/other"],
-  ["has taken over", "1.0.0", "/data/expected/checks"],
-])(
-  "an agent raises the format of a directory that the previous release %s",
-  async (_, version, directory) => {
-    const platform = simPlatform({ seed: 1 });
-    await writeFile(platform, PATH, JSON.stringify({ format: 1, written_by: version }));
-    await platform.disk.makeDirectory(directory);
-    expect(await readFormatAfterStart(platform, CLIENT)).toEqual({
-      format: 2,
-      written_by: VERSION,
-    });
-  },
-);
-
-test.each([
-  ['{"format":1,"written_by":"1.0.0"}', /from Rollcall 1\.0\.0, .* to Rollcall 1\.1\.0 first/],
+  ['{"format":1,"written_by":"1.0.0"}', /from Rollcall 1\.0\.0, .* to Rollcall 1\.2\.0 first/],
+  ['{"format":1,"written_by":"1.1.0"}', /from Rollcall 1\.1\.0, .* to Rollcall 1\.2\.0 first/],
   ['{"format":3,"written_by":"2.0.0"}', /has format 3, .* Use Rollcall 2\.0\.0 or later/],
   ['{"format":"2","written_by":"2.0.0"}', /data-format is damaged/],
   ["null", /data-format is damaged/],

@@ -9,7 +9,7 @@
  */
 import { join } from "node:path";
 import { RollcallError } from "../errors/index.ts";
-import { isAtLeast, PREVIOUS_VERSION, VERSION } from "../model/index.ts";
+import { PREVIOUS_VERSION, VERSION } from "../model/index.ts";
 import { verifiedText, withChecksum, type Disk } from "../platform/index.ts";
 
 const FORMAT = 2;
@@ -41,13 +41,10 @@ export async function validateDataFormat(disk: Disk, dataDir: string): Promise<b
   }
   if (stored.format === FORMAT) return true;
   if (stored.format < FORMAT) {
-    // The previous release does not update `written_by`. Only the directory `expected`, which it creates at each start, shows its use.
-    const isUpgraded = (await disk.list(join(dataDir, "expected"))) !== undefined;
-    if (isUpgraded || isAtLeast(stored.written_by, PREVIOUS_VERSION)) return false;
     throw new RollcallError(
       "config/invalid",
       `the data directory ${dataDir} is from Rollcall ${stored.written_by}, which is too old for this version. Nothing was changed. ` +
-        `Upgrade all agents to Rollcall ${PREVIOUS_VERSION} first, and replace the log: see docs/deploy/upgrading.md#upgrade-from-100`,
+        `Upgrade all agents to Rollcall ${PREVIOUS_VERSION} first: see docs/deploy/upgrading.md#upgrade-from-an-older-version`,
     );
   }
   throw new RollcallError(

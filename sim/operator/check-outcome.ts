@@ -84,11 +84,11 @@ async function checkKeys({ cluster, keys }: Operator, machine: OperatedMachine):
 async function compareServers(operator: Operator): Promise<string | undefined> {
   const { cluster } = operator;
   const result = await cluster.read<Verification>(operator.pickVoter(), "PUT /v1/operator/verify");
-  const different = result?.Servers.find(({ Status }) => Status === "different");
+  const different = result?.Servers?.find(({ Status }) => Status === "different");
   if (different) throw new Violation(`a server has other data: ${JSON.stringify(different)}`);
 
   const isEqual = (name: string) =>
-    result?.Servers.some(({ Name, Status }) => Name === name && Status === "equal");
+    result?.Servers?.some(({ Name, Status }) => Name === name && Status === "equal");
   const missing = cluster.running.find(({ name, role }) => role !== "client" && !isEqual(name));
   return missing && `${missing.name} was not compared: ${JSON.stringify(result?.Servers)}`;
 }

@@ -91,6 +91,14 @@ describe("while one of three servers is dead", () => {
     },
   );
 
+  test("remove-peer keeps the quorum, although the dead server has responded a moment ago", async () => {
+    await using dc = createDatacenter();
+    const [leader, dead, removed] = await dc.startThree();
+    await dc.stop(dead);
+    await dc.send(leader, `DELETE /v1/operator/raft/peer?address=10.0.0.${removed}:8300`);
+    expect(await dc.voters(leader)).toBe(`s${leader}`);
+  });
+
   test("the others still know its name and features after their restart", async () => {
     await using dc = createDatacenter();
     await dc.startThree();
@@ -176,6 +184,21 @@ describe.each([
     expect(await dc.voters(1)).toBe("s1 s2 s3");
     expect(await dc.send(1, "GET /v1/kv/oldest?raw&stale")).toBe("1");
     expect(dc.log("10.0.0.1")).toContain("disabling bootstrap mode");
+  });
+
+  test("loses its vote, and keeps no client after an outage of the other servers", async () => {
+    await using dc = createDatacenter();
+    await dc.start(4, "");
+    await loseFirstServer(dc);
+    await dc.start(1, settings, []);
+    await dc.pass(70);
+    expect(await dc.voters(2)).toBe("s2 s3");
+
+    for (const agent of [2, 3]) await dc.stop(agent);
+    await dc.pass(30);
+    for (const agent of [2, 3]) await dc.start(agent, "server = true");
+    await dc.pass(60);
+    expect(await dc.send(4, "GET /v1/kv/oldest?raw")).toBe("1");
   });
 
   test.each([0, 45])("gets no clients without join addresses, after %i s", async (seconds) => {

@@ -47,7 +47,7 @@ export function createDeparture(
     try {
       await leave();
     } catch (error) {
-      const text = "This agent stops, but stays a member of its cluster. Start it again";
+      const text = "This server stops, although its cluster needs its vote. Start it again";
       logger.error(text, { error: messageOf(error) });
       await handOver();
     }

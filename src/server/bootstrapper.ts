@@ -95,9 +95,12 @@ export class Bootstrapper implements Disposable {
     if (this.#isDone) return "done";
     const member = others.find((_, at) => peerLists[at]?.length);
     if (member !== undefined) {
-      logger.info("Existing Raft peers reported, disabling bootstrap mode", {
-        server: member.name,
-      });
+      logger.info(
+        "Existing Raft peers reported, disabling bootstrap mode. To start a new cluster instead, stop all servers of the old one, and restart this server",
+        {
+          server: member.name,
+        },
+      );
       onExistingCluster();
       return "done";
     }

@@ -65,7 +65,8 @@ export async function requireSafeLeave(options: LeaveOptions): Promise<void> {
   const mayConsulLead = successors.some(({ id }) => runsConsul(lookup.byId(id)));
   const policy = { ...options.policy(), ...(mayConsulLead && { CleanupDeadServers: false }) };
   // The leader is about to remove a server that was forced to leave, whatever the policy.
-  const staying = peers.filter(({ id, isLive }) => isLive || lookup.byId(id) !== undefined);
+  const hasLeft = (id: string): boolean => lookup.isKnown(id) && lookup.byId(id) === undefined;
+  const staying = peers.filter(({ id, isLive }) => isLive || !hasLeft(id));
   const { refusal } = planVoterChange(staying, policy, { kind: "remove", id: ownId });
   if (refusal !== undefined) throw refused(`This server cannot leave now: ${refusal}`);
 }
@@ -92,7 +93,7 @@ export async function waitForRemoval(options: LeaveOptions): Promise<void> {
     if (!isWaiting() || !(await isNeededForQuorum(options))) return;
   }
   throw refused(
-    'The leader has not removed this server, and the quorum needs its vote. Check the other servers with "rollcall status", and then repeat the leave',
+    'The leader has not removed this server, and the quorum needs its vote. Check the other servers with "rollcall status", and then repeat the leave. To keep this server, restart it',
   );
 }
 

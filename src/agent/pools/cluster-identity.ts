@@ -142,7 +142,7 @@ export class ClusterIdentity {
 
     const [first] = servers;
     const isAdmitted = (server: Candidate): boolean =>
-      !this.isForeign(server.tags) || this.#isLiveMember(server);
+      !this.isForeign(server.tags) || this.#isLiveMember(server) || this.#isReturning(server);
     if (first === undefined || servers.some(isAdmitted)) return;
     throw new RollcallError(
       "gossip/refused",
@@ -184,6 +184,15 @@ export class ClusterIdentity {
   #isLiveMember({ name, addr }: Candidate): boolean {
     const member = this.#servers.get(name)?.member;
     return member?.status === "alive" && ipText(member.addr) === ipText(addr);
+  }
+
+  /**
+   * While all its servers have failed, an agent without an ID can change to another cluster. It
+   * still admits those servers when they return, so that rule 3 can take it back.
+   */
+  #isReturning({ name, tags }: Candidate): boolean {
+    const known = this.#servers.get(name)?.member.tags ?? {};
+    return this.#own.id === "" && clusterIdOf(known) === clusterIdOf(tags);
   }
 
   #count(clusterId: string, change: number): void {

@@ -8,7 +8,7 @@
 import { messageOf } from "../../errors/index.ts";
 import { parseLastContact, MILLISECOND } from "../../go/index.ts";
 import type { AutopilotConfig, ServerState } from "../../model/index.ts";
-import { RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
+import { pause, RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
 import type { KnownServer, RaftStats } from "../../rpc/index.ts";
 import { HEARTBEAT_INTERVAL_MS, REPLICA_CONTACT_MS, type Consensus } from "../consensus.ts";
 import {
@@ -107,6 +107,7 @@ export class Autopilot implements Disposable {
       this.#checkCount += 1;
       if (this.#checkCount % CHECKS_PER_CLEANUP === 0 && !this.#isClosed && consensus.isLeader) {
         await this.#promote();
+        await this.#removeForeign();
         await this.#prune();
         await this.#demote();
       }
@@ -192,6 +193,8 @@ export class Autopilot implements Disposable {
   async #changeVoters(request: VoterRequest): Promise<string | undefined> {
     const { consensus, config, logger } = this.#options;
     for (;;) {
+      if (request.kind === "remove" || request.kind === "demote")
+        await this.#confirmVoters(request);
       const peers = this.#observePeers();
       const { steps, refusal } = planVoterChange(peers, config(), request);
       const step = steps?.[0];
@@ -204,6 +207,25 @@ export class Autopilot implements Disposable {
       await (isOwnDemotion ? consensus.transferLeadership() : consensus.change(step));
       if (step.id === request.id) return undefined;
     }
+  }
+
+  /**
+   * Waits until each voter has either responded again or no longer counts as live. A voter that has
+   * just crashed would otherwise count for the quorum that remains without the departing voter.
+   */
+  async #confirmVoters(departing: VoterRequest): Promise<void> {
+    const { consensus, clock } = this.#options;
+    const startedAt = clock.now();
+    const isUncertain = (id: string): boolean => {
+      const silenceMs = consensus.lastResponseMs(id);
+      return silenceMs >= clock.now() - startedAt && silenceMs < RESPONSIVE_MS;
+    };
+    const voterIds = consensus.members.flatMap(({ id, isVoter }) => (isVoter ? id : []));
+    if (!voterIds.includes(departing.id)) return;
+
+    const remaining = voterIds.filter((id) => id !== departing.id);
+    const { signal } = new AbortController();
+    while (remaining.some(isUncertain)) await pause(clock, HEARTBEAT_INTERVAL_MS, signal);
   }
 
   /**
@@ -253,6 +275,22 @@ export class Autopilot implements Disposable {
     const reason = await this.changeVoters({ kind: "demote", id });
     if (reason !== undefined && this.#warnings.admit(id) !== undefined) {
       this.#options.logger.warn("A read replica keeps its vote", { name, reason });
+    }
+  }
+
+  /**
+   * Removes the silent peers that announce another cluster ID. Such a server has kept its node ID,
+   * but has lost its data and bootstrapped again. As a peer, it could send entries to new servers.
+   */
+  async #removeForeign(): Promise<void> {
+    const { consensus, servers } = this.#options;
+    const byId = indexById(servers().filter(({ status }) => status === "alive"));
+    const ours = byId.get(consensus.leader?.id ?? "")?.tags.ClusterID;
+    if (ours === undefined) return;
+
+    for (const { id, isLive } of this.#observePeers()) {
+      const theirs = byId.get(id)?.tags.ClusterID ?? ours;
+      if (!isLive && theirs !== ours) await this.changeVoters({ kind: "remove", id });
     }
   }
 

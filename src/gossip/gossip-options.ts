@@ -2,7 +2,6 @@
  * Options of a gossip node, the delegate that it calls (memberlist: `Delegate`, `EventDelegate` …), the interface of a
  * running node, and the default profiles.
  */
-import type { MemberList, SurveyLimits } from "./survey.ts";
 import type { IpAddress, Logger, Meter, Network, Platform } from "../platform/index.ts";
 import type { Keyring } from "./keyring.ts";
 import type { GossipMember } from "./member.ts";
@@ -202,3 +201,19 @@ export type GossipNetwork = Pick<
   Network,
   "bindDatagram" | "listen" | "connect" | "resolve" | "interfaces"
 >;
+
+/** The bounds of `Gossip.survey`. */
+export interface SurveyLimits {
+  readonly signal: AbortSignal;
+  /** The time for the answers. The host names have the same time before, to be resolved. */
+  readonly timeoutMs: number;
+  /** Fewer resolved addresses than `min` are not asked, and of more than `max` only the first. */
+  readonly addressCount: Readonly<Record<"min" | "max", number>>;
+}
+
+/** The answer of one address to a survey. */
+export interface MemberList<Member = GossipMember> {
+  /** The resolved address, as `host:port`. */
+  readonly address: string;
+  readonly members: readonly Member[];
+}

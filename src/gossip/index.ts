@@ -3,7 +3,13 @@
  * with a delegate. Read membership.ts for the rules, gossip.ts for how the components work together.
  */
 export { startGossip, validateMemberName } from "./gossip.ts";
-export { LAN_PROFILE, LOCAL_PROFILE, WAN_PROFILE } from "./gossip-options.ts";
+export {
+  LAN_PROFILE,
+  LOCAL_PROFILE,
+  WAN_PROFILE,
+  type MemberList,
+  type SurveyLimits,
+} from "./gossip-options.ts";
 export type { Gossip, GossipDelegate, GossipOptions, GossipProfile } from "./gossip-options.ts";
 export { parseJoinAddress } from "./join.ts";
 export { Keyring } from "./keyring.ts";
@@ -13,4 +19,3 @@ export { retransmitLimit, TransmitQueue } from "./transmit-queue.ts";
 export type { Take, Transmission } from "./transmit-queue.ts";
 export type { MemberAddress } from "./member.ts";
 export type { GossipNetwork } from "./gossip-options.ts";
-export type { MemberList, SurveyLimits } from "./survey.ts";

@@ -1,23 +1,8 @@
 /** Asks several addresses for the members of their pools, without joining those pools. */
 import { afterRunningFor, hostPort, type Clock, type Network } from "../platform/index.ts";
+import type { MemberList, SurveyLimits } from "./gossip-options.ts";
 import { addressesOf } from "./join.ts";
-import type { GossipMember } from "./member.ts";
 import type { PushPulls } from "./push-pull.ts";
-
-export interface SurveyLimits {
-  readonly signal: AbortSignal;
-  /** The time for the answers. The host names have the same time before, to be resolved. */
-  readonly timeoutMs: number;
-  /** Fewer resolved addresses than `min` are not asked, and of more than `max` only the first. */
-  readonly addressCount: Readonly<Record<"min" | "max", number>>;
-}
-
-/** The answer of one address. */
-export interface MemberList<Member = GossipMember> {
-  /** The resolved address, as `host:port`. */
-  readonly address: string;
-  readonly members: readonly Member[];
-}
 
 interface SurveyOptions extends SurveyLimits {
   readonly clock: Clock;

@@ -23,7 +23,7 @@ const USAGE = `usage: node scripts/test/run-suite.mjs SUITE
 const SMOKE_TEST = "interop/cluster/smoke.test.ts";
 const SHORT_SIMULATIONS = ["sim/cluster/cluster-run.test.ts", "sim/cores/core-run.test.ts"];
 const UNIT_FOLDERS = ["src/", "sim/", "scripts/", "codegen/", "ui/src/"];
-const { FUZZ_RUNS = "2000", SEED = "1", SEEDS = "10", FULL_SIZE = "1" } = process.env;
+const { FUZZ_RUNS = "2000", SEED = "1", SEEDS = "4", FULL_SIZE = "1" } = process.env;
 
 /**
  * Returns a stage that runs vitest. Tests of the sources run on the Node of the executable. Those

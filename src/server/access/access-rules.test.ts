@@ -469,18 +469,22 @@ const RULED = PROTECTED.filter(
   (method) => typeof ACCESS_RULES[method] === "function" && !FILTERED_BY_HANDLER.includes(method),
 );
 
-test.each(RULED)("a rule of %s that allows everything is noticed", async (method) => {
-  const rules = ACCESS_RULES as Record<string, AccessRule<never>>;
-  const rule = rules[method] as AccessRule<never>;
-  const acl = await setUp();
-  const before = await outcomeOf(acl, method, acl.denied);
-  try {
-    rules[method] = () => undefined;
-    expect(await outcomeOf(acl, method, acl.denied)).not.toBe(before);
-  } finally {
-    rules[method] = rule;
-  }
-});
+test.each(RULED)(
+  "a rule of %s that allows everything is noticed",
+  { tags: "slow" },
+  async (method) => {
+    const rules = ACCESS_RULES as Record<string, AccessRule<never>>;
+    const rule = rules[method] as AccessRule<never>;
+    const acl = await setUp();
+    const before = await outcomeOf(acl, method, acl.denied);
+    try {
+      rules[method] = () => undefined;
+      expect(await outcomeOf(acl, method, acl.denied)).not.toBe(before);
+    } finally {
+      rules[method] = rule;
+    }
+  },
+);
 
 /** Calls the method once with a token that has all permissions. Returns the rules of what it used. */
 async function recordCall(method: MethodName): Promise<string> {

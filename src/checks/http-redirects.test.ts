@@ -84,6 +84,20 @@ describe("a redirect", () => {
     expect(urls).toEqual(["GET /from"]);
   });
 
+  test.each([
+    ["http://0.0.0.0/to", "http://127.0.0.1:81"],
+    ["http://rebound.test/to", "socks5://127.0.0.1:81"],
+  ])("to %s is not followed through the proxy %s", async (location, proxy) => {
+    const { report } = await reportOfService({ location, proxy });
+    expect(report).toContain("to a loopback address is not followed");
+  });
+
+  test("to a name that only the proxy knows is followed", async () => {
+    const location = "http://outside.test/to";
+    const { urls } = await reportOfService({ location, proxy: "http://127.0.0.1:81" });
+    expect(urls).toEqual(["GET /from", `GET ${location}`]);
+  });
+
   test("does not repeat a write on another host", async () => {
     const location = "http://10.0.0.6/to";
     const { report, urls } = await reportOfService({ location, statusCode: 307, method: "PUT" });
@@ -103,8 +117,10 @@ describe("a redirect", () => {
   });
 
   /** Checks `http://10.0.0.5/from`, which redirects to `location`. */
-  async function reportOfService({ location = "", statusCode = 302, method = "GET" }) {
+  async function reportOfService({ location = "", statusCode = 302, method = "GET", proxy = "" }) {
     const platform = simPlatform({ seed: 1 });
+    platform.host.setEnv("HTTP_PROXY", proxy);
+    platform.host.setEnv("NO_PROXY", "10.0.0.5");
     const urls: string[] = [];
     const server = createServer((request, response) => {
       urls.push(`${request.method} ${request.url}`);

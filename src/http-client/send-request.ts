@@ -65,6 +65,11 @@ export async function sendRequest(
       throw new Error("invalid Host header");
     await permitted(named.host);
   }
+  if (proxy !== undefined && request.refusesLoopback) {
+    // The proxy may run on this machine. It may also know names that this machine cannot resolve.
+    const resolve = (name: string) => network.resolve(name).catch(() => [name] as const);
+    await withoutLoopback(resolve)(endpoint.host);
+  }
   const direct = request.refusesLoopback
     ? withoutLoopback(permitted ?? ((name) => network.resolve(name)))
     : permitted;

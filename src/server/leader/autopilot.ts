@@ -289,7 +289,7 @@ export class Autopilot implements Disposable {
     if (ours === undefined) return;
 
     for (const { id, isLive } of this.#observePeers()) {
-      const theirs = byId.get(id)?.tags.ClusterID ?? ours;
+      const theirs: string = byId.get(id)?.tags.ClusterID ?? ours;
       if (!isLive && theirs !== ours) await this.changeVoters({ kind: "remove", id });
     }
   }

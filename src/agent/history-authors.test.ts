@@ -64,7 +64,7 @@ test("a server that exists only in gossip stops neither authors nor keys with a 
   const [member] = JSON.parse(await send(leader, "GET agent/members")) as [
     { Tags: Record<string, string> },
   ];
-  const { ft_pv: _, ...tags } = member.Tags;
+  const { ft_pv: _preVote, rollcall: _version, ...tags } = member.Tags;
   const Meta = encodeTags({
     ...tags,
     id: "5e551011-0000-4000-8000-000000000001",

@@ -15,8 +15,10 @@ import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
 const server = (id: string, address: string, status: KnownServer["status"] = "alive") =>
   ({ name: id, id, address, status, tags: {} }) as KnownServer;
 
-const removeFrom = (consensus: Partial<Consensus>) => async (id: string) =>
-  void (await consensus.change?.({ kind: "remove", id }));
+const removeFrom = (consensus: Partial<Consensus>) => async (id: string) => {
+  await consensus.change?.({ kind: "remove", id });
+  return undefined;
+};
 
 test("repeats a refused removal until it succeeds", async () => {
   const { clock } = simPlatform({ seed: 1 });

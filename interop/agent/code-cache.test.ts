@@ -15,6 +15,9 @@ const REPORT = `
   process.on("exit", () => {
     const listClasses = () =>
       [...loaded.keys()].map((name) => readFileSync(DIR + "/" + name, "utf8")).join("").match(/\\w+(?= = class\\b)/g);
+    // The demo shares the chunk of the agent, so the help alone does not load that chunk.
+    const hasAgent = (name) => readFileSync(DIR + "/" + name, "utf8").includes("AntiEntropy = class");
+    load(readdirSync(DIR).find((name) => name.endsWith(".cjs") && hasAgent(name)));
     const classes = listClasses();
     require("node:v8").setFlagsFromString("--heap-growing-percent=100");
     for (const name of readdirSync(DIR)) if (name.endsWith(".cjs")) load(name);

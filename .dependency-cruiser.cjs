@@ -378,7 +378,7 @@ module.exports = {
       severity: "error",
       comment:
         "A client agent does not load the code of a server: import() it where a server starts",
-      from: { path: "^src/(agent/|cli/agent-command)", pathNot: TESTS },
+      from: { path: "^src/(agent/|cli/agent/)", pathNot: TESTS },
       to: { path: "^src/server/", dynamic: false, dependencyTypesNot: ["type-only"] },
     },
     {
@@ -389,12 +389,19 @@ module.exports = {
       to: { path: "^src/cli/migrate/", dynamic: false },
     },
     {
+      name: "the-raft-core-has-no-io",
+      severity: "error",
+      comment: "The consensus core is a state machine, which knows nothing of the code that drives it",
+      from: { path: "^src/raft/core/", pathNot: TESTS },
+      to: { path: "^src/raft/(?!(core|wal|wire)/)" },
+    },
+    {
       name: "pure-modules",
       severity: "error",
       comment: "These modules use no Node builtins, except for one SHA-256",
       from: {
         path: "^src/(collections|errors|go|health-rules|model|hcl|acl|server/state)/",
-        pathNot: [TESTS, "^src/model/ca-provider-id\\.ts$"],
+        pathNot: [TESTS, "^src/model/mesh/ca-provider-id\\.ts$"],
       },
       to: { dependencyTypes: ["core"] },
     },

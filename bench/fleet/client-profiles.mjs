@@ -15,7 +15,7 @@ export const CLIENT_PROFILES = {
     sendsServiceWithCheck: false,
     shufflesServers: false,
     provesGossipKey: true,
-    /** The connections send the pings of src/rpc/yamux-session.ts. */
+    /** The connections send the pings of src/rpc/yamux/yamux-session.ts. */
     pingSeconds: undefined,
   },
   consul: {

@@ -1,7 +1,7 @@
 /** The ways in which a client agent follows the instances of a service. Each function runs until `load` stops. */
 import { setTimeout as sleep } from "node:timers/promises";
 import protobuf from "protobufjs";
-import { applyFeedEvent, feedEventCodec } from "../../dist/rpc/feed-events.js";
+import { applyFeedEvent, feedEventCodec } from "../../dist/rpc/feeds/feed-events.js";
 import { METHODS } from "../../dist/rpc/index.js";
 
 /** The fields of src/server/grpc/subscribe.proto that a watcher needs. The decoder skips all others. */
@@ -80,7 +80,7 @@ const NO_ITEMS = [];
 const feedStates = new Map();
 
 /**
- * Subscribes as src/rpc/feed-delegate.ts does: after a failure or a move to another server, it resumes at the last index. That class would
+ * Subscribes as src/rpc/feeds/feed-delegate.ts does: after a failure or a move to another server, it resumes at the last index. That class would
  * decode and keep each list for each agent. A server without feeds gets blocking queries.
  */
 async function followFeed(service, watcher, load) {

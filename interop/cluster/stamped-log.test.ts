@@ -7,8 +7,8 @@ import { expect, test } from "vitest";
 import type { Command, HistoryPage, Verification } from "../../src/model/index.ts";
 import { noLogger } from "../../src/platform/index.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
-import { toWalEntry } from "../../src/raft/entry.ts";
-import { openRaftStorage } from "../../src/server/raft-storage.ts";
+import { toWalEntry } from "../../src/raft/core/entry.ts";
+import { openRaftStorage } from "../../src/server/consensus/raft-storage.ts";
 import {
   ChunkCollector,
   COMMANDS,

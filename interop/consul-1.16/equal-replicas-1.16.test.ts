@@ -1,6 +1,6 @@
 /**
  * Rollcall and Consul 1.16 have the same state after random writes, by `operator verify`, with each of them as the leader. `SEED` selects
- * the writes, and `SEQUENCES` their least number. `RECORD=1` rewrites the recordings that `src/server/mixed-log.test.ts` replays.
+ * the writes, and `SEQUENCES` their least number. `RECORD=1` rewrites the recordings that `src/server/consensus/mixed-log.test.ts` replays.
  * @module-tag consul-1_16
  */
 import { beforeAll, describe, expect, test } from "vitest";

@@ -1,6 +1,6 @@
 /**
  * Three servers and two clients of Consul 1.16.4 become Rollcall, and Consul again. Each server leaves, and returns without its log.
- * `RECORD=1` rewrites the recording that `src/server/mixed-log.test.ts` replays.
+ * `RECORD=1` rewrites the recording that `src/server/consensus/mixed-log.test.ts` replays.
  * @module-tag consul-1_16
  * @module-tag envoy
  */

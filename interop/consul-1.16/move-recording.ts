@@ -3,8 +3,8 @@ import { writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { noLogger } from "../../src/platform/index.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
-import { fromWalEntry, type Entry } from "../../src/raft/entry.ts";
-import { openRaftStorage } from "../../src/server/raft-storage.ts";
+import { fromWalEntry, type Entry } from "../../src/raft/core/entry.ts";
+import { openRaftStorage } from "../../src/server/consensus/raft-storage.ts";
 import { readArchive } from "../../src/server/snapshot/index.ts";
 import { TOKEN } from "./move-workload.ts";
 

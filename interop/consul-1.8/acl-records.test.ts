@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { testConfig } from "../../src/config/testkit.ts";
 import { testMemory } from "../../src/limits/testkit.ts";
 import { AclRole, ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../src/model/index.ts";
-import { zeroValue } from "../../src/model/zero-value.ts";
+import { zeroValue } from "../../src/model/schema/zero-value.ts";
 import { noLogger, noMeter } from "../../src/platform/index.ts";
 import { simPlatform } from "../../src/platform/sim/index.ts";
 import { ACL_CONFIG, MANAGEMENT_SECRET } from "../../src/server/access/testkit.ts";

@@ -38,9 +38,9 @@ const withPlainExports = (code) =>
 /** Chunks with code that an agent does not need until it answers its first request. The exceptions are needed earlier. */
 const DEFERRED_CHUNKS = {
   re2js: /node_modules.re2js./,
-  protobuf: /src.model.protobuf-wire|node_modules.(protobufjs|long)./,
+  protobuf: /src.model.schema.protobuf-wire|node_modules.(protobufjs|long)./,
   hashes: /node_modules.@noble./,
-  raft: /src.raft.(?!transport|wire|serve-connection|pipelined-connection|snapshot-stream)/,
+  raft: /src.raft.(?!transport|wire|snapshots.snapshot-stream)/,
   checks: /src.checks.(?!timetable|run-limit|reaper)/,
   routes: /src.http.(openapi|routes.(?!(route-finder|catalog|health|kv|status|watch-stream)\.ts))/,
   access: /src.server.access.(?!catalog|usage)/,
@@ -48,14 +48,14 @@ const DEFERRED_CHUNKS = {
   "discovery-chain": /src.connect.discovery-chain./,
   "proxy-config": /src.connect.proxy-config./,
   "rpc-streams":
-    /src.rpc.(wire.)?(yamux|client-connection|server-stream|snapshot-stream|rpc-frames)/,
+    /src.rpc.(wire.|connections.)?(yamux|client-connection|server-stream|snapshot-stream|rpc-frames)/,
 };
 
 /** Small files that every agent needs at its start. As chunks of their own, each would cost more time than its code. */
 const MERGED_CHUNKS = {
   base: /src.(collections.|errors.|go\W|platform.(?!node|sim|conformance|log.(?!logger|log-timestamp|repeat-limit)))/,
   records:
-    /src.model.(usage|backup-status|autopilot|verification|peering-api|federation-state|coordinate|connect-ca|commands|txn|discovery-chain|prepared-query)\.ts/,
+    /src.model.(\w+.)?(usage|backup-status|autopilot|verification|peering-api|federation-state|coordinate|connect-ca|commands|txn|discovery-chain|prepared-query)\.ts/,
 };
 
 const bundle = await rolldown({

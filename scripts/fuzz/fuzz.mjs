@@ -49,7 +49,12 @@ const KINDS = [
     tests: "rule text",
   },
   // Mutated commands of every type, and wrong chunks.
-  { kind: "log", inputs: "log entries", file: "src/server/fsm.test.ts", tests: "hostile log" },
+  {
+    kind: "log",
+    inputs: "log entries",
+    file: "src/server/consensus/fsm.test.ts",
+    tests: "hostile log",
+  },
   // Mutated calls in valid yamux frames, mutated frames, and bytes without frames.
   { kind: "rpc", inputs: "RPC connections", file: "src/rpc/fuzz.test.ts", tests: "." },
   {

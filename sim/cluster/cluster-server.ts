@@ -9,7 +9,7 @@ import {
   SimScheduler,
   type SimPlatform,
 } from "../../src/platform/sim/index.ts";
-import type { RaftTimings } from "../../src/raft/core-state.ts";
+import type { RaftTimings } from "../../src/raft/core/core-state.ts";
 import {
   openSnapshotStore,
   startRaft,
@@ -22,8 +22,8 @@ import {
   type SnapshotStore,
   type StateMachine,
 } from "../../src/raft/index.ts";
-import { bootstrap } from "../../src/raft/recover-cluster.ts";
-import { RULES, type Rules } from "../../src/raft/rules.ts";
+import { bootstrap } from "../../src/raft/repair/recover-cluster.ts";
+import { RULES, type Rules } from "../../src/raft/core/rules.ts";
 import { openWal, type Wal } from "../../src/raft/wal/index.ts";
 import { ApplyFaults } from "../harness/apply-faults.ts";
 import { Violation, type Invariants } from "../checkers/invariants.ts";

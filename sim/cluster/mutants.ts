@@ -4,8 +4,8 @@
  */
 import type { Disk, DiskFile } from "../../src/platform/index.ts";
 import type { SnapshotStore, StateMachine } from "../../src/raft/index.ts";
-import type { Rules } from "../../src/raft/rules.ts";
-import type { Write } from "../../src/raft/testkit.ts";
+import type { Rules } from "../../src/raft/core/rules.ts";
+import type { Write } from "../../src/raft/core/testkit.ts";
 import type { Wal, WalEntry } from "../../src/raft/wal/index.ts";
 import { runCores, type CoreMutation } from "../cores/core-run.ts";
 import type { RegisterResult } from "../checkers/registers.ts";

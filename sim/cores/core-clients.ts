@@ -1,9 +1,9 @@
 /** Clients of simulated Raft cores. */
 import type { SimRandom } from "../../src/platform/sim/index.ts";
-import type { Effect } from "../../src/raft/effects.ts";
-import type { Entry } from "../../src/raft/entry.ts";
+import type { Effect } from "../../src/raft/core/effects.ts";
+import type { Entry } from "../../src/raft/core/entry.ts";
 import type { ServerId } from "../../src/raft/index.ts";
-import type { TestCluster, TestServer } from "../../src/raft/testkit.ts";
+import type { TestCluster, TestServer } from "../../src/raft/core/testkit.ts";
 import {
   History,
   encodeCommand,

@@ -4,10 +4,10 @@
  */
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import type { ServerId } from "../../src/raft/index.ts";
-import type { TestCluster } from "../../src/raft/testkit.ts";
+import type { TestCluster } from "../../src/raft/core/testkit.ts";
 import type { CoreSwarm } from "./core-swarm.ts";
 import { pick } from "../harness/pick.ts";
-import { votersOf } from "../../src/raft/configuration.ts";
+import { votersOf } from "../../src/raft/core/configuration.ts";
 import type { CoreClients } from "./core-clients.ts";
 
 export class CoreFaults {

@@ -8,11 +8,11 @@
  */
 import type { Instant } from "../../src/platform/index.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
-import type { Effect } from "../../src/raft/effects.ts";
-import type { Entry } from "../../src/raft/entry.ts";
+import type { Effect } from "../../src/raft/core/effects.ts";
+import type { Entry } from "../../src/raft/core/entry.ts";
 import type { ServerId } from "../../src/raft/index.ts";
-import type { Rules } from "../../src/raft/rules.ts";
-import { TestCluster, type TestServer, type Write } from "../../src/raft/testkit.ts";
+import type { Rules } from "../../src/raft/core/rules.ts";
+import { TestCluster, type TestServer, type Write } from "../../src/raft/core/testkit.ts";
 import { Invariants, Violation } from "../checkers/invariants.ts";
 import { Registers } from "../checkers/registers.ts";
 import { OPERATIONS_MAX, CoreClients } from "./core-clients.ts";

@@ -1,8 +1,8 @@
 /** The options of one simulation of Raft cores, selected by its seed. */
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import type { ServerId } from "../../src/raft/index.ts";
-import type { ClusterOptions } from "../../src/raft/testkit.ts";
-import { RULES, type Rules } from "../../src/raft/rules.ts";
+import type { ClusterOptions } from "../../src/raft/core/testkit.ts";
+import { RULES, type Rules } from "../../src/raft/core/rules.ts";
 import { pick } from "../harness/pick.ts";
 
 /** Faults up to `advance` are relative weights of events; the last group are probabilities. */

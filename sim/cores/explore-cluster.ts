@@ -5,7 +5,7 @@
  * majority.
  */
 import { strict as assert } from "node:assert";
-import type { Entry } from "../../src/raft/entry.ts";
+import type { Entry } from "../../src/raft/core/entry.ts";
 import { logOf, type ServerState } from "./explore-server.ts";
 import { Violation } from "../checkers/invariants.ts";
 

@@ -8,14 +8,14 @@
  */
 import { strict as assert } from "node:assert";
 import type { Instant, Random } from "../../src/platform/index.ts";
-import { RaftCore } from "../../src/raft/core.ts";
-import type { CoreOptions } from "../../src/raft/core-state.ts";
-import type { Effect, HardState, Input } from "../../src/raft/effects.ts";
-import { NO_DATA, BEFORE_FIRST, type Entry } from "../../src/raft/entry.ts";
+import { RaftCore } from "../../src/raft/core/core.ts";
+import type { CoreOptions } from "../../src/raft/core/core-state.ts";
+import type { Effect, HardState, Input } from "../../src/raft/core/effects.ts";
+import { NO_DATA, BEFORE_FIRST, type Entry } from "../../src/raft/core/entry.ts";
 import type { ServerId } from "../../src/raft/index.ts";
-import { NO_SNAPSHOT } from "../../src/raft/raft-log.ts";
-import { RULES } from "../../src/raft/rules.ts";
-import { LIMITS, type Message, type Write } from "../../src/raft/testkit.ts";
+import { NO_SNAPSHOT } from "../../src/raft/core/raft-log.ts";
+import { RULES } from "../../src/raft/core/rules.ts";
+import { LIMITS, type Message, type Write } from "../../src/raft/core/testkit.ts";
 import type { CoreMutation } from "./core-run.ts";
 
 /** The time of all steps that affect logs or votes. */

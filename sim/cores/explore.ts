@@ -6,9 +6,9 @@
  * distinct value is stored once, and the result of a step on a server's state is computed once: there are thousands of
  * server states, but millions of cluster states. States are compared exactly, not by hashes.
  */
-import { encodeConfiguration } from "../../src/raft/configuration.ts";
-import { NO_DATA, type Entry } from "../../src/raft/entry.ts";
-import { server, type Message } from "../../src/raft/testkit.ts";
+import { encodeConfiguration } from "../../src/raft/core/configuration.ts";
+import { NO_DATA, type Entry } from "../../src/raft/core/entry.ts";
+import { server, type Message } from "../../src/raft/core/testkit.ts";
 import type { CoreMutation } from "./core-run.ts";
 import {
   EMPTY_HISTORY,

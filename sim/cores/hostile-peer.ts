@@ -4,13 +4,13 @@
  *
  * Such a peer can replace uncommitted entries, as every leader can. This simulation does not check the log's content.
  */
-import { TestServer, LIMITS, TIMINGS, server } from "../../src/raft/testkit.ts";
-import { encodeConfiguration } from "../../src/raft/configuration.ts";
-import type { CoreOptions } from "../../src/raft/core-state.ts";
-import type { Effect, Input } from "../../src/raft/effects.ts";
-import type { Entry } from "../../src/raft/entry.ts";
-import type { Request, Response } from "../../src/raft/messages.ts";
-import { RULES } from "../../src/raft/rules.ts";
+import { TestServer, LIMITS, TIMINGS, server } from "../../src/raft/core/testkit.ts";
+import { encodeConfiguration } from "../../src/raft/core/configuration.ts";
+import type { CoreOptions } from "../../src/raft/core/core-state.ts";
+import type { Effect, Input } from "../../src/raft/core/effects.ts";
+import type { Entry } from "../../src/raft/core/entry.ts";
+import type { Request, Response } from "../../src/raft/core/messages.ts";
+import { RULES } from "../../src/raft/core/rules.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
 import type { Instant } from "../../src/platform/index.ts";
 import { pick } from "../harness/pick.ts";

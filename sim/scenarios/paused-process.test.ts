@@ -4,9 +4,9 @@ import { expect, test } from "vitest";
 import { start } from "../../src/checks/testkit.ts";
 import { SECOND } from "../../src/go/index.ts";
 import { HostClock, simPlatform } from "../../src/platform/sim/index.ts";
-import { PipelinedConnection } from "../../src/raft/pipelined-connection.ts";
+import { PipelinedConnection } from "../../src/raft/transport/pipelined-connection.ts";
 import { encodeRaftResponse } from "../../src/raft/wire/index.ts";
-import { YamuxSession } from "../../src/rpc/yamux-session.ts";
+import { YamuxSession } from "../../src/rpc/yamux/yamux-session.ts";
 
 const PEER = { host: "10.0.0.2", port: 80 };
 const OWN_HOST = "10.0.0.1";

@@ -9,7 +9,7 @@
 import type { Duplex } from "node:stream";
 import type { KeyPair } from "../../src/connect/ca/index.ts";
 import type { SimPlatform, SimRandom } from "../../src/platform/sim/index.ts";
-import { CONNECTION_TYPE } from "../../src/rpc/connection-dispatcher.ts";
+import { CONNECTION_TYPE } from "../../src/rpc/connections/connection-dispatcher.ts";
 import {
   encodeYamuxHeader,
   YAMUX_FLAG,

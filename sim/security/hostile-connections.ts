@@ -1,9 +1,9 @@
 /** Connections of a hostile peer to port 8300: every RPC method, yamux frames, Raft messages and snapshots. */
 import { MsgpackWriter } from "../../src/msgpack/index.ts";
 import type { SimRandom } from "../../src/platform/sim/index.ts";
-import { encodeConfiguration } from "../../src/raft/configuration.ts";
+import { encodeConfiguration } from "../../src/raft/core/configuration.ts";
 import { encodeRaftRequest, type RaftRequest } from "../../src/raft/wire/index.ts";
-import { CONNECTION_TYPE } from "../../src/rpc/connection-dispatcher.ts";
+import { CONNECTION_TYPE } from "../../src/rpc/connections/connection-dispatcher.ts";
 import { isForNewClients } from "../../src/rpc/methods/new-client.ts";
 import { OPERATOR_ALIASES } from "../../src/rpc/methods/operator.ts";
 import { serverCodecOf } from "../../src/rpc/methods/server-codecs.ts";

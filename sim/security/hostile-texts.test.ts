@@ -12,7 +12,7 @@ import { compileFilter, regexMatcher } from "../../src/model/filter/index.ts";
 import { parseDuration, parseInt64, parseIp } from "../../src/go/index.ts";
 import { HealthCheck } from "../../src/model/index.ts";
 import { startCpuTimer } from "../../src/platform/testkit.ts";
-import { parseTemplate } from "../../src/server/state/template-expression.ts";
+import { parseTemplate } from "../../src/server/state/query-template/template-expression.ts";
 
 const SIZE_CHARS = 65_536;
 const MAX_MS = 1000;

@@ -30,7 +30,7 @@ import { checkDnsAccess, type DnsAccess } from "./dns-access.ts";
 import { startGrpcListeners } from "./mesh/grpc-listeners.ts";
 import { CollectorMetrics, DiskGauge, readGauges } from "./gauges.ts";
 import type { PoolName } from "./pools/gossip-pool.ts";
-import { recordLastSeen, validateLastSeen } from "./last-seen.ts";
+import { recordLastSeen, validateLastSeen } from "./start/last-seen.ts";
 import { restoreRegistrations } from "./local/load-registrations.ts";
 import { LocalState } from "./local/local-state.ts";
 import { FILE_FORMATS } from "./local/registration-codec.ts";
@@ -50,7 +50,7 @@ import { CertificateMonitor, loadTls, TlsConfigurator, tlsWarnings } from "../tl
 import { CallRecorder } from "../top/index.ts";
 import { dumpMetrics, keyMetrics, metricsNaming, sendMetrics } from "./telemetry/index.ts";
 import { withNewToken, withPersistedTokens } from "./tokens.ts";
-import { validateStart } from "./validate-start.ts";
+import { validateStart } from "./start/validate-start.ts";
 import { Watches } from "./watches/index.ts";
 import {
   createCore,
@@ -58,9 +58,9 @@ import {
   replaceableConfig,
   type Core,
   type StartAgentOptions,
-} from "./core.ts";
+} from "./start/core.ts";
 import { createDeparture } from "./departure.ts";
-import { createLocalAgent } from "./create-local-agent.ts";
+import { createLocalAgent } from "./start/create-local-agent.ts";
 import { createUserEvents, handlePoolEvents } from "./pools/pool-events.ts";
 import { reloadConfig } from "./reload-config.ts";
 

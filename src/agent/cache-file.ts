@@ -19,7 +19,7 @@ import {
 } from "../platform/index.ts";
 import { decodeReply, METHODS } from "../rpc/index.ts";
 import type { CachedQuery, CachedResult, Encoding, SavedResults } from "../rpc/index.ts";
-import type { Core } from "./core.ts";
+import type { Core } from "./start/core.ts";
 
 const FILE_MAX_BYTES = 16 * 1024 * 1024;
 /** A record without its reply. */

@@ -1,6 +1,6 @@
 /** The ways in which an agent prepares its stop: with a leave of its cluster, or without one. */
 import { messageOf } from "../errors/index.ts";
-import type { Core } from "./core.ts";
+import type { Core } from "./start/core.ts";
 import type { Registrations } from "./local/registrations.ts";
 
 interface Departure {

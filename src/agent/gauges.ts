@@ -1,4 +1,4 @@
-/** The gauges of an agent: its process, its memberships, and on a server those of server/gauges.ts. */
+/** The gauges of an agent: its process, its memberships, and on a server those of server/monitoring/gauges.ts. */
 import type { RuntimeConfig } from "../config/index.ts";
 import { MILLISECOND } from "../go/index.ts";
 import type { SerfMember } from "../gossip/serf/index.ts";

@@ -1,5 +1,5 @@
 export { startAgent } from "./agent.ts";
 export type { Agent } from "./agent.ts";
-export type { StartAgentOptions } from "./core.ts";
+export type { StartAgentOptions } from "./start/core.ts";
 export { loadServer } from "./role.ts";
-export { validateStart } from "./validate-start.ts";
+export { validateStart } from "./start/validate-start.ts";

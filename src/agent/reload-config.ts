@@ -10,9 +10,9 @@ import { quotaTag } from "./pools/gossip-pool.ts";
 import { loadTls, type LoadedTls } from "../tls/index.ts";
 import { metricsNaming } from "./telemetry/index.ts";
 import { withPersistedTokens } from "./tokens.ts";
-import { validateReload } from "./validate-start.ts";
+import { validateReload } from "./start/validate-start.ts";
 import type { Watches } from "./watches/index.ts";
-import type { Core } from "./core.ts";
+import type { Core } from "./start/core.ts";
 
 /** @throws if the new configuration is invalid; the old one stays in use */
 export async function reloadConfig(

@@ -13,7 +13,7 @@ import { withTokens, type RuntimeConfig, type TokenSlots } from "../config/index
 import { invalidConfig, messageOf, RollcallError } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
 import { verifiedText, withChecksum, type Disk, type Logger } from "../platform/index.ts";
-import { ExpectedFile } from "./expected-file.ts";
+import { ExpectedFile } from "./start/expected-file.ts";
 
 type Slot = keyof TokenSlots;
 

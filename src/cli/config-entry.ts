@@ -13,7 +13,7 @@ import {
   type ConfigEntryKind,
   type TSchema,
 } from "../model/index.ts";
-import { createApiClient } from "./api-client.ts";
+import { createApiClient } from "./api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "./client-flags.ts";
 import {
   Failure,

@@ -7,7 +7,7 @@ import { formatDuration, MILLISECOND } from "../go/index.ts";
 import { jsonDecoder, struct, text } from "../model/index.ts";
 import { listLogFiles, pause, secondsTimestamp } from "../platform/index.ts";
 import { packFiles } from "../server/snapshot/index.ts";
-import { createApiClient, type ApiClient } from "./api-client.ts";
+import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./client-flags.ts";
 import {
   abortOnSignal,

@@ -1,10 +1,10 @@
 /** `rollcall event`: sends a user event to the agents of a datacenter. */
 import type { Query } from "../go/index.ts";
 import { jsonDecoder, struct, text } from "../model/index.ts";
-import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api-client.ts";
+import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./client-flags.ts";
 import { prefixErrors, Failure, type Command } from "./command.ts";
-import { failWithUsage } from "./command-usage.ts";
+import { failWithUsage } from "./help/command-usage.ts";
 import { flag, type CommandFlag, type CommandFlags } from "./flags.ts";
 import { findPatternError } from "./status-pattern.ts";
 

@@ -19,7 +19,7 @@ import {
   readSelfIfAllowed,
   type AgentSelf,
   type ApiClient,
-} from "./api-client.ts";
+} from "./api/api-client.ts";
 import { shellFlag } from "./child-program.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
 import {
@@ -29,7 +29,7 @@ import {
   type Command,
   type CommandContext,
 } from "./command.ts";
-import { failWithUsage } from "./command-usage.ts";
+import { failWithUsage } from "./help/command-usage.ts";
 import { eventFilterFlags, fireEvent, readEventFilters } from "./event.ts";
 import { flag } from "./flags.ts";
 import { deleteKeys, putKey, readKey, readKeyNames } from "./kv/kv-api.ts";

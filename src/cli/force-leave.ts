@@ -1,8 +1,8 @@
 /** `rollcall force-leave`: forces a failed member into the `left` state. */
-import { createApiClient } from "./api-client.ts";
+import { createApiClient } from "./api/api-client.ts";
 import { clientFlags, partitionFlag } from "./client-flags.ts";
 import { prefixErrors, type Command } from "./command.ts";
-import { failWithUsage } from "./command-usage.ts";
+import { failWithUsage } from "./help/command-usage.ts";
 import { flag } from "./flags.ts";
 
 export const forceLeave: Command = {

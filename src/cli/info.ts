@@ -1,7 +1,7 @@
 /** `rollcall info`: prints runtime statistics of the agent, for troubleshooting. */
 import { sortedEntries } from "../collections/index.ts";
 import { jsonDecoder, map, struct, text } from "../model/index.ts";
-import { createApiClient } from "./api-client.ts";
+import { createApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./client-flags.ts";
 import { prefixErrors, type Command } from "./command.ts";
 

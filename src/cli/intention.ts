@@ -26,7 +26,7 @@ import {
   unexpectedStatus,
   type ApiClient,
   type ApiResponse,
-} from "./api-client.ts";
+} from "./api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "./client-flags.ts";
 import {
   Failure,
@@ -36,7 +36,7 @@ import {
   type CommandContext,
 } from "./command.ts";
 import { flag, type CommandFlag } from "./flags.ts";
-import { formatTable } from "./table.ts";
+import { formatTable } from "./output/table.ts";
 
 const PATH = "/v1/connect/intentions";
 const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];

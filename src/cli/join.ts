@@ -1,9 +1,9 @@
 /** `rollcall join`: makes a running agent join a cluster. */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { createApiClient } from "./api-client.ts";
+import { createApiClient } from "./api/api-client.ts";
 import { clientFlags, partitionFlag } from "./client-flags.ts";
 import { Failure, type Command } from "./command.ts";
-import { failWithUsage } from "./command-usage.ts";
+import { failWithUsage } from "./help/command-usage.ts";
 import { flag } from "./flags.ts";
 
 export const join: Command = {

@@ -2,10 +2,10 @@
 import { sortedEntries } from "../collections/index.ts";
 import type { Query } from "../go/index.ts";
 import { bool, int, jsonDecoder, list, map, struct, text, type Static } from "../model/index.ts";
-import { createApiClient, type ApiClient } from "./api-client.ts";
+import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./client-flags.ts";
 import { Failure, type Command } from "./command.ts";
-import { formatCommandUsage } from "./command-usage.ts";
+import { formatCommandUsage } from "./help/command-usage.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { flag, type CommandFlags } from "./flags.ts";
 

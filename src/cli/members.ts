@@ -15,12 +15,12 @@ import {
   text,
   type Static,
 } from "../model/index.ts";
-import { createApiClient } from "./api-client.ts";
+import { createApiClient } from "./api/api-client.ts";
 import { clientFlags, partitionFlag } from "./client-flags.ts";
 import { prefixErrors, type Command } from "./command.ts";
 import { flag } from "./flags.ts";
 import { compileStatusPattern } from "./status-pattern.ts";
-import { formatTable } from "./table.ts";
+import { formatTable } from "./output/table.ts";
 
 const Member = struct("AgentMember", {
   Name: text(),

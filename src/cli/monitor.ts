@@ -1,5 +1,5 @@
 /** `rollcall monitor`: streams the logs of the agent. */
-import { createApiClient } from "./api-client.ts";
+import { createApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./client-flags.ts";
 import { abortOnSignal, prefixErrors, type Command } from "./command.ts";
 import { flag } from "./flags.ts";

@@ -7,7 +7,7 @@ import {
   PeeringInfo,
   PeeringTokenResponse,
 } from "../model/index.ts";
-import { createApiClient, type ApiClient } from "./api-client.ts";
+import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags, partitionFlag } from "./client-flags.ts";
 import {
   checkArgumentCount,
@@ -17,7 +17,7 @@ import {
   type CommandContext,
 } from "./command.ts";
 import { flag } from "./flags.ts";
-import { formatTable } from "./table.ts";
+import { formatTable } from "./output/table.ts";
 
 const IGNORE = { unknown: "ignore" } as const;
 const decodePeering = jsonDecoder(PeeringInfo, IGNORE);

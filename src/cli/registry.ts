@@ -151,7 +151,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
   agent: {
     synopsis: "Runs an agent",
-    load: async () => (await import("./agent-command.ts")).agent,
+    load: async () => (await import("./agent/agent-command.ts")).agent,
   },
   "backup list": {
     synopsis: "Lists the backups",
@@ -352,7 +352,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
   man: {
     synopsis: "Prints the manual page",
-    load: async () => (await import("./man.ts")).createManCommand(COMMANDS),
+    load: async () => (await import("./help/man.ts")).createManCommand(COMMANDS),
   },
   members: {
     synopsis: "Lists the members of the cluster",

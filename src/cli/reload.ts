@@ -1,5 +1,5 @@
 /** `rollcall reload`: makes the agent reload its configuration files. */
-import { createApiClient } from "./api-client.ts";
+import { createApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./client-flags.ts";
 import { prefixErrors, type Command } from "./command.ts";
 

@@ -1,10 +1,10 @@
 /** `rollcall rtt`: estimates the round-trip time between two nodes from their network coordinates. */
 import { distanceNs, jsonDecoder, list, NodeCoordinate, struct, text } from "../model/index.ts";
 import type { Static } from "../model/index.ts";
-import { createApiClient, readAgentSelf, type ApiClient } from "./api-client.ts";
+import { createApiClient, readAgentSelf, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./client-flags.ts";
 import { prefixErrors, Failure, type Command } from "./command.ts";
-import { failWithUsage } from "./command-usage.ts";
+import { failWithUsage } from "./help/command-usage.ts";
 import { flag } from "./flags.ts";
 
 const DatacenterCoordinates = struct("CoordinateDatacenterMap", {

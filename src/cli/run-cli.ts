@@ -6,11 +6,11 @@
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { Failure, type CliHost, type Command } from "./command.ts";
-import { formatCommandUsage } from "./command-usage.ts";
+import { formatCommandUsage } from "./help/command-usage.ts";
 import { parseCommandFlags, type FlagLine } from "./flags.ts";
-import { formatGroupHelp, formatMainHelp } from "./main-help.ts";
+import { formatGroupHelp, formatMainHelp } from "./help/main-help.ts";
 import { COMMANDS, GROUPS, UNSUPPORTED_COMMANDS } from "./registry.ts";
-import { painterFor } from "./terminal.ts";
+import { painterFor } from "./output/terminal.ts";
 
 const HELP = new Set(["-h", "-help", "--help"]);
 const VERSION = new Set(["-v", "-version", "--version"]);
@@ -52,7 +52,7 @@ async function runAutocomplete(
   const line = machine.env("COMP_LINE");
   const requested = [INSTALL, UNINSTALL].filter((flag) => flagsIn(argv).includes(flag));
   if (line === undefined && requested.length === 0) return undefined;
-  const autocomplete = await import("./autocomplete.ts");
+  const autocomplete = await import("./help/autocomplete.ts");
   if (line !== undefined) {
     const point = Number(machine.env("COMP_POINT") ?? line.length);
     const found = await autocomplete.findCompletions(line, point);
@@ -159,7 +159,7 @@ async function rejectUnknownCommand(
 ): Promise<void> {
   if (host.isCalledAsConsul === true) return;
   if (word === undefined || word === "help" || word.startsWith("-")) return;
-  const { explainUnknownCommand } = await import("./usage-errors.ts");
+  const { explainUnknownCommand } = await import("./help/usage-errors.ts");
   throw new Failure(explainUnknownCommand(name, word), exitCode);
 }
 
@@ -173,7 +173,7 @@ async function runCommand(
     line = parseCommandFlags(command.flags, argv);
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    const { explainFlagError } = await import("./usage-errors.ts");
+    const { explainFlagError } = await import("./help/usage-errors.ts");
     throw new Failure(explainFlagError(command, error.message, host));
   }
 

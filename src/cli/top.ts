@@ -1,10 +1,10 @@
 /** `rollcall top`: prints the callers that cause the most load. */
 import { jsonDecoder, Top, type TopCounts } from "../model/index.ts";
-import { createApiClient } from "./api-client.ts";
+import { createApiClient } from "./api/api-client.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "./command.ts";
 import { flag } from "./flags.ts";
-import { formatTable, printable } from "./table.ts";
+import { formatTable, printable } from "./output/table.ts";
 
 const decodeTop = jsonDecoder(Top, { unknown: "ignore" });
 

@@ -1,7 +1,7 @@
 /** `rollcall usage`: prints who uses a service, a key or a token, and what nobody uses. */
 import { formatTime, timeAt, wallMsOf } from "../go/index.ts";
 import { jsonDecoder, UsageReport, type Use, type UsageVerdict } from "../model/index.ts";
-import { createApiClient, type ApiClient } from "./api-client.ts";
+import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
 import {
   checkArgumentCount,
@@ -12,7 +12,7 @@ import {
 } from "./command.ts";
 import { flag, type CommandFlag } from "./flags.ts";
 import { printable } from "./history/difference.ts";
-import { formatTable } from "./table.ts";
+import { formatTable } from "./output/table.ts";
 
 type Time = UsageReport["Now"];
 

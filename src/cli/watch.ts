@@ -3,7 +3,7 @@ import { encodeKeyText, parseBool } from "../go/index.ts";
 import { prettyJson } from "../model/index.ts";
 import { lineLogger, type Logger } from "../platform/index.ts";
 import { watchChanges, planWatch, type WatchParameter } from "../agent/watches/index.ts";
-import { createApiClient, readSelfIfAllowed } from "./api-client.ts";
+import { createApiClient, readSelfIfAllowed } from "./api/api-client.ts";
 import { toChildArgv, describeExitError, shellFlag, startProgram } from "./child-program.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
 import {
@@ -16,7 +16,7 @@ import {
   type CommandContext,
   type Interruption,
 } from "./command.ts";
-import { failWithUsage } from "./command-usage.ts";
+import { failWithUsage } from "./help/command-usage.ts";
 import { flag } from "./flags.ts";
 
 /** Watch types that Consul supports only in agents and proxies. */

@@ -4,8 +4,8 @@
  * A client asks the leader for the change. The leader checks its permissions, and sends the node a gossip query that has no
  * other content than the name of the node. The agent then fetches the task from the leader, and reports the outcome.
  */
-import { struct, text, type Static } from "./schema.ts";
-import { zeroValue } from "./zero-value.ts";
+import { struct, text, type Static } from "./schema/schema.ts";
+import { zeroValue } from "./schema/zero-value.ts";
 
 export const AGENT_TASK_QUERY = "rollcall:agent-task";
 

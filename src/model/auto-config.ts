@@ -2,8 +2,17 @@
  * The messages of `AutoConfig.InitialConfiguration`. Client agents also store the reply, as JSON. Names and field numbers are
  * those of Consul (proto/pbautoconf, proto/pbconfig, proto/pbconnect).
  */
-import type { CaRoots as Roots, IssuedCertificate as Issued } from "./connect-ca.ts";
-import { flag, integer, message, messages, messageType, text, texts, time } from "./protobuf.ts";
+import type { CaRoots as Roots, IssuedCertificate as Issued } from "./mesh/connect-ca.ts";
+import {
+  flag,
+  integer,
+  message,
+  messages,
+  messageType,
+  text,
+  texts,
+  time,
+} from "./schema/protobuf.ts";
 
 /** The type of the messages that a `MessageType` encodes. */
 type Static<T extends { readonly zero: unknown }> = T["zero"];

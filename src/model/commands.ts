@@ -1,8 +1,8 @@
 /** Commands of the Raft log. Each has a row in server/state/log-command.ts. */
 import { LimitError, LIMITS } from "../limits/index.ts";
 import type { AutopilotRequest } from "./autopilot.ts";
-import type { DeregisterRequest, RegisterRequest } from "./catalog.ts";
-import type { CoordinateBatch } from "./coordinate.ts";
+import type { DeregisterRequest, RegisterRequest } from "./catalog/catalog.ts";
+import type { CoordinateBatch } from "./catalog/coordinate.ts";
 import type { OpaqueCommandType, OpaqueRecord } from "./opaque-record.ts";
 import { DirEntry, Session, type KvsOp } from "./kv.ts";
 import type {
@@ -11,12 +11,12 @@ import type {
   ResourceRequest,
   SecretsWriteRequest,
   TrustBundleWriteRequest,
-} from "./peering.ts";
-import type { PreparedQueryRequest } from "./prepared-query.ts";
-import { bool, extension, int, list, struct, text, type Static } from "./schema.ts";
+} from "./mesh/peering.ts";
+import type { PreparedQueryRequest } from "./catalog/prepared-query.ts";
+import { bool, extension, int, list, struct, text, type Static } from "./schema/schema.ts";
 import type { SystemMetadataRequest } from "./system-metadata.ts";
 import type { TxnRequest } from "./txn.ts";
-import type { ServiceVirtualIp } from "./virtual-ip.ts";
+import type { ServiceVirtualIp } from "./mesh/virtual-ip.ts";
 
 export type Command =
   | Readonly<{ type: "Register"; body: RegisterRequest }>

@@ -4,7 +4,7 @@ import { startCpuTimer } from "../platform/testkit.ts";
 import { compileFilter } from "./filter/index.ts";
 import { indexOfText } from "./index-of-text.ts";
 import { searchKeys } from "./kv.ts";
-import { struct, text } from "./schema.ts";
+import { struct, text } from "./schema/schema.ts";
 
 test("finds the same index as String.indexOf", () => {
   const part = fc.string({ unit: fc.constantFrom("aaaaaaaa", "a", "ab", "😀"), maxLength: 12 });

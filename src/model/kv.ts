@@ -1,5 +1,5 @@
 /** KV entries, sessions and KV replication (Consul HTTP API, "KV Store" and "Sessions"). */
-import { COMMON_MEANINGS, RAFT_INDEXES } from "./common-meanings.ts";
+import { COMMON_MEANINGS, RAFT_INDEXES } from "./schema/common-meanings.ts";
 import { indexOfText } from "./index-of-text.ts";
 import {
   bool,
@@ -15,8 +15,8 @@ import {
   text,
   uint64,
   type Static,
-} from "./schema.ts";
-import { zeroValue } from "./zero-value.ts";
+} from "./schema/schema.ts";
+import { zeroValue } from "./schema/zero-value.ts";
 
 /** An entry of the KV store. `Key` represents arbitrary bytes (see key-text.ts). */
 export const DirEntry = stored(

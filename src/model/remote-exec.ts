@@ -9,7 +9,7 @@
  *
  * The session locks all keys, so that they are deleted when it ends, and a later write fails.
  */
-import { bytes, int, list, omitEmpty, struct, text, type Static } from "./schema.ts";
+import { bytes, int, list, omitEmpty, struct, text, type Static } from "./schema/schema.ts";
 
 export const REMOTE_EXEC_EVENT = "_rexec";
 

@@ -1,5 +1,5 @@
 /** System metadata: the marks by which servers record the features that their cluster uses. */
-import { int, pointer, struct, text, type Static } from "./schema.ts";
+import { int, pointer, struct, text, type Static } from "./schema/schema.ts";
 
 export const SYSTEM_METADATA = {
   /** `config-entry` once intentions are `service-intentions` entries. */

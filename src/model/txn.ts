@@ -2,8 +2,8 @@
  * Transactions (Consul HTTP API, "Transactions"): operations in the format of the Raft log, their results, and the body of
  * `/v1/txn`, which has the format of Consul's client library. Exactly one field of an operation is not null.
  */
-import { SERVICE_MEANINGS } from "./catalog-meanings.ts";
-import { COMMON_MEANINGS } from "./common-meanings.ts";
+import { SERVICE_MEANINGS } from "./catalog/catalog-meanings.ts";
+import { COMMON_MEANINGS } from "./schema/common-meanings.ts";
 import {
   ConnectProxyConfig,
   HealthCheck,
@@ -15,7 +15,7 @@ import {
   ServiceAddress,
   ServiceConnect,
   ServicePort,
-} from "./catalog.ts";
+} from "./catalog/catalog.ts";
 import { DirEntry, Session, isKvWrite } from "./kv.ts";
 import {
   alias,
@@ -35,7 +35,7 @@ import {
   text,
   uint64,
   type Static,
-} from "./schema.ts";
+} from "./schema/schema.ts";
 
 /** The fields that several operations have. */
 const MEANINGS = {

@@ -1,5 +1,5 @@
 /** User events (Consul HTTP API, "Events"). */
-import { bytes, int, struct, text, type Static } from "./schema.ts";
+import { bytes, int, struct, text, type Static } from "./schema/schema.ts";
 
 export const UserEvent = struct("UserEvent", {
   ID: text({ description: "The UUID of the event, which the sending agent chooses." }),

@@ -1,18 +1,18 @@
 /** Public interfaces of Raft: the server, its options, what its caller provides, and its errors. */
 import type { Clock, Disk, Logger, Random, Scheduler } from "../platform/index.ts";
 import type { Condition } from "./condition.ts";
-import type { Change, Configuration, ServerId } from "./configuration.ts";
-import type { CoreOptions } from "./core-state.ts";
-import type { RaftStatus, ReadSafety, RefusalReason } from "./effects.ts";
-import type { Entry, Index, Position, Term } from "./entry.ts";
+import type { Change, Configuration, ServerId } from "./core/configuration.ts";
+import type { CoreOptions } from "./core/core-state.ts";
+import type { RaftStatus, ReadSafety, RefusalReason } from "./core/effects.ts";
+import type { Entry, Index, Position, Term } from "./core/entry.ts";
 import type {
   InstallSnapshotRequest,
   InstallSnapshotResponse,
   Request,
   Response,
-} from "./messages.ts";
-import type { SnapshotMeta } from "./raft-log.ts";
-import type { Rules } from "./rules.ts";
+} from "./core/messages.ts";
+import type { SnapshotMeta } from "./core/raft-log.ts";
+import type { Rules } from "./core/rules.ts";
 import type { Wal } from "./wal/index.ts";
 
 export interface RaftOptions<Result> extends Omit<

@@ -2,9 +2,9 @@ import { expect, test, vi } from "vitest";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { Applier } from "./applier.ts";
-import { toWalEntry } from "./entry.ts";
-import { NO_SNAPSHOT } from "./raft-log.ts";
-import { memorySnapshotStore } from "./snapshot-store.ts";
+import { toWalEntry } from "./core/entry.ts";
+import { NO_SNAPSHOT } from "./core/raft-log.ts";
+import { memorySnapshotStore } from "./snapshots/snapshot-store.ts";
 import { memoryWal } from "./wal/index.ts";
 
 test.each([

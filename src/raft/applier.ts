@@ -18,8 +18,8 @@ import {
   type Index,
   type Position,
   type Term,
-} from "./entry.ts";
-import { restoreNewestSnapshot } from "./snapshot-stream.ts";
+} from "./core/entry.ts";
+import { restoreNewestSnapshot } from "./snapshots/snapshot-stream.ts";
 import type { Wal } from "./wal/index.ts";
 
 /** Entries that a server reads from the log at once. */

@@ -3,7 +3,7 @@
  * does not show this: heartbeats also reach a server that cannot store or decode the entries.
  */
 import type { Instant } from "../platform/index.ts";
-import type { Index } from "./entry.ts";
+import type { Index } from "./core/entry.ts";
 
 /** Reports that wait to be applied. Further ones replace the last, which overstates the age. */
 const PENDING_MAX = 64;

@@ -4,12 +4,12 @@ import type { RaftOptions } from "./api.ts";
 import type { Applier } from "./applier.ts";
 import { CatchUp } from "./catch-up.ts";
 import { conditionOf, type Condition } from "./condition.ts";
-import type { RaftCore } from "./core.ts";
-import type { Impairment, Role } from "./effects.ts";
-import type { Index } from "./entry.ts";
+import type { RaftCore } from "./core/core.ts";
+import type { Impairment, Role } from "./core/effects.ts";
+import type { Index } from "./core/entry.ts";
 import { saveLastContact, type LastContact } from "./last-contact.ts";
-import type { Request } from "./messages.ts";
-import type { Repair } from "./repair.ts";
+import type { Request } from "./core/messages.ts";
+import type { Repair } from "./repair/repair.ts";
 
 /**
  * A server reports the condition `behind` if it was last known to have all acknowledged writes more than this many election

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { DiskWriter } from "./disk-writer.ts";
-import type { Entry } from "./entry.ts";
+import type { Entry } from "./core/entry.ts";
 import { openWal } from "./wal/index.ts";
 
 const entry = (index: number, term: number, sizeBytes = 10): Entry => {

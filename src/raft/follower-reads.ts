@@ -7,8 +7,8 @@
  */
 import { RaftError, type Raft, type RaftOptions, type ReadIndexRequest } from "./api.ts";
 import type { Applier } from "./applier.ts";
-import type { Index, Term } from "./entry.ts";
-import { RULES } from "./rules.ts";
+import type { Index, Term } from "./core/entry.ts";
+import { RULES } from "./core/rules.ts";
 
 type Safety = ReadIndexRequest["safety"];
 

@@ -6,7 +6,7 @@
  * file. If the log has changed since, the file is ignored.
  */
 import { readReplaceable, type Disk } from "../platform/index.ts";
-import type { Index, Position } from "./entry.ts";
+import type { Index, Position } from "./core/entry.ts";
 
 export interface LastContact {
   readonly commitIndex: Index;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import { RaftError } from "./api.ts";
-import type { Input, Proposal } from "./effects.ts";
+import type { Input, Proposal } from "./core/effects.ts";
 import { CallBatch, PendingCalls } from "./pending-calls.ts";
 
 const MIB = 1024 * 1024;

@@ -1,8 +1,8 @@
 /** Local calls to the core: each is settled once, and all are rejected when the server stops. */
 import type { Clock } from "../platform/index.ts";
 import type { RaftError } from "./api.ts";
-import type { CallId, Input, Proposal, ReadSafety } from "./effects.ts";
-import type { Index, Position } from "./entry.ts";
+import type { CallId, Input, Proposal, ReadSafety } from "./core/effects.ts";
+import type { Index, Position } from "./core/entry.ts";
 
 interface PendingCall {
   readonly accepted: (at: Position) => void;

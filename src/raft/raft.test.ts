@@ -4,7 +4,7 @@ import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { Handler } from "./api.ts";
 import { bootstrap, memorySnapshotStore, startRaft } from "./index.ts";
-import type { VoteRequest } from "./messages.ts";
+import type { VoteRequest } from "./core/messages.ts";
 import { memoryWal, type Wal } from "./wal/index.ts";
 import { openWithSmallSegments } from "./wal/testkit.ts";
 

@@ -20,9 +20,9 @@ import {
   type StoredSnapshot,
 } from "./api.ts";
 import { Applier, READ_BYTES_MAX } from "./applier.ts";
-import { faultOfOrigin, faultOfResponse, isTermExhausted } from "./check-message.ts";
-import { serverOf, type Change, type Configuration, type ServerId } from "./configuration.ts";
-import { RaftCore } from "./core.ts";
+import { faultOfOrigin, faultOfResponse, isTermExhausted } from "./core/check-message.ts";
+import { serverOf, type Change, type Configuration, type ServerId } from "./core/configuration.ts";
+import { RaftCore } from "./core/core.ts";
 import { DiskWriter } from "./disk-writer.ts";
 import type {
   Effect,
@@ -33,7 +33,7 @@ import type {
   ReadSafety,
   RpcId,
   SentRequest,
-} from "./effects.ts";
+} from "./core/effects.ts";
 import {
   BEFORE_FIRST,
   fromWalEntry,
@@ -42,26 +42,30 @@ import {
   type Index,
   type Position,
   type Term,
-} from "./entry.ts";
+} from "./core/entry.ts";
 import { FollowerReads } from "./follower-reads.ts";
-import { senderOf, type Response } from "./messages.ts";
+import { senderOf, type Response } from "./core/messages.ts";
 import { CallBatch, PendingCalls } from "./pending-calls.ts";
-import { RULES } from "./rules.ts";
-import { SnapshotGate } from "./snapshot-gate.ts";
+import { RULES } from "./core/rules.ts";
+import { SnapshotGate } from "./snapshots/snapshot-gate.ts";
 import {
   restoreNewestSnapshot,
   sendNewestSnapshot,
   SnapshotReceiver,
   writeBackup,
-} from "./snapshot-stream.ts";
+} from "./snapshots/snapshot-stream.ts";
 import { ConditionTracker } from "./condition-tracker.ts";
 import type { Condition } from "./condition.ts";
-import type { DamageMark } from "./damage-mark.ts";
-import { Repair } from "./repair.ts";
-import { Snapshotter } from "./snapshotter.ts";
+import type { DamageMark } from "./repair/damage-mark.ts";
+import { Repair } from "./repair/repair.ts";
+import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { readLastContact, type LastContact } from "./last-contact.ts";
-import { readSkippedEntries, readStoredLog, setOutdatedSnapshotsAside } from "./stored-log.ts";
-import { openVotingPartner, type VotingPartner } from "./voting-partner.ts";
+import {
+  readSkippedEntries,
+  readStoredLog,
+  setOutdatedSnapshotsAside,
+} from "./repair/stored-log.ts";
+import { openVotingPartner, type VotingPartner } from "./repair/voting-partner.ts";
 import type { WalState } from "./wal/index.ts";
 
 /** Calls without a result. */

@@ -5,7 +5,7 @@ import { loadConfig, type AclConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { testMemory } from "../limits/testkit.ts";
 import { AclRole, ZERO_POLICY, ZERO_TOKEN } from "../model/index.ts";
-import { zeroValue } from "../model/zero-value.ts";
+import { zeroValue } from "../model/schema/zero-value.ts";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { Delegate } from "../rpc/index.ts";

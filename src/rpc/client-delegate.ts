@@ -15,7 +15,7 @@ import {
   type MethodName,
   type Methods,
 } from "./methods/table.ts";
-import type { RpcPool } from "./rpc-pool.ts";
+import type { RpcPool } from "./connections/rpc-pool.ts";
 import type { ServerList } from "./server-list.ts";
 
 export interface ClientDelegateOptions {

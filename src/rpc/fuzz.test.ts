@@ -19,7 +19,7 @@ import { simPlatform } from "../platform/sim/index.ts";
 import { decodeReply, type Encoding } from "./methods/method.ts";
 import { serverCodecOf } from "./methods/server-codecs.ts";
 import { METHODS, type RemoteMethodName, type RpcHandlers } from "./methods/table.ts";
-import { RpcServer, type StreamKind } from "./rpc-server.ts";
+import { RpcServer, type StreamKind } from "./connections/rpc-server.ts";
 import { recordedCalls } from "./testkit.ts";
 import {
   encodeYamuxHeader,

@@ -5,7 +5,7 @@ import { GrpcChannel, GrpcError } from "../grpc/index.ts";
 import { LIMITS } from "../limits/index.ts";
 import type { Clock } from "../platform/index.ts";
 import { errorOfText, NO_GRPC, notSent, unknownOutcome } from "./call-failure.ts";
-import { CONNECTION_TYPE, prefaceOf, TOKEN_METADATA } from "./connection-dispatcher.ts";
+import { CONNECTION_TYPE, prefaceOf, TOKEN_METADATA } from "./connections/connection-dispatcher.ts";
 import type { GrpcReply, GrpcRequest } from "./methods/method.ts";
 
 /** Fits into a header. */

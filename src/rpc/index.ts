@@ -57,7 +57,7 @@ export {
   notSent,
   outcomeOf,
 } from "./call-failure.ts";
-export type { CallOptions } from "./client-connection.ts";
+export type { CallOptions } from "./connections/client-connection.ts";
 export { clientDelegate } from "./client-delegate.ts";
 export { ServerList } from "./server-list.ts";
 export { isForNewClients, type NewClientMethod } from "./methods/new-client.ts";
@@ -67,9 +67,9 @@ export {
   GOSSIP_PROTOCOLS,
   negotiateType,
   TOKEN_METADATA,
-} from "./connection-dispatcher.ts";
+} from "./connections/connection-dispatcher.ts";
 export { TRANSFER_LEADER } from "./operator-proto.ts";
-export { callAsNewClient } from "./new-client-call.ts";
+export { callAsNewClient } from "./connections/new-client-call.ts";
 export { ipAddress, isConsul, knownServer } from "./known-server.ts";
 export {
   dialServer,
@@ -77,26 +77,31 @@ export {
   type DialServer,
   type RpcTls,
   type SecuredConnection,
-} from "./rpc-tls.ts";
+} from "./connections/rpc-tls.ts";
 export type { KnownServer, PoolMember, RemoteServer } from "./known-server.ts";
 export { callWithLeaderRetry, returningEarly } from "./leader-retry.ts";
 export type { LeaderRetryOptions } from "./leader-retry.ts";
-export { AgentCache, ANY_AGE, type CacheControl } from "./agent-cache.ts";
-export type { CachedQuery, CachedResult, SavedResults } from "./agent-cache.ts";
+export { AgentCache, ANY_AGE, type CacheControl } from "./cache/agent-cache.ts";
+export type { CachedQuery, CachedResult, SavedResults } from "./cache/agent-cache.ts";
 export { decodeReply, type Encoding } from "./methods/method.ts";
 export { withOutageDeadline } from "./outage-deadline.ts";
-export * from "./fail-open.ts";
-export { followQuery } from "./follow-query.ts";
-export { LastReply } from "./last-reply.ts";
+export * from "./feeds/fail-open.ts";
+export { followQuery } from "./cache/follow-query.ts";
+export { LastReply } from "./cache/last-reply.ts";
 export { filterByStatus, hasFeed } from "./methods/health.ts";
-export { FeedDelegate } from "./feed-delegate.ts";
-export { FeedEncoder, type ServiceState } from "./feed-events.ts";
-export { missingMeta, missingTag, selectInstances, selectsByContent } from "./select-instances.ts";
-export { RpcPool } from "./rpc-pool.ts";
-export { RpcServer } from "./rpc-server.ts";
-export { sharingDelegate } from "./shared-queries.ts";
-export { requestRestore, requestSnapshot, serveSnapshot } from "./snapshot-stream.ts";
-export type { SavedSnapshot, SnapshotOptions, Snapshots } from "./snapshot-stream.ts";
+export { FeedDelegate } from "./feeds/feed-delegate.ts";
+export { FeedEncoder, type ServiceState } from "./feeds/feed-events.ts";
+export {
+  missingMeta,
+  missingTag,
+  selectInstances,
+  selectsByContent,
+} from "./feeds/select-instances.ts";
+export { RpcPool } from "./connections/rpc-pool.ts";
+export { RpcServer } from "./connections/rpc-server.ts";
+export { sharingDelegate } from "./cache/shared-queries.ts";
+export { requestRestore, requestSnapshot, serveSnapshot } from "./connections/snapshot-stream.ts";
+export type { SavedSnapshot, SnapshotOptions, Snapshots } from "./connections/snapshot-stream.ts";
 export type { FeedArgs, PushStream, ReplicaHooks } from "./methods/server-hooks.ts";
 export { legacyServerError } from "./legacy-errors.ts";
 export type { Rate } from "./methods/traits.ts";

@@ -6,7 +6,7 @@ import {
 } from "../connect/proxy-config/index.ts";
 import { isProxyKind, type NodeService } from "../model/index.ts";
 import type { Job, Scheduler } from "../platform/index.ts";
-import type { Consensus } from "./consensus.ts";
+import type { Consensus } from "./consensus/consensus.ts";
 import type { CachedResult, Store } from "./state/index.ts";
 
 /** `service` has the settings of config entries, if it is a proxy. */

@@ -9,7 +9,7 @@ import { kvs, query } from "./endpoints/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { bootstrap, type Entry } from "../raft/index.ts";
-import { toWalEntry } from "../raft/entry.ts";
+import { toWalEntry } from "../raft/core/entry.ts";
 import { FILL } from "../raft/wal/segment-format.ts";
 import { encodeCommand } from "./state/index.ts";
 import {
@@ -19,7 +19,7 @@ import {
   recoverAsSingleServer,
   type DataDirInspection,
 } from "./disaster-recovery.ts";
-import { openRaftStorage } from "./raft-storage.ts";
+import { openRaftStorage } from "./consensus/raft-storage.ts";
 import { startServer } from "./server.ts";
 import { singleServerPool } from "./testkit.ts";
 

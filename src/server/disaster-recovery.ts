@@ -22,8 +22,8 @@ import {
 } from "../raft/index.ts";
 import { Store, decodeCommand, isChunk } from "./state/index.ts";
 import { findConsulData } from "./consul-data-dir.ts";
-import { createFsm } from "./fsm.ts";
-import { openRaftStorage } from "./raft-storage.ts";
+import { createFsm } from "./consensus/fsm.ts";
+import { openRaftStorage } from "./consensus/raft-storage.ts";
 import { isLaterRecordType, type Command } from "../model/index.ts";
 
 /** The state of a server's data directory. Keeps files open until disposal. */

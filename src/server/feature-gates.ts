@@ -8,7 +8,7 @@ import { refused } from "../errors/index.ts";
 import { isAtLeast, SYSTEM_METADATA } from "../model/index.ts";
 import type { DisposableScope } from "../platform/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
-import type { Consensus } from "./consensus.ts";
+import type { Consensus } from "./consensus/consensus.ts";
 import {
   entriesAfterConsul116,
   entriesAfterConsul18,

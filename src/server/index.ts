@@ -1,6 +1,6 @@
 export { validateAutoConfig } from "./start/auto-config-context.ts";
 export { validateCaConfig } from "./start/ca-context.ts";
-export type { Consensus } from "./consensus.ts";
+export type { Consensus } from "./consensus/consensus.ts";
 export type { AnswerDns } from "./dataplane/index.ts";
 export type { ServerPool } from "./server-pool.ts";
 export type { ServerRules } from "./server-rules.ts";

@@ -7,7 +7,7 @@ import { RollcallError } from "../errors/index.ts";
 import { ANONYMOUS_ACCESSOR_ID, ANONYMOUS_SECRET } from "../model/index.ts";
 import { AclClient, DEFAULT_QUERY, type AclClientOptions } from "../rpc/index.ts";
 import type { TokenResolver } from "./access/index.ts";
-import type { Consensus } from "./consensus.ts";
+import type { Consensus } from "./consensus/consensus.ts";
 import { usesOwnState } from "./routing/condition-guard.ts";
 
 /** On a server, a revoked token stays valid for no longer than this. */

@@ -17,18 +17,18 @@ import type {
   Snapshots,
 } from "../rpc/index.ts";
 import { catalogInstances, type CatalogInstances } from "./catalog-instances.ts";
-import { ClockComparison } from "./clock-comparison.ts";
-import type { Consensus } from "./consensus.ts";
-import { timeCalls } from "./call-timer.ts";
+import { ClockComparison } from "./monitoring/clock-comparison.ts";
+import type { Consensus } from "./consensus/consensus.ts";
+import { timeCalls } from "./monitoring/call-timer.ts";
 import type { AnswerDns } from "./dataplane/index.ts";
-import { serverGauges, stateGauges } from "./gauges.ts";
+import { serverGauges, stateGauges } from "./monitoring/gauges.ts";
 import {
   requireSafeLeave,
   transferLeadershipAway,
   waitForRemoval,
   type LeaveOptions,
 } from "./leave.ts";
-import { RaftConsensus } from "./raft-consensus.ts";
+import { RaftConsensus } from "./consensus/raft-consensus.ts";
 import { datacenterMaps } from "./routing/datacenter-router.ts";
 import { RequestLimits } from "./routing/request-limits.ts";
 import type { ServerSnapshots } from "./snapshots.ts";

@@ -27,7 +27,7 @@ import {
 import { decodeArchive, writeArchive } from "./snapshot/index.ts";
 import { decodeSnapshot, encodeSnapshot, type SnapshotContent } from "./state/index.ts";
 import { encodePeers, type SnapshotMetaJson } from "../raft/wire/index.ts";
-import type { Consensus } from "./consensus.ts";
+import type { Consensus } from "./consensus/consensus.ts";
 import { usesOwnState } from "./routing/condition-guard.ts";
 import { dirname } from "node:path";
 import type { Duplex } from "node:stream";

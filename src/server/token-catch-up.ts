@@ -10,7 +10,7 @@ import {
   tokensNotReplicated,
   type Delegate,
 } from "../rpc/index.ts";
-import type { Consensus } from "./consensus.ts";
+import type { Consensus } from "./consensus/consensus.ts";
 import type { Store } from "./state/index.ts";
 
 /** Followers need up to 50 ms, secondary datacenters about a second. */

@@ -1,4 +1,4 @@
-/** The services that fail open (src/rpc/fail-open.ts), and the write that switches it on or off. */
+/** The services that fail open (src/rpc/feeds/fail-open.ts), and the write that switches it on or off. */
 import type { CallOptions, ExplainedInstances } from "@rollcall/client";
 import { agentSettings } from "./agent-settings.ts";
 import { client } from "./connection.ts";

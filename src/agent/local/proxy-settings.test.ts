@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
 import { testMemory } from "../../limits/testkit.ts";
 import { DEFAULT_SERVICE, ServiceConfig, type ServiceNode } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startTestAgent, type TestAgent } from "../testkit.ts";

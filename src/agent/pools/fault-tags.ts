@@ -1,5 +1,5 @@
 /**
- * Announces the faults of this agent in its gossip tags (model/member-faults.ts). Gossip needs neither a server, nor a
+ * Announces the faults of this agent in its gossip tags (model/reports/member-faults.ts). Gossip needs neither a server, nor a
  * certificate, nor a token, so it works when the updates of the catalog do not.
  *
  * Each change of a tag reaches every member. So a change must last before it is announced, and its time is random.
@@ -19,7 +19,7 @@ import {
 import { everyAligned } from "../../platform/index.ts";
 import { isNoLeader, isOutage, outcomeOf, serverFaultOf } from "../../rpc/index.ts";
 import { serverOf } from "../../rpc/wire/index.ts";
-import type { Core } from "../core.ts";
+import type { Core } from "../start/core.ts";
 import type { DnsAccess } from "../dns-access.ts";
 import type { AntiEntropy } from "../local/anti-entropy.ts";
 

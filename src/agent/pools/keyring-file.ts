@@ -6,7 +6,7 @@ import { Keyring } from "../../gossip/index.ts";
 import { decodeBase64 } from "../../go/index.ts";
 import { sameBytes } from "../../model/index.ts";
 import { verifiedText, withChecksum, type Disk, type Logger } from "../../platform/index.ts";
-import { ExpectedFile } from "../expected-file.ts";
+import { ExpectedFile } from "../start/expected-file.ts";
 
 const KEYRING_FILES = { lan: "local.keyring", wan: "remote.keyring" } as const;
 /** A copy of the first keyring file. It exists until the agent has found another member, which shows that the key is right. */

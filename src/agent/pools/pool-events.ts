@@ -8,7 +8,7 @@ import type { Registrations } from "../local/registrations.ts";
 import { externalNodeServers } from "./members.ts";
 import { RemoteExec } from "../remote-exec.ts";
 import { UserEvents } from "../user-events.ts";
-import type { Core } from "../core.ts";
+import type { Core } from "../start/core.ts";
 
 export function createUserEvents(core: Core, state: LocalState) {
   const { scope, platform, logger, config, pools, role } = core;

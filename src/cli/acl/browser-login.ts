@@ -12,7 +12,7 @@ import {
   jsonEncoder,
   type AclToken,
 } from "../../model/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { abortOnSignal, Failure, prefixErrors, type CommandContext } from "../command.ts";
 import { tokenKind } from "./token-kind.ts";
 

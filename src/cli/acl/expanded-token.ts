@@ -17,7 +17,7 @@ import {
   type AclLink,
   type Static,
 } from "../../model/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors } from "../command.ts";
 import {
   formatNodeIdentity,

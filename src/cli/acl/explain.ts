@@ -1,8 +1,8 @@
 /** `rollcall acl explain`: tells which rule allows or denies an access. */
 import { AclExplanation, jsonDecoder, list } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
-import { failWithUsage } from "../command-usage.ts";
+import { failWithUsage } from "../help/command-usage.ts";
 import { prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 

@@ -1,7 +1,7 @@
 /** Reads the rules of legacy tokens, which have no policies. */
 import { translateLegacyRules } from "../../acl/index.ts";
 import { messageOf, refused } from "../../errors/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { completeId } from "./record-kind.ts";
 import { tokenKind } from "./token-kind.ts";
 

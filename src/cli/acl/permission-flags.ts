@@ -1,6 +1,6 @@
 /** The flags of tokens and roles for their permissions: policies, roles, identities and templated policies. */
 import type { AclLink, AclNodeIdentity, AclServiceIdentity } from "../../model/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";
 import type { PermissionLinks } from "./permission-links.ts";

@@ -9,7 +9,7 @@ import {
   text,
   type Static,
 } from "../../model/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { defineKind } from "./record-kind.ts";
 import { formatField, formatMetadata, indent, toText } from "./record-output.ts";
 

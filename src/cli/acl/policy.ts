@@ -1,5 +1,5 @@
 /** `rollcall acl policy`: creates, reads, updates, lists and deletes policies. */
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors, readText, type Command, type CommandContext } from "../command.ts";
 import { flag, type CommandFlag } from "../flags.ts";
 import { readLegacyRules } from "./legacy-rules.ts";

@@ -1,9 +1,9 @@
 /** The commands `read`, `list` and `delete`, which all kinds of ACL records have. */
 import type { Query } from "../../go/index.ts";
 import type { TSchema } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { formatCommandUsage } from "../command-usage.ts";
+import { formatCommandUsage } from "../help/command-usage.ts";
 import { prefixErrors, type Command, type CommandContext } from "../command.ts";
 import type { CommandFlag } from "../flags.ts";
 import {

@@ -2,7 +2,7 @@
 import { refused } from "../../errors/index.ts";
 import type { Query } from "../../go/index.ts";
 import { jsonDecoder, jsonEncoder, list, type Static, type TSchema } from "../../model/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import type { CommandFlags } from "../flags.ts";
 

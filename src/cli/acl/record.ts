@@ -4,7 +4,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../../go/index.ts";
 import { AclRecording, jsonDecoder } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { abortOnSignal, Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";

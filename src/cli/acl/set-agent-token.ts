@@ -1,5 +1,5 @@
 /** `rollcall acl set-agent-token`: changes the tokens that an agent uses itself. */
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, readText, type Command } from "../command.ts";
 

@@ -8,7 +8,7 @@ import {
   text,
   type AclTemplatedPolicy,
 } from "../../model/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { policyKind } from "./policy-kind.ts";

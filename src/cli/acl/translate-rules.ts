@@ -1,7 +1,7 @@
 /** `rollcall acl translate-rules`: translates the rules of legacy tokens. */
 import { translateLegacyRules } from "../../acl/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, readText, type Command } from "../command.ts";
 import { flag } from "../flags.ts";

@@ -7,7 +7,7 @@ import {
   type BackupName,
   type BackupStorage,
 } from "../../server/backup/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import {
   checkArgumentCount,
   Failure,

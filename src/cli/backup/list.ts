@@ -2,7 +2,7 @@
 import { secondsTimestamp } from "../../platform/index.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, type Command } from "../command.ts";
-import { alignTabs } from "../table.ts";
+import { alignTabs } from "../output/table.ts";
 import { findBackups, fromFlag } from "./backup-source.ts";
 
 export const backupList: Command = {

@@ -2,12 +2,12 @@
 import type { DirEntry } from "../../model/index.ts";
 import { scanBackup } from "../../server/backup/index.ts";
 import { ReadView } from "../../server/state/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { putKey } from "../kv/kv-api.ts";
-import { Progress } from "../progress.ts";
+import { Progress } from "../output/progress.ts";
 import { fromFlag, selectBackup } from "./backup-source.ts";
 
 export const backupRestore: Command = {

@@ -2,7 +2,7 @@
 import { scanBackup } from "../../server/backup/index.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, type Command } from "../command.ts";
-import { Progress } from "../progress.ts";
+import { Progress } from "../output/progress.ts";
 import { fromFlag, selectBackup } from "./backup-source.ts";
 
 export const backupVerify: Command = {

@@ -1,6 +1,6 @@
 /** `rollcall catalog datacenters`. */
 import { jsonDecoder, list, text } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
 

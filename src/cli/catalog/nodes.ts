@@ -1,11 +1,11 @@
 /** `rollcall catalog nodes`: lists all nodes, or those that provide a service. */
 import type { Query } from "../../go/index.ts";
 import { jsonDecoder, list, Node, ServiceNode } from "../../model/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, partitionFlag, serverFlags } from "../client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { formatTable } from "../table.ts";
+import { formatTable } from "../output/table.ts";
 
 const decodeNodes = jsonDecoder(list(Node), { unknown: "ignore" });
 const decodeInstances = jsonDecoder(list(ServiceNode), { unknown: "ignore" });

@@ -1,12 +1,12 @@
 /** `rollcall catalog services`: lists the services of a datacenter or a node. */
 import type { Query } from "../../go/index.ts";
 import { jsonDecoder, list, map, NodeServices, pointer, text } from "../../model/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { nodeMetaQuery } from "./nodes.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { alignTabs } from "../table.ts";
+import { alignTabs } from "../output/table.ts";
 
 const decodeServices = jsonDecoder(map(list(text())), { unknown: "ignore" });
 const decodeNodeServices = jsonDecoder(pointer(NodeServices), { unknown: "ignore" });

@@ -1,6 +1,6 @@
 /** `rollcall connect ca`: the configuration of the certificate authority of the service mesh. */
 import { CaConfiguration, jsonDecoder } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, readNamedFile, type Command } from "../command.ts";
 import { unmarshalJson } from "../unmarshal-json.ts";

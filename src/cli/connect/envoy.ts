@@ -11,8 +11,8 @@ import {
   type Static,
 } from "../../model/index.ts";
 import { hostPort, pause, type Platform } from "../../platform/index.ts";
-import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api-client.ts";
-import { readApiConfig } from "../api-config.ts";
+import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
+import { readApiConfig } from "../api/api-config.ts";
 import { describeExitError, startProgram } from "../child-program.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import {

@@ -3,7 +3,7 @@ import { messageOf } from "../../errors/index.ts";
 import { ipVersion, splitHostPort } from "../../go/index.ts";
 import { WAN_FEDERATION_KEY } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import { readProxySelection } from "./proxy-selection.ts";
 

@@ -2,8 +2,8 @@
 import { splitHostPort } from "../../go/index.ts";
 import { jsonDecoder, list, struct, text } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
-import { readSelfIfAllowed, type ApiClient } from "../api-client.ts";
-import { readApiConfig, readAuthorities } from "../api-config.ts";
+import { readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
+import { readApiConfig, readAuthorities } from "../api/api-config.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import type { GrpcAddress } from "./envoy-bootstrap.ts";
 

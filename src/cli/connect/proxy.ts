@@ -26,7 +26,7 @@ import {
   type Logger,
   type Platform,
 } from "../../platform/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
   abortOnSignal,

@@ -14,7 +14,7 @@ import {
   portOfSetting,
   type Static,
 } from "../../model/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { describeExitError, startProgram } from "../child-program.ts";
 import { clientFlags, scopeFlags } from "../client-flags.ts";
 import {

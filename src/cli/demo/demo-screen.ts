@@ -6,8 +6,8 @@ import { basename, delimiter, dirname, isAbsolute, relative, sep } from "node:pa
 import { DISCOUNT_KEY, type Demo, type DemoState } from "../../demo/index.ts";
 import { VERSION } from "../../model/index.ts";
 import type { CliHost } from "../command.ts";
-import { printable } from "../table.ts";
-import { painterFor, styledTerminal, type Paint } from "../terminal.ts";
+import { printable } from "../output/table.ts";
+import { painterFor, styledTerminal, type Paint } from "../output/terminal.ts";
 
 const WIDTH = 78;
 const MENU_COLUMN_WIDTH = 22;

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { startTestAgent } from "../../agent/testkit.ts";
 import { refused } from "../../errors/index.ts";
-import type { ApiClient, ApiRequest } from "../api-client.ts";
+import type { ApiClient, ApiRequest } from "../api/api-client.ts";
 import type { CliHost } from "../command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost, runScripted, startCommandFixture } from "../testkit.ts";

@@ -3,7 +3,7 @@ import { refused, RollcallError } from "../../errors/index.ts";
 import type { Query } from "../../go/index.ts";
 import type { Status } from "../../health-rules/index.ts";
 import { pause } from "../../platform/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
   abortOnSignal,
@@ -15,8 +15,8 @@ import {
   type CommandContext,
 } from "../command.ts";
 import { flag } from "../flags.ts";
-import { formatTable, printable } from "../table.ts";
-import { painterFor, styledTerminal, type Paint, type Style } from "../terminal.ts";
+import { formatTable, printable } from "../output/table.ts";
+import { painterFor, styledTerminal, type Paint, type Style } from "../output/terminal.ts";
 import { readHealth, type HealthReport, type HealthResult } from "./read-health.ts";
 
 /** The wait time of blocking queries. It is short, because faults of agents and sidecars do not end them. */

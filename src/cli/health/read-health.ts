@@ -17,7 +17,7 @@ import {
   type MemberFaults,
   type Status,
 } from "../../health-rules/index.ts";
-import { unexpectedStatus, type ApiClient } from "../api-client.ts";
+import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
 
 interface Verdict {
   readonly Status: Status;

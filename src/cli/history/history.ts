@@ -10,7 +10,12 @@ import {
   HistoryPurge,
   type StateChange,
 } from "../../model/index.ts";
-import { createApiClient, isPathRefused, unexpectedStatus, type ApiClient } from "../api-client.ts";
+import {
+  createApiClient,
+  isPathRefused,
+  unexpectedStatus,
+  type ApiClient,
+} from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
   checkArgumentCount,
@@ -21,7 +26,7 @@ import {
 } from "../command.ts";
 import { flag } from "../flags.ts";
 import { readKey } from "../kv/kv-api.ts";
-import { formatTable } from "../table.ts";
+import { formatTable } from "../output/table.ts";
 import { formatDifference, linesOf, printable } from "./difference.ts";
 
 const DEFAULT_ROWS = 100;

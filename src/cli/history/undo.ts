@@ -1,6 +1,6 @@
 /** `rollcall undo`: reverts one request. The rules are in client/src/undo.ts. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { createApiClient, type ApiClient, type ApiRequest } from "../api-client.ts";
+import { createApiClient, type ApiClient, type ApiRequest } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
   checkArgumentCount,

@@ -5,7 +5,7 @@
  * never exists twice, even if the command is interrupted or another client writes at the same time.
  */
 import type { DirEntry } from "../../model/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";

@@ -1,5 +1,5 @@
 /** `rollcall kv delete`: deletes a key, or all keys with a prefix. */
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";

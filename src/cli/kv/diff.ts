@@ -1,7 +1,7 @@
 /** `rollcall kv diff`: compares the keys under two prefixes. */
 import { compareKeys, encodeKeyText } from "../../go/index.ts";
 import { sameBytes, type DirEntry } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, type Command } from "../command.ts";
 import { readEntries } from "./key-pages.ts";

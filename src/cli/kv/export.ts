@@ -1,7 +1,7 @@
 /** `rollcall kv export`: prints the entries under a prefix as JSON, for `rollcall kv import`. */
 import { encodeBase64 } from "../../go/index.ts";
 import { jsonEncoder, text, type DirEntry } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
 import { readPrefix, withoutLeadingSlash } from "./kv-api.ts";

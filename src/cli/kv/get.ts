@@ -1,12 +1,12 @@
 /** `rollcall kv get`: prints a value, its metadata, or the keys and values under a prefix. */
 import { decodeKeyText, encodeBase64, encodeKeyText } from "../../go/index.ts";
 import type { DirEntry } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { listKeys, readKey, readPrefix, withoutLeadingSlash } from "./kv-api.ts";
-import { alignTabs } from "../table.ts";
+import { alignTabs } from "../output/table.ts";
 
 export const kvGet: Command = {
   name: "kv get",

@@ -2,11 +2,11 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decodeBase64 } from "../../go/index.ts";
 import { jsonDecoder, list, struct, text, uint64, type Static } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, readData, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { Progress } from "../progress.ts";
+import { Progress } from "../output/progress.ts";
 import { unmarshalJson } from "../unmarshal-json.ts";
 import { putKey } from "./kv-api.ts";
 

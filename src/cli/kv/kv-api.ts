@@ -15,7 +15,7 @@ import {
   type ApiClient,
   type ApiRequest,
   type ApiResponse,
-} from "../api-client.ts";
+} from "../api/api-client.ts";
 import type { runKeyOperation as KeyOperation } from "./kv-transaction.ts";
 
 const decodeEntries = jsonDecoder(list(DirEntry), { unknown: "ignore" });

@@ -10,7 +10,7 @@ import {
   TxnResponse,
   type DirEntry,
 } from "../../model/index.ts";
-import { unexpectedStatus, type ApiClient } from "../api-client.ts";
+import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
 import { Failure } from "../command.ts";
 
 const encodeOps = jsonEncoder(ApiTxnOps);

@@ -1,7 +1,7 @@
 /** `rollcall kv restore`: writes an earlier version of a key again, or reverts a recursive delete. */
 import { formatTime } from "../../go/index.ts";
 import { isRedirectedKey, sameBytes, type DirEntry, type KeyVersion } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
   checkArgumentCount,
@@ -13,7 +13,7 @@ import {
 import { flag } from "../flags.ts";
 import { readHistory } from "../history/history.ts";
 import { runUndo, undoFlags } from "../history/undo.ts";
-import { alignTabs } from "../table.ts";
+import { alignTabs } from "../output/table.ts";
 import { putKey, readKey, readVersions, withoutLeadingSlash } from "./kv-api.ts";
 
 const NO_BYTES = new Uint8Array();

@@ -1,6 +1,6 @@
 /** `rollcall kv tree`: prints keys as a tree. */
 import { encodeKeyText } from "../../go/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";

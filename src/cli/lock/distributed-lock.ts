@@ -4,7 +4,7 @@
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import type { SessionFields } from "./session.ts";
 
 /** Wait of one blocking query during an acquisition without a timeout. */

@@ -4,7 +4,7 @@
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { pause } from "../../platform/index.ts";
-import { createApiClient, readSelfIfAllowed } from "../api-client.ts";
+import { createApiClient, readSelfIfAllowed } from "../api/api-client.ts";
 import { toChildArgv, describeExitError, shellFlag, startProgram } from "../child-program.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {

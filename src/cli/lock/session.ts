@@ -2,7 +2,7 @@
 import { RollcallError } from "../../errors/index.ts";
 import { jsonDecoder, struct, text } from "../../model/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 
 const TTL_MS = 15_000;
 /** Delay after a failed renewal. */

@@ -2,7 +2,7 @@
 import { validateStart } from "../../agent/index.ts";
 import { loadConfig, type RuntimeConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags } from "../client-flags.ts";
 import {
   Failure,

@@ -11,7 +11,7 @@ import {
   struct,
   text,
 } from "../../model/index.ts";
-import { unexpectedStatus, type ApiClient } from "../api-client.ts";
+import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
 import { Failure } from "../command.ts";
 
 export interface ClusterAgent {

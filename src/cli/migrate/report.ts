@@ -1,5 +1,5 @@
 /** The result of `migrate check`: progress, findings, and the remaining steps. Pure. */
-import { formatTable } from "../table.ts";
+import { formatTable } from "../output/table.ts";
 import { isSingleServer, runsConsul18, type Facts } from "./facts.ts";
 import { runDetectors, type Finding, type Severity, type Unchecked } from "./findings.ts";
 import type { Cluster, ClusterAgent } from "./read-cluster.ts";

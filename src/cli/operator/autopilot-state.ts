@@ -12,7 +12,7 @@ import {
   text,
   type Static,
 } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";

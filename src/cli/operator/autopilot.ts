@@ -1,7 +1,7 @@
 /** `rollcall operator autopilot`: prints and changes the Autopilot configuration. */
 import { formatDuration, goQuote, MILLISECOND } from "../../go/index.ts";
 import { AutopilotConfig, jsonDecoder, jsonEncoder } from "../../model/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, type Command } from "../command.ts";
 import { flag, type CommandFlags } from "../flags.ts";

@@ -1,10 +1,10 @@
 /** `rollcall operator raft`: lists and changes the servers in the Raft configuration. */
 import { bool, int, jsonDecoder, list, struct, text } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { formatTable } from "../table.ts";
+import { formatTable } from "../output/table.ts";
 
 const RaftServer = struct("RaftServer", {
   ID: text(),

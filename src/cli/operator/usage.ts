@@ -1,11 +1,11 @@
 /** `rollcall operator usage instances`: prints how many nodes, services and instances datacenters have. */
 import { sortedEntries } from "../../collections/index.ts";
 import { jsonDecoder, map, ServiceUsage, struct } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { alignTabs } from "../table.ts";
+import { alignTabs } from "../output/table.ts";
 
 const decodeUsage = jsonDecoder(struct("Usage", { Usage: map(ServiceUsage) }), {
   unknown: "ignore",

@@ -1,10 +1,10 @@
 /** `rollcall operator verify`: compares the state of all servers. */
 import { adviceFor, jsonDecoder, Verification, type ReplicaResult } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, type Command } from "../command.ts";
-import { Progress } from "../progress.ts";
-import { formatTable } from "../table.ts";
+import { Progress } from "../output/progress.ts";
+import { formatTable } from "../output/table.ts";
 
 const decodeVerification = jsonDecoder(Verification, { unknown: "ignore" });
 

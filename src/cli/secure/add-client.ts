@@ -4,7 +4,7 @@ import type { Disk } from "../../platform/index.ts";
 import { policyKind } from "../acl/policy-kind.ts";
 import { writeRecord } from "../acl/record-kind.ts";
 import { tokenKind, type Token } from "../acl/token-kind.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, type Command } from "../command.ts";
 import { readConfigDir } from "./cluster-directory.ts";

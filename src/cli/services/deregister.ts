@@ -1,5 +1,5 @@
 /** `rollcall services deregister`: deregisters services from the local agent. */
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";

@@ -8,12 +8,12 @@ import {
   ResolvedExportedService,
   zeroValue,
 } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, partitionFlag, scopeFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { FORMAT, requireFlag, wantsJson } from "../peering.ts";
-import { formatTable } from "../table.ts";
+import { formatTable } from "../output/table.ts";
 
 const Kind = "exported-services";
 const ENTRY = CONFIG_ENTRIES[Kind];

@@ -1,6 +1,6 @@
 /** `rollcall services fail-open`: sets or removes `fail-open` in the `Meta` of a service's `service-defaults`. */
 import { FAIL_OPEN } from "../../model/index.ts";
-import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api-client.ts";
+import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";

@@ -2,8 +2,8 @@
 import { slicesOfFile } from "../../platform/index.ts";
 import { Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { Progress } from "../progress.ts";
-import { alignTabs } from "../table.ts";
+import { Progress } from "../output/progress.ts";
+import { alignTabs } from "../output/table.ts";
 import { openSnapshotFile, readSnapshot } from "./snapshot-file.ts";
 
 const KV_DEPTH = 2;

@@ -1,11 +1,16 @@
 /** `rollcall snapshot save`: saves the state of the servers to a file. */
 import { bool, jsonDecoder, list, struct, text } from "../../model/index.ts";
 import { replaceWithSlices } from "../../platform/index.ts";
-import { createApiClient, readAgentSelf, unexpectedStatus, type ApiClient } from "../api-client.ts";
+import {
+  createApiClient,
+  readAgentSelf,
+  unexpectedStatus,
+  type ApiClient,
+} from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, prefixStreamErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { Progress } from "../progress.ts";
+import { Progress } from "../output/progress.ts";
 import { readFileArgument, verifySnapshot } from "./snapshot-file.ts";
 
 const SAVE_ERROR = "Error saving snapshot";

@@ -8,8 +8,8 @@ import type {
 } from "@rollcall/client";
 import { messageOf } from "../../errors/index.ts";
 import type { ServerReports } from "../../model/index.ts";
-import { ApiClient, type ApiResponse } from "../api-client.ts";
-import { readApiConfig } from "../api-config.ts";
+import { ApiClient, type ApiResponse } from "../api/api-client.ts";
+import { readApiConfig } from "../api/api-config.ts";
 import type { CommandContext } from "../command.ts";
 
 /** A response, or the reason why there is none. `isPartial`: the token may not see all of it. */

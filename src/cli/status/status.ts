@@ -3,8 +3,8 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { clientFlags } from "../client-flags.ts";
 import { Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { formatTable, printable } from "../table.ts";
-import { painterFor, type Paint, type Style } from "../terminal.ts";
+import { formatTable, printable } from "../output/table.ts";
+import { painterFor, type Paint, type Style } from "../output/terminal.ts";
 import { readFacts } from "./read-facts.ts";
 import { serversOf, topicsOf, worstLevel, type Level, type Server, type Topic } from "./topics.ts";
 

@@ -11,8 +11,8 @@ import {
   type Static,
   type TSchema,
 } from "../../model/index.ts";
-import { ApiClient } from "../api-client.ts";
-import { parseApiAddress } from "../api-config.ts";
+import { ApiClient } from "../api/api-client.ts";
+import { parseApiAddress } from "../api/api-config.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, type CommandContext } from "../command.ts";
 import { flag, type CommandFlag } from "../flags.ts";

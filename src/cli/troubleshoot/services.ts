@@ -1,8 +1,8 @@
 /** `rollcall troubleshoot SOURCE DESTINATION`: tells why one service cannot reach another. */
 import { jsonDecoder, Troubleshooting, type TroubleshootingStep } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
-import { formatCommandUsage } from "../command-usage.ts";
+import { formatCommandUsage } from "../help/command-usage.ts";
 import { prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 

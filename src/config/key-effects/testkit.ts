@@ -21,7 +21,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   ],
   "src/agent/containers/watch-containers.test.ts": below("containers", "enabled host"),
   "sim/scenarios/read-replicas.test.ts": words("read_replica non_voting_server"),
-  "src/agent/settings.test.ts": [
+  "src/agent/scenarios/settings.test.ts": [
     ...words(`datacenter primary_datacenter acl_datacenter node_name node_id disable_host_node_id node_meta
       server bootstrap bootstrap_expect data_dir
       bind_addr client_addr addresses.http addresses.dns advertise_addr advertise_addr_wan
@@ -62,7 +62,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   "src/agent/pools/gateway-tunnel.test.ts": words(
     "connect.enable_mesh_gateway_wan_federation primary_gateways primary_gateways_interval",
   ),
-  "src/agent/gossip-settings.test.ts": [
+  "src/agent/scenarios/gossip-settings.test.ts": [
     ...words(`serf_lan serf_wan serf_lan_allowed_cidrs serf_wan_allowed_cidrs start_join start_join_wan retry_join retry_join_wan retry_interval
       retry_interval_wan retry_max retry_max_wan rejoin_after_leave reconnect_timeout
       reconnect_timeout_wan advertise_reconnect_timeout encrypt encrypt_verify_incoming encrypt_verify_outgoing
@@ -74,13 +74,13 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
       ),
     ),
   ],
-  "src/agent/full-storage.test.ts": ["limits.storage_max_bytes"],
-  "src/agent/rate-limits.test.ts": [
+  "src/agent/scenarios/full-storage.test.ts": ["limits.storage_max_bytes"],
+  "src/agent/scenarios/rate-limits.test.ts": [
     ...below("limits", "rpc_rate rpc_max_burst"),
     ...below("limits.request_limits", "mode read_rate write_rate"),
   ],
-  "src/agent/usage.test.ts": ["usage.enabled"],
-  "src/agent/server-settings.test.ts": [
+  "src/agent/scenarios/usage.test.ts": ["usage.enabled"],
+  "src/agent/scenarios/server-settings.test.ts": [
     ...words("raft_snapshot_threshold raft_snapshot_interval raft_trailing_logs replicate"),
     ...below("backup", "interval retain path s3"),
     ...below("history", "retention exclude_prefixes"),
@@ -119,18 +119,18 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
       below(`tls.${block}`, "verify_outgoing verify_server_hostname"),
     ),
   ],
-  "src/agent/tls-settings.test.ts": [
+  "src/agent/scenarios/tls-settings.test.ts": [
     ...below(
       "tls.grpc",
       "ca_file ca_path cert_file key_file tls_min_version tls_cipher_suites verify_incoming use_auto_cert",
     ),
     ...words("defaults internal_rpc https grpc").map((block) => `tls.${block}.tls_ecdh_curves`),
   ],
-  "src/agent/later-consul.test.ts": ["skip_record_types"],
+  "src/agent/scenarios/later-consul.test.ts": ["skip_record_types"],
   "src/agent/reload-config.test.ts": ["enable_debug"],
-  "src/agent/outage.test.ts": below("dns_config", "use_cache cache_max_age"),
+  "src/agent/scenarios/outage.test.ts": below("dns_config", "use_cache cache_max_age"),
   "src/agent/cache-file.test.ts": below("cache", "persist"),
-  "src/rpc/agent-cache.test.ts": below("cache", "entry_fetch_rate entry_fetch_max_burst"),
+  "src/rpc/cache/agent-cache.test.ts": below("cache", "entry_fetch_rate entry_fetch_max_burst"),
   "src/http/web-ui.test.ts": [
     ...words("ui ui_dir ui_content_path"),
     ...below("ui_config", "enabled dir content_path dashboard_url_templates"),
@@ -178,11 +178,11 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   "src/rpc/acl-client.test.ts": words(`acl.enabled acl.default_policy acl.down_policy acl.token_ttl
     acl.policy_ttl acl.role_ttl acl.enable_key_list_policy acl_default_policy acl_down_policy acl_ttl
     acl_enable_key_list_policy`),
-  "src/cli/agent-command.test.ts": words(
+  "src/cli/agent/agent-command.test.ts": words(
     `leave_on_terminate skip_leave_on_interrupt pid_file log_file enable_syslog syslog_facility
      log_rotate_bytes log_rotate_duration log_rotate_max_files`,
   ),
-  "src/agent/last-seen.test.ts": ["server_rejoin_age_max"],
+  "src/agent/start/last-seen.test.ts": ["server_rejoin_age_max"],
   "src/config/check-fields.test.ts": [
     ...below(
       "check",

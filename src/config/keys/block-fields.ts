@@ -1,6 +1,6 @@
 /**
  * The fields of the blocks that the table of keys treats as one value. Their parsers accept the names in these tables, and the
- * reference shows the meanings. The fields of `service` and `check` have theirs in model/definitions.ts.
+ * reference shows the meanings. The fields of `service` and `check` have theirs in model/catalog/definitions.ts.
  */
 import type { KeyType } from "./key-row.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
 import { AclRole, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { META, startTestServer } from "../testkit.ts";
 

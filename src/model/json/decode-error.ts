@@ -1,6 +1,6 @@
 /** Errors of the JSON decoder with Go's texts, which quote the names of Go's types. */
 import { JsonNumber, type JsonValue } from "./parse.ts";
-import { fieldKind, valuesOf, type FieldSchema } from "../schema.ts";
+import { fieldKind, valuesOf, type FieldSchema } from "../schema/schema.ts";
 
 /** An error before it is formatted: outer structs can still change `field`. */
 export type DecodeError =

@@ -17,7 +17,7 @@ import {
   text,
   uint64,
   type TSchema,
-} from "../schema.ts";
+} from "../schema/schema.ts";
 
 const Inner = struct("Inner", { A: text(), AB: int() });
 const Outer = struct("Outer", {

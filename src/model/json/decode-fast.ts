@@ -7,8 +7,8 @@ import { ELEMENTS_PER_LIST, LIMITS } from "../../limits/index.ts";
 import { isIntegerKey, numbered, specialize, type GeneratedCode } from "../../msgpack/index.ts";
 import { parseDuration, parseTime } from "../../go/index.ts";
 import { JsonReader, NOT_DECODED } from "./reader.ts";
-import { fieldKind, valuesOf, type FieldKind, type FieldSchema } from "../schema.ts";
-import { zeroFactory, zeroRecordFactory } from "../zero-value.ts";
+import { fieldKind, valuesOf, type FieldKind, type FieldSchema } from "../schema/schema.ts";
+import { zeroFactory, zeroRecordFactory } from "../schema/zero-value.ts";
 
 const QUOTE = 0x22;
 const COMMA = 0x2c;

@@ -12,7 +12,7 @@ import {
 } from "../../go/index.ts";
 import { addTypeError, type DecodeContext } from "./decode-error.ts";
 import { JsonNumber, isJsonObject, type JsonValue } from "./parse.ts";
-import type { FieldKind } from "../schema.ts";
+import type { FieldKind } from "../schema/schema.ts";
 
 /** @returns undefined after an error, and for a null that keeps the zero value */
 export type Decode = (value: JsonValue, context: DecodeContext) => unknown;

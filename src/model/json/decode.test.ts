@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { DeregisterRequest, RegisterRequest } from "../catalog.ts";
-import { CheckDefinition, ServiceDefinition } from "../definitions.ts";
+import { DeregisterRequest, RegisterRequest } from "../catalog/catalog.ts";
+import { CheckDefinition, ServiceDefinition } from "../catalog/definitions.ts";
 import { jsonDecoder } from "./decode.ts";
 import { jsonEncoder } from "./encode.ts";
 import { DirEntry, Session } from "../kv.ts";
@@ -17,7 +17,7 @@ import {
   struct,
   text,
   uint64,
-} from "../schema.ts";
+} from "../schema/schema.ts";
 
 const register = jsonDecoder(RegisterRequest, { unknown: "refuse" });
 const service = jsonDecoder(ServiceDefinition, { unknown: "refuse" });

@@ -29,8 +29,14 @@ import { fastDecoder } from "./decode-fast.ts";
 import { NOT_DECODED } from "./reader.ts";
 import { decodeKeyText, encodeKeyText, goQuote } from "../../go/index.ts";
 import { isJsonObject, parseJson, type JsonValue } from "./parse.ts";
-import { fieldKind, valuesOf, type FieldSchema, type Static, type TSchema } from "../schema.ts";
-import { zeroFactory, zeroRecordFactory } from "../zero-value.ts";
+import {
+  fieldKind,
+  valuesOf,
+  type FieldSchema,
+  type Static,
+  type TSchema,
+} from "../schema/schema.ts";
+import { zeroFactory, zeroRecordFactory } from "../schema/zero-value.ts";
 
 export interface DecodeOptions<T extends TSchema> {
   /** How to treat a field that the schema does not have. */

@@ -5,7 +5,7 @@ import {
   HealthCheckDefinition,
   NodeService,
   ZERO_CHECK_DEFINITION,
-} from "../catalog.ts";
+} from "../catalog/catalog.ts";
 import { jsonEncoder, partialJsonEncoder } from "./encode.ts";
 import { prettyJson } from "./pretty.ts";
 import { DirEntry } from "../kv.ts";
@@ -25,7 +25,7 @@ import {
   text,
   uint64,
   type TSchema,
-} from "../schema.ts";
+} from "../schema/schema.ts";
 
 const partsOf = (json: Buffer | Iterable<Buffer>): readonly string[] =>
   Array.from(Buffer.isBuffer(json) ? [json] : json, String);

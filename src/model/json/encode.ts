@@ -22,8 +22,8 @@ import {
   type FieldSchema,
   type Static,
   type TSchema,
-} from "../schema.ts";
-import { zeroTest } from "../zero-value.ts";
+} from "../schema/schema.ts";
+import { zeroTest } from "../schema/zero-value.ts";
 
 type Encode = (into: JsonWriter, value: unknown) => void;
 

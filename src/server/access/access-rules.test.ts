@@ -33,7 +33,7 @@ import {
   type PreparedQuery,
   type TxnOp,
 } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { DEFAULT_QUERY, routingOf, type MethodName, type Methods } from "../../rpc/index.ts";
 import { requestFor, serviceUri, TRUST_DOMAIN } from "../ca/testkit.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";

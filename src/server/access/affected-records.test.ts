@@ -14,7 +14,7 @@ import {
   type RegisterRequest,
   type TxnOp,
 } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import type { MethodName, Methods } from "../../rpc/index.ts";
 import { kvs, query, registration, session } from "../endpoints/testkit.ts";
 import { aclUnderTest, type AclUnderTest } from "./testkit.ts";

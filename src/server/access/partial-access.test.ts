@@ -12,7 +12,7 @@ import {
   type Command,
   type TxnOp,
 } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { kvs, query, registration } from "../endpoints/testkit.ts";
 import { encodeCommand } from "../state/index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET, type AclUnderTest } from "./testkit.ts";

@@ -14,7 +14,7 @@ import {
   type TxnOp,
   type TxnResult,
 } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { query, registration } from "../endpoints/testkit.ts";
 import { legacyIntentionCommand } from "../state/index.ts";
 import { requireDeregistration } from "./affected-records.ts";

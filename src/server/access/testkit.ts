@@ -7,7 +7,7 @@ import { ZERO_REPLICATION_STATUS } from "../../model/index.ts";
 import { noLogger, type Platform } from "../../platform/index.ts";
 import type { MethodName, Methods } from "../../rpc/index.ts";
 import { loadLogins } from "../start/acl-context.ts";
-import { recordToken } from "../token-recording.ts";
+import { recordToken } from "../monitoring/token-recording.ts";
 import { caContextOf } from "../ca/testkit.ts";
 import type { AclContext, AutoConfigContext } from "../endpoints/index.ts";
 import { endpointsUnderTest, type EndpointsUnderTest } from "../endpoints/testkit.ts";

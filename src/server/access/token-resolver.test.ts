@@ -6,7 +6,7 @@ import {
   ZERO_TOKEN,
   type AclToken,
 } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { systemMetadataCommand } from "../state/index.ts";
 import { aclUnderTest, type AclUnderTest } from "./testkit.ts";
 

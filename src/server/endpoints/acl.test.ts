@@ -13,7 +13,7 @@ import {
   ZERO_TOKEN,
   type AclToken,
 } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import {
   aclUnderTest,
   ACL_CONFIG,

@@ -15,7 +15,7 @@ import {
   type NodeService,
 } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
-import { feedEventCodec, instanceCodec } from "../../rpc/feed-events.ts";
+import { feedEventCodec, instanceCodec } from "../../rpc/feeds/feed-events.ts";
 import {
   FeedDelegate,
   RpcPool,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Node as NodeSchema, ZERO_CHECK, ZERO_KV_ENTRY, type TxnOp } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { endpointsUnderTest, query, registration, session } from "./testkit.ts";
 
 const kv = (Verb: string, Key: string): TxnOp => ({

@@ -6,14 +6,14 @@ import { gunzipSync } from "node:zlib";
 import { testConfig } from "../../config/testkit.ts";
 import { noLogger, type Logger, type Platform } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
-import { encodeConfiguration } from "../../raft/configuration.ts";
+import { encodeConfiguration } from "../../raft/core/configuration.ts";
 import { openSnapshotStore, type Entry } from "../../raft/index.ts";
-import { readEntries } from "../../raft/stored-log.ts";
+import { readEntries } from "../../raft/repair/stored-log.ts";
 import { crc32c } from "../../raft/wal/index.ts";
 import { encodeLogEntry, LOG_TYPES } from "../../raft/wire/index.ts";
 import { prepareImport } from "../prepare-import.ts";
 import { kvs } from "../endpoints/testkit.ts";
-import { openRaftStorage } from "../raft-storage.ts";
+import { openRaftStorage } from "../consensus/raft-storage.ts";
 import { ChunkCollector, encodeCommand, encodeSnapshot, Store } from "../state/index.ts";
 import { fnv1a } from "./bolt-file.ts";
 

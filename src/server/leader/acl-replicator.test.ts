@@ -12,7 +12,7 @@ import {
   type AclToken,
   type Command,
 } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { noLogger, pause } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET } from "../access/testkit.ts";

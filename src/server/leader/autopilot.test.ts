@@ -7,7 +7,7 @@ import { startCpuTimer } from "../../platform/testkit.ts";
 import type { Condition } from "../../raft/index.ts";
 import type { KnownServer, RaftStats } from "../../rpc/index.ts";
 import { Autopilot } from "./autopilot.ts";
-import { raftStatsOf, type Consensus } from "../consensus.ts";
+import { raftStatsOf, type Consensus } from "../consensus/consensus.ts";
 
 type Server = Pick<KnownServer, "name" | "id" | "status"> & { readonly address?: string };
 

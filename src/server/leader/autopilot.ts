@@ -10,7 +10,11 @@ import { parseLastContact, MILLISECOND } from "../../go/index.ts";
 import type { AutopilotConfig, ServerState } from "../../model/index.ts";
 import { pause, RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
 import type { KnownServer, RaftStats } from "../../rpc/index.ts";
-import { HEARTBEAT_INTERVAL_MS, REPLICA_CONTACT_MS, type Consensus } from "../consensus.ts";
+import {
+  HEARTBEAT_INTERVAL_MS,
+  REPLICA_CONTACT_MS,
+  type Consensus,
+} from "../consensus/consensus.ts";
 import {
   isImpairedCondition,
   planVoterChange,

@@ -12,8 +12,8 @@ import {
   type Command,
 } from "../../model/index.ts";
 import { DisposableScope, type Clock, type Logger, type Meter } from "../../platform/index.ts";
-import type { Consensus } from "../consensus.ts";
-import { timed } from "../server-metrics.ts";
+import type { Consensus } from "../consensus/consensus.ts";
+import { timed } from "../monitoring/server-metrics.ts";
 import { indexRow, type ApplyEffects, type Store } from "../state/index.ts";
 import { SessionTimers } from "./session-timers.ts";
 import { TombstoneGc } from "./tombstone-gc.ts";

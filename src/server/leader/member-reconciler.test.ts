@@ -7,7 +7,7 @@ import { noLogger, noMeter } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { Store } from "../state/index.ts";
 import type { Tags } from "../../gossip/serf/wire/index.ts";
-import { inMemoryConsensus } from "../consensus.ts";
+import { inMemoryConsensus } from "../consensus/consensus.ts";
 import { MemberReconciler } from "./member-reconciler.ts";
 
 const CLIENT: Tags = {

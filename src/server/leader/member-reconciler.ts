@@ -22,7 +22,7 @@ import type { Clock, Logger, Meter, Scheduler } from "../../platform/index.ts";
 import { type PoolMember, knownServer, type KnownServer } from "../../rpc/index.ts";
 import { foldCase, type Store } from "../state/index.ts";
 import { serverOf, versionOf } from "../../rpc/wire/index.ts";
-import { timed } from "../server-metrics.ts";
+import { timed } from "../monitoring/server-metrics.ts";
 
 export interface MemberReconcilerOptions {
   readonly clock: Clock;

@@ -10,7 +10,7 @@
  *   2. The requested change is the last step. Earlier steps only demote voters that are not live.
  */
 import type { AutopilotConfig } from "../../model/index.ts";
-import type { RaftMember } from "../consensus.ts";
+import type { RaftMember } from "../consensus/consensus.ts";
 
 /**
  * The smallest number of voters that tolerates a failure. Two voters tolerate none, so the removal

@@ -7,9 +7,9 @@ import {
   checkConfiguration,
   nextConfiguration,
   type Configuration,
-} from "../../raft/configuration.ts";
+} from "../../raft/core/configuration.ts";
 import type { Change } from "../../raft/index.ts";
-import type { Consensus } from "../consensus.ts";
+import type { Consensus } from "../consensus/consensus.ts";
 import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
 
 const server = (id: string, address: string, status: KnownServer["status"] = "alive") =>

@@ -6,7 +6,7 @@
 import { messageOf, refused } from "../../errors/index.ts";
 import { RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
 import type { KnownServer } from "../../rpc/index.ts";
-import type { Consensus } from "../consensus.ts";
+import type { Consensus } from "../consensus/consensus.ts";
 import type { MissingFeature } from "../feature-gates.ts";
 
 /**

@@ -2,7 +2,7 @@
 import { createPublicKey, generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
 import { AclAuthMethod } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
 import { Logins } from "./logins.ts";

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { expect, test } from "vitest";
 import { AclAuthMethod, AclBindingRule, AclPolicy } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { aclUnderTest, type AclUnderTest } from "../access/testkit.ts";
 import { publicJwk, signJwt, startProvider } from "./testkit.ts";
 

@@ -12,7 +12,7 @@ import {
   type MethodName,
   type Methods,
 } from "../../rpc/index.ts";
-import type { Consensus } from "../consensus.ts";
+import type { Consensus } from "../consensus/consensus.ts";
 
 /**
  * An ordinary election ends within this time, multiplied by `raft_multiplier`. A server that loses contact with the leader wakes

@@ -4,7 +4,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { CURRENT } from "../../raft/index.ts";
 import { DEFAULT_QUERY, notSent, type RemoteServer } from "../../rpc/index.ts";
-import type { Consensus } from "../consensus.ts";
+import type { Consensus } from "../consensus/consensus.ts";
 import { forwardingDelegate } from "./forwarding.ts";
 import { SERVER_RULES } from "../server-rules.ts";
 

@@ -32,7 +32,7 @@ import type {
   QueryOptions,
   RemoteServer,
 } from "../../rpc/index.ts";
-import type { Consensus } from "../consensus.ts";
+import type { Consensus } from "../consensus/consensus.ts";
 import type { ServerRules } from "../server-rules.ts";
 import { answererOf, type IncomingCall } from "./answerer.ts";
 import { CONDITION_CHANGED, usesOwnState, type ConditionGuard } from "./condition-guard.ts";

@@ -15,7 +15,7 @@ import {
   type Methods,
   type QueryOptions,
 } from "../../rpc/index.ts";
-import type { Consensus } from "../consensus.ts";
+import type { Consensus } from "../consensus/consensus.ts";
 import type { Store } from "../state/index.ts";
 
 /**

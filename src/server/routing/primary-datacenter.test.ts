@@ -11,7 +11,7 @@ import {
   ZERO_TOKEN,
   type AclToken,
 } from "../../model/index.ts";
-import { zeroValue } from "../../model/zero-value.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
 import { noLogger, noMeter } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { MethodName, Methods, PoolMember } from "../../rpc/index.ts";

@@ -4,7 +4,7 @@
  */
 import type { Clock, Instant } from "../../platform/index.ts";
 import { ipAddress, knownServer, type KnownServer, type PoolMember } from "../../rpc/index.ts";
-import type { RaftMember } from "../consensus.ts";
+import type { RaftMember } from "../consensus/consensus.ts";
 
 interface ServerEntry extends KnownServer {
   /** Time of the last change of `status`. */

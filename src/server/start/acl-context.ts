@@ -8,7 +8,7 @@ import type { AclContext, BootstrapReset } from "../endpoints/index.ts";
 import type { Logins } from "../login/index.ts";
 import { ServerPermissions } from "../server-permissions.ts";
 import { TokenCatchUp } from "../token-catch-up.ts";
-import { recordToken } from "../token-recording.ts";
+import { recordToken } from "../monitoring/token-recording.ts";
 import type { Leader } from "./create-leader.ts";
 import type { RaftParts } from "./create-raft.ts";
 import type { LocalState, ServerSetup } from "./server-setup.ts";

@@ -6,7 +6,7 @@ import { LeaderLoop } from "../leader/leader-loop.ts";
 import { initialAutopilot, LeaderRoutines, type MaintainedCa } from "../leader/leader-routines.ts";
 import { enableVirtualIps } from "../leader/virtual-ips.ts";
 import type { Store } from "../state/index.ts";
-import type { StorageQuota } from "../storage-quota.ts";
+import type { StorageQuota } from "../quota/storage-quota.ts";
 import type { Verifier } from "../verify/index.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";

@@ -13,7 +13,7 @@ import {
 } from "../endpoints/index.ts";
 import { runsConsul } from "../feature-gates.ts";
 import { CoordinateBatches } from "../leader/coordinate-batches.ts";
-import { reportServers } from "../report-servers.ts";
+import { reportServers } from "../monitoring/report-servers.ts";
 import type { Verifier } from "../verify/index.ts";
 import { loadLogins } from "./acl-context.ts";
 import { createAutoConfigContext } from "./auto-config-context.ts";
@@ -90,7 +90,7 @@ export function createEndpointContext(
     verifyReplicas: (token) => verifyReplicas(setup, options, token),
     reportServers: (args) => reportServers({ ...setup, store, consensus, rpc: options.rpc }, args),
     recordServers: async (query, signal, caller) => {
-      const { recordServers } = await onThreads(clock, import("../record-servers.ts"));
+      const { recordServers } = await onThreads(clock, import("../monitoring/record-servers.ts"));
       const parts = { store, authorizer: caller?.authorizer, permissions: acl?.tokens };
       return recordServers({ ...setup, ...parts, rpc: options.rpc }, query, signal);
     },

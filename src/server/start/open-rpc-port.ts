@@ -9,9 +9,9 @@ import {
   type RpcHandlers,
   type Snapshots,
 } from "../../rpc/index.ts";
-import { raftStatsOf } from "../consensus.ts";
+import { raftStatsOf } from "../consensus/consensus.ts";
 import type { ServiceFeeds } from "../endpoints/index.ts";
-import type { StorageQuota } from "../storage-quota.ts";
+import type { StorageQuota } from "../quota/storage-quota.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import { datacenterMaps } from "../routing/datacenter-router.ts";
 import type { RequestLimits } from "../routing/request-limits.ts";

@@ -15,15 +15,15 @@ import type { TlsFiles } from "../../tls/index.ts";
 import { CallRecorder } from "../../top/index.ts";
 import { PendingOwners } from "../access/index.ts";
 import { LockFences } from "../endpoints/index.ts";
-import { skipTypes } from "../fsm.ts";
+import { skipTypes } from "../consensus/fsm.ts";
 import { LockDelays } from "../leader/session-timers.ts";
-import { PendingInvalidations } from "../pending-invalidations.ts";
+import { PendingInvalidations } from "../consensus/pending-invalidations.ts";
 import { ServerLookup } from "../routing/server-lookup.ts";
-import { ServerMetrics } from "../server-metrics.ts";
+import { ServerMetrics } from "../monitoring/server-metrics.ts";
 import type { GatewayRoutes, ServerPool } from "../server-pool.ts";
 import { SERVER_RULES, type ServerRules } from "../server-rules.ts";
 import type { Store } from "../state/index.ts";
-import { StorageQuota } from "../storage-quota.ts";
+import { StorageQuota } from "../quota/storage-quota.ts";
 
 export interface ServerOptions {
   readonly platform: Platform;

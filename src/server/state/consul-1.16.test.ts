@@ -15,9 +15,9 @@ import { writeAny } from "../../msgpack/msgpack-codec.ts";
 import { kvs, registration, session } from "../endpoints/testkit.ts";
 import { readArchive } from "../snapshot/index.ts";
 import { decodeCommand, encodeCommand } from "./log-command.ts";
-import { decodeSnapshot } from "./snapshot-decode.ts";
-import { encodeSnapshot } from "./snapshot-encode.ts";
-import { snapshotRecords } from "./snapshot-records.ts";
+import { decodeSnapshot } from "./snapshot/snapshot-decode.ts";
+import { encodeSnapshot } from "./snapshot/snapshot-encode.ts";
+import { snapshotRecords } from "./snapshot/snapshot-records.ts";
 import { Store } from "./store.ts";
 
 const recording = (name: string): Buffer =>

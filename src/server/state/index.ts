@@ -1,14 +1,14 @@
-export { aclCommand } from "./acl-commands.ts";
-export type { AclView } from "./acl-view.ts";
-export { caCommand } from "./ca-commands.ts";
+export { aclCommand } from "./acl/acl-commands.ts";
+export type { AclView } from "./acl/acl-view.ts";
+export { caCommand } from "./mesh/ca-commands.ts";
 export {
   configEntryCommand,
   entryStatusCommand,
   federationStateCommand,
   intentionCommand,
-} from "./config-entry-commands.ts";
-export { nodeOf } from "./catalog-write.ts";
-export { respellCheckCommands } from "./check-spelling.ts";
+} from "./mesh/config-entry-commands.ts";
+export { nodeOf } from "./catalog/catalog-write.ts";
+export { respellCheckCommands } from "./catalog/check-spelling.ts";
 export { ChunkCollector, faultOfChunk, isChunk, splitCommand } from "./command-chunks.ts";
 export type { CommandChunk } from "./command-chunks.ts";
 export { addressOfMarked, markAddress, type CommandStamp } from "./command-stamp.ts";
@@ -27,7 +27,7 @@ export {
   finishMigrationCommand,
   legacyIntentionCommand,
   legacyIntentionsCommand,
-} from "./legacy-intention-commands.ts";
+} from "./mesh/legacy-intention-commands.ts";
 export {
   entriesAfterConsul116,
   entriesAfterConsul18,
@@ -45,25 +45,30 @@ export {
   faultOfCommand,
   storageDemandsOf,
 } from "./log-command.ts";
-export { requireQuerySession } from "./prepared-query-write.ts";
-export { compileQuery, hasExpressions, INVALID_TEMPLATE, isTemplate } from "./query-template.ts";
-export { nodeInfo, nodeInfos } from "./node-info.ts";
+export { requireQuerySession } from "./catalog/prepared-query-write.ts";
+export {
+  compileQuery,
+  hasExpressions,
+  INVALID_TEMPLATE,
+  isTemplate,
+} from "./query-template/query-template.ts";
+export { nodeInfo, nodeInfos } from "./catalog/node-info.ts";
 export { IndexView, ReadView } from "./read-view.ts";
 export type { CachedResult, ResultWaiter } from "./result-cache.ts";
-export { decodeSnapshot, scanSnapshot } from "./snapshot-decode.ts";
-export { encodeSnapshot } from "./snapshot-encode.ts";
-export type { SnapshotContent } from "./snapshot-encode.ts";
-export { snapshotRecords } from "./snapshot-records.ts";
-export type { SnapshotRecord } from "./snapshot-records.ts";
+export { decodeSnapshot, scanSnapshot } from "./snapshot/snapshot-decode.ts";
+export { encodeSnapshot } from "./snapshot/snapshot-encode.ts";
+export type { SnapshotContent } from "./snapshot/snapshot-encode.ts";
+export { snapshotRecords } from "./snapshot/snapshot-records.ts";
+export type { SnapshotRecord } from "./snapshot/snapshot-records.ts";
 export { Store } from "./store.ts";
 export type { ApplyResult, StoreObserver } from "./store.ts";
 export { indexRow, tablesOfPeer } from "./tables.ts";
 export type { ServiceRecord, Tables } from "./tables.ts";
 export { faultOfCheckKey, missingRecordText } from "./txn-write.ts";
-export { indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./key-page.ts";
+export { indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./kv/key-page.ts";
 export type { ApplyEffects, RecordChange } from "./write-tx.ts";
 export { systemMetadataCommand } from "./system-metadata-write.ts";
-export { CopiedTags } from "./copied-tags.ts";
+export { CopiedTags } from "./catalog/copied-tags.ts";
 export { sizeOfCommand } from "./record-size.ts";
 export type { StorageDemand } from "./storage-demand.ts";
-export { withShortOutputs } from "./with-short-outputs.ts";
+export { withShortOutputs } from "./catalog/with-short-outputs.ts";

@@ -2,7 +2,7 @@
 import { laterFieldOf, newestFieldOf } from "../../connect/config-entries/index.ts";
 import { goQuote } from "../../go/index.ts";
 import { oncePer, type ConfigEntry } from "../../model/index.ts";
-import { hasExpressions } from "./query-template.ts";
+import { hasExpressions } from "./query-template/query-template.ts";
 import type { ReadView } from "./read-view.ts";
 
 export type RecordFinder = (view: ReadView) => readonly string[];

@@ -5,8 +5,8 @@ import { RollcallError } from "../../errors/index.ts";
 import { randomCommand } from "../endpoints/random-commands.testkit.ts";
 import { any, jsonDecoder, struct, type Command } from "../../model/index.ts";
 import { decodeCommand, encodeCommand } from "./log-command.ts";
-import { decodeSnapshot } from "./snapshot-decode.ts";
-import { encodeSnapshot } from "./snapshot-encode.ts";
+import { decodeSnapshot } from "./snapshot/snapshot-decode.ts";
+import { encodeSnapshot } from "./snapshot/snapshot-encode.ts";
 import { Store } from "./store.ts";
 import { plain, recordedCommands } from "./testkit.ts";
 

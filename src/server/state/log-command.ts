@@ -43,23 +43,23 @@ import {
   type TxnResponse,
 } from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter, ByteArena } from "../../msgpack/index.ts";
-import * as acl from "./acl-write.ts";
+import * as acl from "./acl/acl-write.ts";
 import { applyAutopilot } from "./autopilot-write.ts";
-import { applyConnectCa, applyConnectCaLeaf } from "./ca-write.ts";
-import { applyCoordinates, deregister, register } from "./catalog-write.ts";
+import { applyConnectCa, applyConnectCaLeaf } from "./mesh/ca-write.ts";
+import { applyCoordinates, deregister, register } from "./catalog/catalog-write.ts";
 import { decodeStamp, encodeStamp, type CommandStamp } from "./command-stamp.ts";
-import { applyConfigEntry, applyFederationState } from "./config-entry-write.ts";
-import { applyIntention } from "./intention-write.ts";
-import { applyKvs, expireKeys, reapTombstones } from "./kv-write.ts";
+import { applyConfigEntry, applyFederationState } from "./mesh/config-entry-write.ts";
+import { applyIntention } from "./mesh/intention-write.ts";
+import { applyKvs, expireKeys, reapTombstones } from "./kv/kv-write.ts";
 import { OPAQUE_RECORD } from "./opaque-record.ts";
-import * as peering from "./peering-write.ts";
-import { applyPreparedQuery } from "./prepared-query-write.ts";
-import { applySession } from "./session-write.ts";
+import * as peering from "./mesh/peering-write.ts";
+import { applyPreparedQuery } from "./catalog/prepared-query-write.ts";
+import { applySession } from "./kv/session-write.ts";
 import * as demand from "./storage-demand.ts";
 import { applySystemMetadata } from "./system-metadata-write.ts";
 import type { Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
-import { setManualVirtualIps } from "./virtual-ip-write.ts";
+import { setManualVirtualIps } from "./mesh/virtual-ip-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 type BodyCodec<T> = Pick<Codec<T>, "read" | "write"> & {

@@ -6,7 +6,7 @@ import {
   type OpaqueRecord,
 } from "../../model/index.ts";
 import { decodeCommand } from "./log-command.ts";
-import { decodeSnapshot } from "./snapshot-decode.ts";
+import { decodeSnapshot } from "./snapshot/snapshot-decode.ts";
 import { Store } from "./store.ts";
 import { recordedCommands } from "./testkit.ts";
 

@@ -23,15 +23,15 @@ import {
   type PreparedQuery,
   type Session,
 } from "../../model/index.ts";
-import { earlyReapedIndexOf } from "./early-reaping.ts";
-import { AclView } from "./acl-view.ts";
-import { CaView } from "./ca-view.ts";
-import { ConfigEntryView } from "./config-entry-view.ts";
-import { IntentionView } from "./intention-view.ts";
+import { earlyReapedIndexOf } from "./kv/early-reaping.ts";
+import { AclView } from "./acl/acl-view.ts";
+import { CaView } from "./mesh/ca-view.ts";
+import { ConfigEntryView } from "./mesh/config-entry-view.ts";
+import { IntentionView } from "./mesh/intention-view.ts";
 import { foldCase, joinKey, startsWith } from "./keys.ts";
 import { decodeFederationState } from "./record-decoder.ts";
-import { PeeringView } from "./peering-view.ts";
-import { compileQuery, isTemplate } from "./query-template.ts";
+import { PeeringView } from "./mesh/peering-view.ts";
+import { compileQuery, isTemplate } from "./query-template/query-template.ts";
 import {
   AUTOPILOT_KEY,
   counted,

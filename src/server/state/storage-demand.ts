@@ -7,7 +7,7 @@
 import { mutateIntentions } from "../../connect/intentions/index.ts";
 import * as model from "../../model/index.ts";
 import { sameRecord, type DirEntry, type OpaqueRecord } from "../../model/index.ts";
-import { nodeOf } from "./catalog-write.ts";
+import { nodeOf } from "./catalog/catalog-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { getRecord, getRecords, getText } from "./opaque-record.ts";
 import { ReadView } from "./read-view.ts";

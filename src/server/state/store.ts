@@ -17,10 +17,10 @@ import type { CommandStamp } from "./command-stamp.ts";
 import { applyCommand, type ApplyValue } from "./log-command.ts";
 import { IndexView, ReadView } from "./read-view.ts";
 import { CachedResult, ResultCache, estimateResultBytes } from "./result-cache.ts";
-import { updateSessionChecks } from "./session-checks.ts";
+import { updateSessionChecks } from "./kv/session-checks.ts";
 import { cloneTables, emptyTables, listTables, sizeOfTables, type Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
-import { ValueArena } from "./value-arena.ts";
+import { ValueArena } from "./kv/value-arena.ts";
 import { dependency, WatchRegistry } from "./watch-registry.ts";
 import { WriteTx, type ApplyEffects, type RecordChange } from "./write-tx.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { COMMANDS } from "./log-command.ts";
-import { RECORD_TYPE } from "./snapshot-encode.ts";
+import { RECORD_TYPE } from "./snapshot/snapshot-encode.ts";
 import { indexRow, storedTable, TABLE_NAMES } from "./tables.ts";
 
 const ROWS = TABLE_NAMES.flatMap((name) => storedTable(name) ?? []);

@@ -14,8 +14,8 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
-import { nodeOf } from "./catalog-write.ts";
-import { configEntryCommand } from "./config-entry-commands.ts";
+import { nodeOf } from "./catalog/catalog-write.ts";
+import { configEntryCommand } from "./mesh/config-entry-commands.ts";
 import { decodeCommand, encodeCommand } from "./log-command.ts";
 import { OPAQUE_RECORD } from "./opaque-record.ts";
 import { Store } from "./store.ts";

@@ -27,12 +27,12 @@ import {
   putCheck,
   putNode,
   putService,
-} from "./catalog-write.ts";
-import { deletesMisspelledInstance, MISSING_SERVICE } from "./check-spelling.ts";
-import { applyIntentionOfTxn } from "./legacy-intention-write.ts";
+} from "./catalog/catalog-write.ts";
+import { deletesMisspelledInstance, MISSING_SERVICE } from "./catalog/check-spelling.ts";
+import { applyIntentionOfTxn } from "./mesh/legacy-intention-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
-import { applyKvs } from "./kv-write.ts";
-import { deleteSession } from "./session-write.ts";
+import { applyKvs } from "./kv/kv-write.ts";
+import { deleteSession } from "./kv/session-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {

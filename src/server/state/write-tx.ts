@@ -6,7 +6,7 @@ import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { foldCase } from "./keys.ts";
 import type { Table } from "./table.ts";
 import { TABLES, tablesOfPeer, type OpaqueTableName, type Tables } from "./tables.ts";
-import type { ValueArena } from "./value-arena.ts";
+import type { ValueArena } from "./kv/value-arena.ts";
 import { dependency, type WatchRegistry } from "./watch-registry.ts";
 
 /** A key that cannot be locked for a while, because its holder's session was invalidated (Consul's `LockDelay`). */

@@ -1,0 +1,98 @@
+/**
+ * Keeps a server that was stopped for long from rejoining (`server_rejoin_age_max`): its cluster may have been replaced in
+ * the meantime. The file has the name and format of Consul's.
+ *
+ * The only server of a cluster starts after any time if it has no addresses to join, because it is
+ * the cluster.
+ */
+import { join } from "node:path";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { formatDuration, MILLISECOND } from "../../go/index.ts";
+import {
+  every,
+  verifiedText,
+  withChecksum,
+  type Logger,
+  type Platform,
+} from "../../platform/index.ts";
+import { loadServer } from "../role.ts";
+
+const INTERVAL_MS = 3_600_000;
+const FILE_MODE = 0o600;
+
+type Machine = Pick<Platform, "clock" | "disk">;
+
+const pathOf = ({ dataDir }: RuntimeConfig): string => join(dataDir, "server_metadata.json");
+
+/** @throws {RollcallError} `config/invalid` if the server was stopped for too long; `disk/failed` */
+export async function validateLastSeen(
+  platform: Platform,
+  logger: Logger,
+  config: RuntimeConfig,
+): Promise<void> {
+  const path = pathOf(config);
+  const bytes = await platform.disk.read(path);
+  if (bytes === undefined) return;
+  const seconds = parseSeconds(bytes);
+  if (seconds === undefined) {
+    logger.warn("A file is damaged; server_rejoin_age_max does not apply to this start", { path });
+    return;
+  }
+  if (platform.clock.wallMs() - seconds * 1000 <= config.serverRejoinAgeMaxMs) return;
+
+  const isAlone = await isOnlyServer(platform, config.dataDir);
+  const { lan, wan } = config.gossip;
+  const addresses = [lan, wan].flatMap(({ startJoin, retryJoin }) => [...startJoin, ...retryJoin]);
+  if (isAlone && addresses.length === 0) return;
+
+  const advice = isAlone
+    ? `It was the only server, and so has the only copy of its data. If its addresses to join do not lead to a new cluster, delete ${path}`
+    : `If its data still belongs to the cluster, delete ${path}. Only if other servers have newer data, start it with an empty data directory`;
+  const age = formatDuration(config.serverRejoinAgeMaxMs * MILLISECOND);
+  throw new RollcallError(
+    "config/invalid",
+    `refusing to rejoin cluster because server has been offline for more than the configured server_rejoin_age_max (${age}). ${advice}`,
+  );
+}
+
+/** Returns whether the stored Raft configuration has no other server. Changes no file. */
+async function isOnlyServer(platform: Platform, dataDir: string): Promise<boolean> {
+  const { inspectDataDir } = await loadServer();
+  await using inspection = await inspectDataDir(platform, dataDir);
+  const servers = inspection.content?.configuration.servers ?? [];
+  return servers.length === 1 && servers[0]?.id === inspection.nodeId;
+}
+
+function parseSeconds(bytes: Uint8Array): number | undefined {
+  try {
+    const { last_seen_unix: seconds } = JSON.parse(verifiedText(bytes)) as Record<string, unknown>;
+    return typeof seconds === "number" ? seconds : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Writes the time now and each hour, until the result is disposed. */
+export function recordLastSeen(
+  { clock, disk }: Machine,
+  logger: Logger,
+  config: RuntimeConfig,
+): AsyncDisposable {
+  const write = (): Promise<void> => {
+    const json = JSON.stringify({ last_seen_unix: Math.floor(clock.wallMs() / 1000) });
+    return disk
+      .replace(pathOf(config), withChecksum(json), { mode: FILE_MODE })
+      .catch((error: unknown) => {
+        logger.error("failed to write server metadata", { error: messageOf(error) });
+      });
+  };
+  let writing = write();
+  const timer = every(clock, INTERVAL_MS, () => void (writing = writing.then(write)));
+  return {
+    [Symbol.asyncDispose]: () => {
+      timer[Symbol.dispose]();
+      return writing;
+    },
+  };
+}

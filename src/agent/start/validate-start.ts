@@ -1,0 +1,111 @@
+/**
+ * Validates a configuration beyond its syntax (config/validations.ts). The start, a reload and `rollcall validate` call
+ * these functions, so that they refuse the same configurations with the same text, before anything has changed.
+ *
+ * Ports, sockets, the log file and the PID file are not checked, because `rollcall validate` can run on another machine than
+ * the agent.
+ */
+import { join } from "node:path";
+import { validateDataFormat, type RuntimeConfig } from "../../config/index.ts";
+import { extensionsOfEntry, parseBootstrapEntries } from "../../connect/config-entries/index.ts";
+import { parseSettings } from "../../dns/index.ts";
+import { invalidConfig, messageOf, RollcallError } from "../../errors/index.ts";
+import { validateMemberName } from "../../gossip/index.ts";
+import { encodeTags } from "../../gossip/serf/wire/index.ts";
+import { discoveryWarnings } from "../pools/discover-addresses.ts";
+import { noLogger, type Disk, type Platform } from "../../platform/index.ts";
+import { poolNodeName, poolsOf, poolTags } from "../pools/gossip-pool.ts";
+import { readKeyring } from "../pools/keyring-file.ts";
+import type { PersistedService } from "../local/registration-codec.ts";
+import { readStoredServices } from "../local/disk-registration-store.ts";
+import { validateRegistrations } from "../local/validate-registrations.ts";
+import { readNodeId } from "../node-info.ts";
+import { telemetryWarnings } from "../telemetry/index.ts";
+import { loadTls } from "../../tls/index.ts";
+import { parseWatches } from "../watches/index.ts";
+
+/**
+ * Returns warnings about settings without effect.
+ * @throws {RollcallError} `config/invalid`, or another code with the text of the failed start
+ */
+export async function validateStart(
+  platform: Platform,
+  config: RuntimeConfig,
+): Promise<readonly string[]> {
+  const { disk } = platform;
+  const dataDir = config.devMode ? "" : config.dataDir;
+  // First: the files of a newer format would cause misleading errors.
+  if (dataDir !== "") await ifReadable(validateDataFormat(disk, dataDir));
+  if (dataDir !== "" && config.server) await ifReadable(refuseHcpSettings(disk, dataDir));
+  const nodeId = await ifReadable(readNodeId(disk, config));
+  await ifReadable(loadTls(disk, config.tls));
+  if (config.autoConfig.authorization !== undefined) {
+    const { validateAutoConfig } = await import("../../server/index.ts");
+    await validateAutoConfig(config);
+  }
+  const { caProvider, caConfig } = config.connect;
+  if (config.server && (caProvider !== "consul" || Object.keys(caConfig).length > 0)) {
+    const { validateCaConfig } = await import("../../server/index.ts");
+    await validateCaConfig(config);
+  }
+  for (const pool of poolsOf(config)) {
+    await ifReadable(readKeyring(disk, noLogger, config, pool));
+    validateMemberName(poolNodeName(config, pool));
+    encodeTags(poolTags(config, nodeId ?? UNKNOWN_ID, pool, platform.host));
+  }
+  await validateReload(platform, config, () => readStoredServices(disk, dataDir));
+  return [...(await discoveryWarnings(config)), ...telemetryWarnings(config.telemetry)];
+}
+
+/**
+ * Validates the settings that a reload changes.
+ * @param readApiServices returns the services that were registered through the API: configured checks can belong to them
+ * @throws {RollcallError} `config/invalid`
+ */
+export async function validateReload(
+  platform: Platform,
+  config: RuntimeConfig,
+  readApiServices: () => Promise<readonly PersistedService[]>,
+): Promise<void> {
+  parseSettings(config);
+  parseWatches(config);
+  await validateBootstrapEntries(config);
+  await validateRegistrations(platform, config, readApiServices);
+}
+
+/** The variable `HCP_RESOURCE_ID` makes Consul load this file, also without the key `cloud`. It enables ACLs, TLS and encryption. */
+async function refuseHcpSettings(disk: Disk, dataDir: string): Promise<void> {
+  const path = join(dataDir, "hcp-config", "server-config.json");
+  if (((await disk.read(path))?.length ?? 0) === 0) return;
+  throw invalidConfig(
+    `${path} has settings from HashiCorp Cloud Platform, which Rollcall does not load from there. Nothing was changed. ` +
+      "Move the file into the configuration directory, or delete it if Consul no longer used it",
+  );
+}
+
+async function validateBootstrapEntries({ bootstrapEntries }: RuntimeConfig): Promise<void> {
+  const lists = parseBootstrapEntries(bootstrapEntries).map(extensionsOfEntry);
+  for (const [index, extensions] of lists.entries()) {
+    if (extensions.length === 0) continue;
+    const { requireValidExtensions } = await import("../../connect/xds/index.ts");
+    try {
+      requireValidExtensions(extensions);
+    } catch (error) {
+      const text = `config_entries.bootstrap[${index}]: ${messageOf(error)}`;
+      throw new RollcallError("config/invalid", text, { cause: error });
+    }
+  }
+}
+
+/** Stands for the node ID, which the first start creates. It has the same length. */
+const UNKNOWN_ID = "00000000-0000-0000-0000-000000000000";
+
+/** Ignores a file that cannot be read: `validate` may run as another user than the agent. */
+async function ifReadable<T>(reading: Promise<T>): Promise<T | undefined> {
+  try {
+    return await reading;
+  } catch (error) {
+    if (error instanceof RollcallError && error.code === "disk/failed") return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,405 @@
+/**
+ * `rollcall agent`: runs an agent until a signal or a request to `/v1/agent/leave` stops it. The effect of each signal and
+ * the exit codes are those of Consul (docs: "Agent", "Stopping an Agent").
+ */
+import { startAgent, type Agent } from "../../agent/index.ts";
+import {
+  agentFlags,
+  keyRow,
+  loadConfig,
+  type LoadedConfig,
+  type ReceivedSettings,
+  type RuntimeConfig,
+} from "../../config/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { consulVersionOf, VERSION } from "../../model/index.ts";
+import {
+  hostPort,
+  lineLogger,
+  openLogFile,
+  parseLogLevel,
+  withDiskDeadlines,
+  type LineLogger,
+  type LogFile,
+  type Platform,
+} from "../../platform/index.ts";
+import type { CliHost, Command, CommandContext } from "../command.ts";
+import { openReloadSocket } from "./reload-socket.ts";
+import { openSyslog, type Syslog } from "./syslog.ts";
+
+/** Maximum time to stop the agent before the process exits. */
+const STOP_LIMIT_MS = 15_000;
+const PID_FILE_MODE = 0o644;
+/** As in Consul: log shippers read the file through its group. */
+const LOG_FILE_MODE = 0o640;
+const WILDCARDS = new Set(["0.0.0.0", "::"]);
+
+/** Adds the configuration key that a flag sets, and the default of that key. */
+function helpOf({ help = "", key = "" }: (typeof agentFlags)[number]): string {
+  const row = keyRow(key);
+  if (row?.meaning === undefined) return help;
+  const { default: initial = "" } = row;
+  // For these keys, an empty value or 0 means that they are not set, and the help says what applies then.
+  const isShown = typeof initial !== "object" && Boolean(initial) && !help.includes("Default");
+  return `${help}${isShown ? ` Default: ${String(initial)}.` : ""} Configuration key: ${key}.`;
+}
+
+export const agent: Command = {
+  name: "agent",
+  usage: `Usage: rollcall agent [options]
+
+  Runs an agent until a signal stops it. Development mode needs no configuration:
+
+      $ rollcall agent -dev`,
+  flags: agentFlags.map((flag) => ({ ...flag, help: helpOf(flag) })),
+  run,
+};
+
+async function run(given: CommandContext): Promise<number> {
+  // The agent has queues of its own, so that a hung data directory does not stop the log file.
+  const context = { ...given, platform: withDiskDeadlines(given.platform) };
+  const { platform, argv } = context;
+  // The agent continues if the program that reads its log exits.
+  context.ignoreReader();
+  let isReloadPending = false;
+  using _hangup = context.onSignal("SIGHUP", () => void (isReloadPending = true));
+  const readConfig = (received?: ReceivedSettings): Promise<LoadedConfig> =>
+    loadConfig({ argv, platform, received });
+  let loaded: LoadedConfig;
+  try {
+    loaded = await readConfig();
+  } catch (error) {
+    context.stderr(`==> ${messageOf(error)}\n`);
+    return 1;
+  }
+  const { config } = loaded;
+  let file: LogFile | undefined;
+  try {
+    if (config.logFile.path !== "")
+      file = await openLogFile({ ...config.logFile, mode: LOG_FILE_MODE }, platform);
+  } catch (error) {
+    context.stderr(`==> Failed to setup logging: ${messageOf(error)}\n`);
+    return 1;
+  }
+  let syslog: Syslog | undefined;
+  try {
+    if (config.syslog.isEnabled) syslog = await openSyslog(config.syslog.facility, context);
+  } catch (error) {
+    context.stderr(`==> Syslog setup failed: ${messageOf(error)}\n`);
+    await file?.[Symbol.asyncDispose]();
+    return 1;
+  }
+  const sinks = [file, syslog].filter((sink) => sink !== undefined);
+  const { code, isStopped } = await runLogged(context, {
+    loaded,
+    readConfig,
+    sinks,
+    isReloadPending,
+  });
+  syslog?.[Symbol.dispose]();
+  await file?.[Symbol.asyncDispose]();
+  if (!isStopped) context.exit(code);
+  return code;
+}
+
+interface Start {
+  readonly loaded: LoadedConfig;
+  readonly readConfig: (received?: ReceivedSettings) => Promise<LoadedConfig>;
+  /** Receive the log in addition to standard output. */
+  readonly sinks: readonly Pick<LogFile, "write">[];
+  /** Whether a SIGHUP came during the start: the files can have changed after they were read. */
+  readonly isReloadPending: boolean;
+}
+
+/** @returns the exit code, and whether the agent stopped in time */
+async function runLogged(
+  context: CommandContext,
+  { loaded, readConfig, sinks, isReloadPending }: Start,
+): Promise<{ readonly code: number; readonly isStopped: boolean }> {
+  const { platform } = context;
+  const { config } = loaded;
+  const output = new AgentOutput(context, config, sinks);
+  const { logger } = output;
+  const log = logger.named("agent");
+  const stopRequest = new StopRequest();
+
+  let running: Agent | undefined;
+  let hasPidFile = false;
+  using _hangup = context.onSignal("SIGHUP", () => {
+    log.info("Caught", { signal: GO_SIGNAL_NAMES.SIGHUP });
+    if (running === undefined) isReloadPending = true;
+    else void reload(running, log);
+  });
+  using _dump = context.onSignal("SIGUSR1", () => context.stderr(running?.dumpMetrics() ?? ""));
+  let isStarting = true;
+  const onStop = async (name: StopSignal): Promise<void> => {
+    log.info("Caught", { signal: GO_SIGNAL_NAMES[name] });
+    if (running !== undefined && !isStarting) {
+      stopRequest.send(leavesOn(name, running.config) ? "graceful" : "immediate");
+      return;
+    }
+    // The start can wait for servers without a limit.
+    output.startLog();
+    if (hasPidFile) await removePid(platform, config.pidFile, log);
+    context.exit(1);
+  };
+  using _interrupt = context.onSignal("SIGINT", () => void onStop("SIGINT"));
+  using _terminate = context.onSignal("SIGTERM", () => void onStop("SIGTERM"));
+  output.print("==> Starting Rollcall agent...");
+  log.info("Memory limit", { bytes: platform.host.memoryLimitBytes });
+  try {
+    const onLeave = (): void => stopRequest.send("leave request");
+    const onFailure = (message: string): void => {
+      log.error(message);
+      stopRequest.send("failure");
+    };
+    running = await startAgent({
+      platform,
+      logger,
+      loaded,
+      readConfig,
+      onLeave,
+      onFailure,
+      onWaiting: () => output.startLog(),
+      readWebUi: context.readWebUi,
+    });
+    if (config.pidFile !== "") {
+      await writePid(platform, config.pidFile);
+      hasPidFile = true;
+    }
+    await joinConfigured(running, output);
+  } catch (error) {
+    output.startLog();
+    log.error("Error starting agent", { error: messageOf(error) });
+    await running?.[Symbol.asyncDispose]();
+    if (hasPidFile) await removePid(platform, config.pidFile, log);
+    return { code: 1, isStopped: true };
+  }
+  const started = running;
+  await using _reloads = await openReloadSocket(platform, log, () => reload(started, log));
+  output.print(banner(running));
+  output.startLog();
+  output.print("==> Rollcall agent running!");
+  isStarting = false;
+  void reportReady(context, log);
+  if (isReloadPending) void reload(running, log);
+
+  const reason = await stopRequest.first;
+  if (reason === "graceful") log.info("Gracefully shutting down agent...");
+  if (reason === "immediate") log.info("Graceful shutdown disabled. Exiting");
+  const stopped = stop(running, reason, log).then(() => true as const);
+  const isStopped = await withinStopLimit(context, [stopped, stopRequest.second]);
+  if (hasPidFile) await removePid(platform, config.pidFile, log);
+  log.info("shutdown complete");
+  const code = isStopped && isSuccess(reason, platform) ? 0 : 1;
+  log.info("Exit code", { code });
+  return { code, isStopped };
+}
+
+type StopReason = "graceful" | "leave request" | "immediate" | "failure";
+
+/** Reasons after which the agent leaves its cluster before it stops. */
+const LEAVES: ReadonlySet<StopReason> = new Set(["graceful", "leave request"]);
+
+/**
+ * Whether a completed stop has the exit code 0. As in Consul, it has only if the agent left its cluster. A server stays a member, so
+ * systemd would mark its unit as failed after each stop. The packaged unit therefore sets the variable.
+ */
+const isSuccess = (reason: StopReason, { host }: Platform): boolean =>
+  LEAVES.has(reason) || (reason === "immediate" && host.env("ROLLCALL_STOP_IS_SUCCESS") === "1");
+
+async function joinConfigured(running: Agent, output: AgentOutput): Promise<void> {
+  for (const pool of ["lan", "wan"] as const) {
+    if (running.config.gossip[pool].startJoin.length === 0) continue;
+    output.print(pool === "lan" ? "==> Joining cluster..." : "==> Joining -wan cluster...");
+    try {
+      const joined = await running.joinConfigured(pool);
+      if (joined !== undefined)
+        output.print(`    Join completed. Synced with ${joined} initial agents`);
+    } catch (error) {
+      output.print(`    Join failed, and is retried: ${messageOf(error)}`);
+    }
+  }
+}
+
+/** Unlike Consul, an agent does not wait for a join, which a single server never has. */
+async function reportReady({ platform, notifySystemd }: CliHost, log: LineLogger): Promise<void> {
+  const address = platform.host.env("NOTIFY_SOCKET") ?? "";
+  if (address === "" || notifySystemd === undefined) return;
+  try {
+    if (await notifySystemd(address)) return;
+    log.warn("Notified systemd with systemd-notify; the unit needs NotifyAccess=all");
+  } catch (error) {
+    log.error("Failed to notify systemd; set Type=exec in the unit", { error: messageOf(error) });
+  }
+}
+
+async function stop(running: Agent, reason: StopReason, log: LineLogger): Promise<void> {
+  if (LEAVES.has(reason)) await running.leave();
+  // A leader hands over its leadership before it stops. Without that, the other servers would notice its loss only after seconds,
+  // and calls of clients would fail meanwhile.
+  if (reason === "immediate") await running.handOver();
+  if (reason === "graceful") log.info("Graceful exit completed");
+  log.info("Requesting shutdown");
+  await running[Symbol.asyncDispose]();
+}
+
+/** The first request stops the agent; a second one exits without waiting for it. */
+class StopRequest {
+  #resolveFirst: (reason: StopReason) => void = () => {};
+  #resolveSecond: (isStopped: false) => void = () => {};
+  #isSent = false;
+  readonly first = new Promise<StopReason>((resolve) => (this.#resolveFirst = resolve));
+  readonly second = new Promise<false>((resolve) => (this.#resolveSecond = resolve));
+
+  send(reason: StopReason): void {
+    if (this.#isSent) this.#resolveSecond(false);
+    this.#isSent = true;
+    this.#resolveFirst(reason);
+  }
+}
+
+/**
+ * Prints the banner, then the log. Log lines from before the banner are buffered until it is complete.
+ * With `log_json` there is no banner, so that every line is JSON.
+ */
+class AgentOutput {
+  readonly logger: LineLogger;
+  readonly #host: CliHost;
+  readonly #json: boolean;
+  /** Log lines from before the banner; undefined after it. */
+  #buffered: string[] | undefined = [];
+
+  constructor(host: CliHost, config: RuntimeConfig, sinks: Start["sinks"]) {
+    this.#host = host;
+    this.#json = config.logJson;
+    if (this.#json) this.#buffered = undefined;
+    this.logger = lineLogger({
+      clock: host.platform.clock,
+      level: parseLogLevel(config.logLevel) ?? "info",
+      json: config.logJson,
+      write: (record) => {
+        for (const sink of sinks) sink.write(record);
+        this.#write(record);
+      },
+      zoneOffsetMinutes: (wallMs) => host.platform.host.zoneOffsetMinutes(wallMs),
+    });
+  }
+
+  print(text: string): void {
+    if (!this.#json) this.#host.stdout(`${text}\n`);
+  }
+
+  /** Prints the buffered lines. Later lines are printed immediately. */
+  startLog(): void {
+    const buffered = this.#buffered;
+    this.#buffered = undefined;
+    if (buffered === undefined) return;
+    this.print("\n==> Log data will now stream in as it occurs:\n");
+    for (const record of buffered) this.#write(record);
+  }
+
+  #write(record: string): void {
+    if (this.#buffered !== undefined) this.#buffered.push(record);
+    else this.#host.stdout(`${record}\n`);
+  }
+}
+
+/** Lists only addresses and ports that the agent listens on. -1: no listener. */
+function banner({ config, nodeId, isGossipEncrypted }: Agent): string {
+  const { ports, httpAddrs, httpsAddrs, dnsAddrs, tls } = config;
+  const isAutoEncrypt = tls.autoCertificate.isEnabled && !config.autoConfig.isEnabled;
+  const clientAddrs = new Set([
+    ...(ports.http > 0 ? httpAddrs : []),
+    ...(ports.https > 0 ? httpsAddrs : []),
+    ...(ports.dns > 0 ? dnsAddrs : []),
+  ]);
+  const rows = [
+    ["Rollcall", `'${VERSION}'`],
+    // Scripts that were written for Consul read this line.
+    ["Version", `'${consulVersionOf(config.http.apiCompatibility)}'`],
+    ["Node ID", `'${nodeId}'`],
+    ["Node name", `'${config.nodeName}'`],
+    ["Datacenter", `'${config.datacenter}' (Segment: '<all>')`],
+    ["Server", `${config.server} (Bootstrap: ${config.bootstrap || config.bootstrapExpect === 1})`],
+    [
+      "Client Addr",
+      `[${[...clientAddrs].join(" ")}] (HTTP: ${ports.http}, HTTPS: ${ports.https}, ` +
+        `gRPC: ${ports.grpc}, DNS: ${ports.dns})`,
+    ],
+    [
+      "Cluster Addr",
+      `${config.advertiseAddr} (LAN: ${ports.serfLan}, WAN: ${config.server ? ports.serfWan : -1})`,
+    ],
+    [
+      "Encrypt",
+      `Gossip: ${isGossipEncrypted}, TLS-Outgoing: ${tls.rpc.verifyOutgoing}, ` +
+        `TLS-Incoming: ${tls.rpc.verifyIncoming}, ` +
+        `Auto-Encrypt-TLS: ${isAutoEncrypt || config.connect.signsClientAgents}`,
+    ],
+    ["Web UI", uiAddress(config)],
+  ] as const;
+  return rows
+    .filter(([, value]) => value !== "")
+    .map(([name, value]) => `${name.padStart(18)}: ${value}`)
+    .join("\n");
+}
+
+/** Returns an address that a browser on this machine can open; "" if there is none. */
+function uiAddress({ httpAddrs, httpsAddrs, ports, ui }: RuntimeConfig): string {
+  const scheme = ports.http > 0 ? "http" : "https";
+  const address = (ports.http > 0 ? httpAddrs : httpsAddrs).find((one) => !one.startsWith("unix:"));
+  if (!ui.isEnabled || ports[scheme] <= 0 || address === undefined) return "";
+  const host = WILDCARDS.has(address) ? "127.0.0.1" : address;
+  return `${scheme}://${hostPort({ host, port: ports[scheme] })}${ui.contentPath}`;
+}
+
+async function writePid({ disk, host }: Platform, path: string): Promise<void> {
+  const text = new TextEncoder().encode(`${host.pid}`);
+  if ((await disk.read(path)) === undefined) {
+    await disk.replace(path, text, { mode: PID_FILE_MODE });
+    return;
+  }
+  // Write in place: the agent may not be allowed to create files in this directory.
+  await using file = await disk.open(path);
+  await file.truncate(0);
+  await file.write(0, text);
+}
+
+async function removePid({ disk }: Platform, path: string, log: LineLogger): Promise<void> {
+  try {
+    await disk.remove(path);
+  } catch (error) {
+    log.error("Could not delete pid file", { error: messageOf(error) });
+  }
+}
+
+const GO_SIGNAL_NAMES = { SIGINT: "interrupt", SIGTERM: "terminated", SIGHUP: "hangup" } as const;
+
+type StopSignal = "SIGINT" | "SIGTERM";
+
+const leavesOn = (name: StopSignal, config: RuntimeConfig): boolean =>
+  name === "SIGINT" ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate;
+
+/** Returns the text of the error, or undefined if the agent has applied its configuration. */
+async function reload(running: Agent, log: LineLogger): Promise<string | undefined> {
+  log.info("Reloading configuration...");
+  try {
+    await running.reload();
+    return undefined;
+  } catch (error) {
+    log.error("Failed to reload config", { error: messageOf(error) });
+    return messageOf(error);
+  }
+}
+
+/** Returns the first outcome, or false after the limit. */
+async function withinStopLimit(
+  { platform }: CommandContext,
+  outcomes: readonly PromiseLike<boolean>[],
+): Promise<boolean> {
+  let expire: () => void = () => {};
+  const limit = new Promise<boolean>((resolve) => (expire = () => resolve(false)));
+  using _timer = platform.clock.after(STOP_LIMIT_MS, expire);
+  return await Promise.race([...outcomes, limit]);
+}

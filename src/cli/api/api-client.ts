@@ -1,0 +1,361 @@
+/**
+ * Client of one agent's HTTP API, over the platform's network.
+ *
+ * Idle connections are reused: otherwise an import of many keys would exhaust the local ports. Failures are RollcallErrors
+ * with the messages of Go's HTTP client.
+ */
+import type { Duplex } from "node:stream";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import { escapePath, escapeQuery, type Query } from "../../go/index.ts";
+import { jsonDecoder, struct, text } from "../../model/index.ts";
+import type { Platform } from "../../platform/index.ts";
+import { readApiConfig, type ApiConfig } from "./api-config.ts";
+import { findApiProxy, type ApiProxy } from "./api-proxy.ts";
+import { prefixErrors, type CommandContext } from "../command.ts";
+import { connectionAdvice } from "./connection-advice.ts";
+import { HttpConnection, type HttpResponse } from "./http-connection.ts";
+
+/** Default of Go's HTTP client. */
+const DIAL_TIMEOUT_MS = 30_000;
+/** Close to the maximum length of a string in V8. */
+const BODY_MAX_BYTES = 500 * 1024 * 1024;
+const REDIRECTS_MAX = 10;
+
+export interface ApiRequest {
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
+  /** Unescaped: `/v1/kv/a b`. */
+  readonly path: string;
+  readonly query?: Query;
+  readonly body?: Uint8Array | string | AsyncIterable<Uint8Array>;
+  /** Replaces the ACL token of the command line and the environment. */
+  readonly token?: string;
+  /** Aborts the request with `request/aborted`. */
+  readonly signal?: AbortSignal;
+}
+export interface ApiResponse {
+  readonly status: number;
+  readonly body: string;
+  /** X-Consul-Index, or 0 if it is missing. Indexes of events use all 64 bits. */
+  readonly index: bigint;
+  readonly headers: HttpResponse["headers"];
+}
+
+export class ApiClient implements Disposable {
+  readonly #config: ApiConfig;
+  readonly #platform: Platform;
+  readonly #setAdvice: CommandContext["setAdvice"];
+  readonly #connections = new Set<HttpConnection>();
+  #proxy: Promise<ApiProxy | undefined> | undefined;
+
+  /** @param setAdvice receives what to do after each failed connection */
+  constructor(config: ApiConfig, platform: Platform, setAdvice?: CommandContext["setAdvice"]) {
+    this.#config = config;
+    this.#platform = platform;
+    this.#setAdvice = setAdvice;
+  }
+
+  /**
+   * Returns the response, whatever its status. Follows redirects on the same host.
+   * @throws {RollcallError} if there is no response, or if a redirect would drop a write
+   */
+  async send(request: ApiRequest): Promise<ApiResponse> {
+    return this.#withUrlInErrors(request, async (target) => {
+      let response = await this.#open(request, target);
+      let body = await readText(response);
+      for (let hop = 0; isRedirect(response.status); hop += 1) {
+        if (hop === REDIRECTS_MAX) throw failed(`stopped after ${REDIRECTS_MAX} redirects`);
+        const next = redirectTarget(response, this.#config.origin);
+        requireRepeatable(request, response.status, next);
+        response = await this.#open(request, next);
+        body = await readText(response);
+      }
+      return { status: response.status, body, index: indexOf(response), headers: response.headers };
+    });
+  }
+
+  /**
+   * Returns the chunks of a response as they arrive.
+   * @throws {RollcallError} as `fetch` does
+   */
+  async stream(request: ApiRequest): Promise<AsyncIterable<Buffer>> {
+    return this.#withUrlInErrors(request, async (target) => {
+      const response = await this.#open(request, target);
+      if (response.status !== 200) {
+        throw unexpectedStatus(response.status, await readText(response));
+      }
+      return response.body;
+    });
+  }
+
+  /** @throws {RollcallError} as `fetch` does */
+  async fetchBytes(request: ApiRequest): Promise<Uint8Array> {
+    const chunks: Uint8Array[] = [];
+    try {
+      for await (const chunk of await this.stream(request)) chunks.push(chunk);
+    } catch (error) {
+      throw error instanceof RollcallError ? error : failed("unexpected EOF", error);
+    }
+    return Buffer.concat(chunks);
+  }
+
+  /**
+   * Returns the body of a response with status 200.
+   * @throws {RollcallError} for other statuses too: `Unexpected response code: 500 (No cluster leader)`
+   */
+  async fetch(
+    method: ApiRequest["method"],
+    path: string,
+    options: Omit<ApiRequest, "method" | "path"> = {},
+  ): Promise<string> {
+    const { status, body } = await this.send({ method, path, ...options });
+    if (status === 200) return body;
+    throw unexpectedStatus(status, body);
+  }
+
+  /** Like `fetch`, but returns undefined for status 404. */
+  async fetchIfFound(path: string, query: ApiRequest["query"] = []): Promise<string | undefined> {
+    const { status, body } = await this.send({ method: "GET", path, query });
+    if (status === 404) return undefined;
+    if (status === 200) return body;
+    throw unexpectedStatus(status, body);
+  }
+
+  [Symbol.dispose](): void {
+    for (const connection of this.#connections) connection[Symbol.dispose]();
+  }
+
+  /** Adds the method and the URL to the message of a connection error. */
+  async #withUrlInErrors<T>(
+    request: ApiRequest,
+    exchange: (target: string) => Promise<T>,
+  ): Promise<T> {
+    const target = this.#targetOf(request);
+    try {
+      const result = await exchange(target);
+      this.#setAdvice?.(undefined);
+      return result;
+    } catch (error) {
+      if (!(error instanceof RollcallError) || error.code !== "net/dial") throw error;
+      this.#setAdvice?.(connectionAdvice(error.message, this.#config));
+      const verb = `${request.method.slice(0, 1)}${request.method.slice(1).toLowerCase()}`;
+      const { origin, tls } = this.#config;
+      const text = `${verb} "${origin}${target}": ${withTlsAdvice(messageOf(error), tls)}`;
+      throw new RollcallError("net/dial", text, { cause: error });
+    }
+  }
+
+  #targetOf({ method, path, query = [] }: ApiRequest): string {
+    const all: Query = [
+      ...query,
+      ...this.#config.query,
+      ...(this.#config.stale && method === "GET" ? ([["stale", ""]] as const) : []),
+    ];
+    const search = all.length === 0 ? "" : `?${escapeQuery(all)}`;
+    // Agents redirect a name that starts with an unescaped slash. They always redirect keys.
+    const escaped = escapePath(path.toWellFormed()).replace(/^(?!\/v1\/kv\/)(.*?\/)\//, "$1%2F");
+    return `${this.#config.pathPrefix}${escaped}${search}`;
+  }
+
+  async #open(
+    { method, body = "", token, signal }: Pick<ApiRequest, "method" | "body" | "token" | "signal">,
+    target: string,
+  ): Promise<HttpResponse> {
+    const proxy = await (this.#proxy ??= findApiProxy(this.#config, this.#platform));
+    const sent = typeof body === "string" ? Buffer.from(body) : body;
+    const headers: Record<string, string | number> = {
+      Host: this.#config.origin.replace(/^\w+:\/\//, ""),
+      "User-Agent": "rollcall",
+      ...this.#config.headers,
+      ...proxy?.headers,
+      ...(token === undefined ? {} : { "X-Consul-Token": token }),
+    };
+    const isWrite = method === "PUT" || method === "POST";
+    if (!(sent instanceof Uint8Array)) headers["Transfer-Encoding"] = "chunked";
+    else if (isWrite || sent.byteLength > 0) headers["Content-Length"] = sent.byteLength;
+    let connection: HttpConnection | undefined;
+    const abort = (): void => connection?.[Symbol.dispose]();
+    try {
+      signal?.throwIfAborted();
+      signal?.addEventListener("abort", abort);
+      connection = await this.#connect(proxy, signal);
+      signal?.throwIfAborted();
+      const response = await connection.send({
+        method,
+        target: (proxy?.targetPrefix ?? "") + target,
+        headers,
+        body: sent,
+      });
+      return { ...response, body: withAbort(response.body, signal, abort) };
+    } catch (error) {
+      signal?.removeEventListener("abort", abort);
+      connection?.[Symbol.dispose]();
+      if (signal?.aborted === true) throw aborted(error);
+      throw error instanceof RollcallError ? error : failed(toGoError(error), error);
+    }
+  }
+
+  /** Returns an idle connection, or a new one. */
+  async #connect(proxy: ApiProxy | undefined, signal?: AbortSignal): Promise<HttpConnection> {
+    for (const connection of this.#connections) {
+      if (connection.reserve()) return connection;
+      if (connection.isClosed) this.#connections.delete(connection);
+    }
+    const opened = new HttpConnection(await dial(this.#config, this.#platform, proxy, signal));
+    this.#connections.add(opened);
+    return opened;
+  }
+}
+
+/** Ends the body with `request/aborted` if the signal aborts, and removes the listener at its end. */
+async function* withAbort(
+  body: AsyncIterable<Buffer>,
+  signal: AbortSignal | undefined,
+  abort: () => void,
+): AsyncGenerator<Buffer, void> {
+  try {
+    yield* body;
+  } catch (error) {
+    throw signal?.aborted === true ? aborted(error) : error;
+  } finally {
+    signal?.removeEventListener("abort", abort);
+  }
+}
+
+/** @throws {Failure} `Error connecting to Consul agent: …` if the settings are invalid */
+export async function createApiClient(context: CommandContext): Promise<ApiClient> {
+  const config = await prefixErrors("Error connecting to Consul agent", readApiConfig(context));
+  return new ApiClient(config, context.platform, context.setAdvice);
+}
+
+export interface AgentSelf {
+  readonly datacenter: string;
+  readonly nodeName: string;
+}
+const decodeSelf = jsonDecoder(
+  struct("Self", { Config: struct("Config", { Datacenter: text(), NodeName: text() }) }),
+  { unknown: "ignore" },
+);
+
+const SELF_ERROR_PREFIX = "Error querying Consul agent";
+
+/**
+ * Returns the body of `/v1/agent/self`; undefined if the token lacks `agent:read`, which most commands do not need. Commands that
+ * retry their requests call it first, so that a wrong address or an unknown token ends them.
+ * @throws {Failure}
+ */
+export function readSelfIfAllowed(api: ApiClient): Promise<string | undefined> {
+  const request = api.send({ method: "GET", path: "/v1/agent/self" }).then(({ status, body }) => {
+    if (status === 200) return body;
+    if (status === 403 && body.includes("Permission denied")) return undefined;
+    throw unexpectedStatus(status, body);
+  });
+  return prefixErrors(SELF_ERROR_PREFIX, request);
+}
+
+/** Needs `agent:read`. @throws {Failure} with `errorPrefix` */
+export async function readAgentSelf(
+  api: ApiClient,
+  errorPrefix = SELF_ERROR_PREFIX,
+): Promise<AgentSelf> {
+  const request = api.fetch("GET", "/v1/agent/self").then(decodeSelf);
+  const { Config } = await prefixErrors(errorPrefix, request);
+  return { datacenter: Config.Datacenter, nodeName: Config.NodeName };
+}
+
+async function readText({ body }: HttpResponse): Promise<string> {
+  const chunks: Buffer[] = [];
+  let sizeBytes = 0;
+  try {
+    for await (const chunk of body) {
+      sizeBytes += chunk.byteLength;
+      if (sizeBytes > BODY_MAX_BYTES) {
+        throw failed(`the response has more than ${BODY_MAX_BYTES} bytes`);
+      }
+      chunks.push(chunk);
+    }
+  } catch (error) {
+    if (error instanceof RollcallError) throw error;
+    throw failed("unexpected EOF", error);
+  }
+  return Buffer.concat(chunks).toString("utf8");
+}
+
+function indexOf({ headers }: HttpResponse): bigint {
+  const index = headers.get("x-consul-index") ?? "";
+  return /^\d{1,20}$/.test(index) ? BigInt(index) : 0n;
+}
+
+const isRedirect = (status: number): boolean => [301, 302, 303, 307, 308].includes(status);
+
+/**
+ * Refuses a redirect that would drop a write. Only 307 and 308 ask for the same method again, and a
+ * body that is a stream cannot be sent twice.
+ */
+function requireRepeatable({ method, body }: ApiRequest, status: number, target: string): void {
+  const isUpload = typeof body === "object" && !(body instanceof Uint8Array);
+  if (method === "GET" || (status >= 307 && !isUpload)) return;
+  const advice = "Set -http-addr or CONSUL_HTTP_ADDR to an address that is not redirected";
+  const text = `the request had no effect, because it was redirected to ${target}. ${advice}`;
+  throw unexpectedStatus(status, text);
+}
+
+/**
+ * Agents redirect paths such as `/v1/kv/a//b`. Redirects to other hosts are refused: they would receive the ACL token.
+ */
+function redirectTarget({ status, headers }: HttpResponse, origin: string): string {
+  const given = headers.get("location");
+  if (given === undefined) throw failed(`${status} response missing Location header`);
+  const location = given.startsWith(`${origin}/`) ? given.slice(origin.length) : given;
+  if (!location.startsWith("/") || location.startsWith("//") || /[^\x21-\x7e]/.test(location)) {
+    throw failed(`${status} response redirects to another host: ${location}`);
+  }
+  return location;
+}
+
+/** Names the flags that are missing for a failed handshake. */
+function withTlsAdvice(message: string, tls: ApiConfig["tls"]): string {
+  const { ca, cert } = tls?.context ?? {};
+  // Servers of Go send the alert "bad certificate" too if there is none.
+  if (cert === undefined && /tls: (certificate required|bad certificate|handshake f)/.test(message))
+    return `${message}. If the agent requires a client certificate, set -client-cert and -client-key`;
+  if (ca === undefined && message.endsWith("certificate signed by unknown authority"))
+    return `${message}. Set -ca-file to the authority of the agent's certificate`;
+  return message;
+}
+
+function failed(message: string, cause?: unknown): RollcallError {
+  return new RollcallError("net/dial", message, { cause });
+}
+
+/** Returns whether the agent has refused a path because it has an unprintable character. */
+export const isPathRefused = ({ status, body }: ApiResponse): boolean =>
+  status === 400 && body === "";
+
+export function unexpectedStatus(status: number, body: string): RollcallError {
+  const text = `Unexpected response code: ${status} (${body.trim()})`;
+  return refused(text);
+}
+
+function aborted(cause: unknown): RollcallError {
+  return new RollcallError("request/aborted", "context canceled", { cause });
+}
+
+/** Returns Go's message for an error of a stream. */
+function toGoError(error: unknown): string {
+  const code = error instanceof Error && "code" in error ? error.code : "";
+  return code === "ECONNRESET" || code === "ERR_STREAM_PREMATURE_CLOSE" ? "EOF" : messageOf(error);
+}
+
+async function dial(
+  { remote, tls }: ApiConfig,
+  { clock, network }: Platform,
+  proxy: ApiProxy | undefined,
+  ofRequest: AbortSignal | undefined,
+): Promise<Duplex> {
+  const abort = new AbortController();
+  using _timer = clock.after(DIAL_TIMEOUT_MS, () => abort.abort(failed("i/o timeout")));
+  const signal =
+    ofRequest === undefined ? abort.signal : AbortSignal.any([abort.signal, ofRequest]);
+  if (proxy !== undefined) return await proxy.connect(signal);
+  return await network.connect(remote, { signal, ...(tls === undefined ? {} : { tls }) });
+}

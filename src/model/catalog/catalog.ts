@@ -1,0 +1,668 @@
+/** Nodes, services and checks, in the format of Consul's HTTP API ("Catalog", "Health") and of its Raft log. */
+import { MESH_MEANINGS } from "../mesh/mesh-meanings.ts";
+import { CHECK_MEANINGS } from "./check-meanings.ts";
+import { NODE_MEANINGS, SERVICE_MEANINGS } from "./catalog-meanings.ts";
+import { COMMON_MEANINGS, RAFT_INDEXES } from "../schema/common-meanings.ts";
+import { foldCase } from "./fold-case.ts";
+import {
+  AccessLogsConfig,
+  EnvoyExtension,
+  TransparentProxyConfig,
+} from "../mesh/proxy-settings.ts";
+import {
+  alias,
+  any,
+  bool,
+  described,
+  duration,
+  extension,
+  int,
+  list,
+  map,
+  omitEmpty,
+  omitZero,
+  orWhenNil,
+  pointer,
+  stored,
+  struct,
+  text,
+  type Static,
+} from "../schema/schema.ts";
+import { zeroValue } from "../schema/zero-value.ts";
+
+/** Where a node or a service runs. In Consul since version 1.17. Stored and returned without change. */
+export const Locality = struct("Locality", {
+  Region: omitEmpty(text({ description: COMMON_MEANINGS.Region })),
+  Zone: omitEmpty(text({ description: COMMON_MEANINGS.Zone })),
+});
+
+/** Role of a service among AI workloads, with its settings. In Consul since version 2.0. Stored and returned without change. */
+export const ServiceAi = map(any(), {
+  description:
+    "The role of the service among AI workloads, with its settings. It is only stored and returned.",
+});
+
+/** Marks a record that was imported from another cluster. */
+const imported = {
+  PeerName: extension(omitEmpty(text({ description: COMMON_MEANINGS.PeerName }))),
+};
+
+export const Node = stored(
+  struct(
+    "Node",
+    {
+      ID: text({ description: NODE_MEANINGS.ID }),
+      Node: text({ description: NODE_MEANINGS.Node }),
+      Address: text({ description: NODE_MEANINGS.Address }),
+      Datacenter: text({ description: NODE_MEANINGS.Datacenter }),
+      TaggedAddresses: map(text(), { description: NODE_MEANINGS.TaggedAddresses }),
+      Meta: map(text(), { description: NODE_MEANINGS.Meta }),
+      Locality: described(NODE_MEANINGS.Locality, extension(omitEmpty(pointer(Locality)))),
+      ...RAFT_INDEXES,
+    },
+    imported,
+  ),
+);
+export type Node = Static<typeof Node>;
+
+export const ServiceAddress = struct("ServiceAddress", {
+  Address: text({
+    description:
+      "The IP address or host name at which the instance is reached from the network that the tag names.",
+  }),
+  Port: int({ description: "The port on which the instance is reached at this tagged address." }),
+});
+export type ServiceAddress = Static<typeof ServiceAddress>;
+
+/** A named port of a service. In Consul since version 1.22. */
+export const ServicePort = struct("ServicePort", {
+  Name: text({
+    description:
+      "The name of the port, such as `http` or `metrics`. It must be unique within the instance.",
+  }),
+  Port: int({ description: "The number of the port, which must be greater than 0." }),
+  Default: bool({
+    description:
+      "If true, clients that ask for no named port get this one. Exactly one port must have it.",
+  }),
+});
+export type ServicePort = Static<typeof ServicePort>;
+
+export const Weights = struct("Weights", {
+  Passing: int({ description: SERVICE_MEANINGS.Passing }),
+  Warning: int({ description: SERVICE_MEANINGS.Warning }),
+});
+export type Weights = Static<typeof Weights>;
+
+/** A field of later versions than 1.8. */
+const newText = (snakeCase: string) => alias(extension(omitEmpty(text())), snakeCase);
+
+/** How traffic to other datacenters passes mesh gateways: "none", "local" or "remote". */
+export const MeshGatewayConfig = struct("MeshGatewayConfig", {
+  Mode: omitEmpty(
+    text({
+      description:
+        "With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`.",
+    }),
+  ),
+});
+
+export const Upstream = struct(
+  "Upstream",
+  {
+    DestinationType: alias(
+      text({ description: SERVICE_MEANINGS.DestinationType }),
+      "destination_type",
+    ),
+    DestinationNamespace: alias(
+      omitEmpty(text({ description: COMMON_MEANINGS.Namespace })),
+      "destination_namespace",
+    ),
+    DestinationName: alias(
+      text({
+        description:
+          "The name of the service, or of the prepared query, to which the proxy forwards the connections. Required.",
+      }),
+      "destination_name",
+    ),
+    Datacenter: text({ description: SERVICE_MEANINGS.UpstreamDatacenter }),
+    LocalBindAddress: alias(
+      omitEmpty(
+        text({
+          description:
+            "The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`.",
+        }),
+      ),
+      "local_bind_address",
+    ),
+    LocalBindPort: alias(
+      omitEmpty(
+        int({
+          description:
+            "The local port to which the service connects to reach this upstream. Either this field or `LocalBindSocketPath` is required.",
+        }),
+      ),
+      "local_bind_port",
+    ),
+    Config: omitEmpty(
+      map(any(), {
+        description:
+          "Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The [reference of proxy settings](../reference/proxy-config.md#upstreams) explains each key.",
+      }),
+    ),
+    MeshGateway: described(MESH_MEANINGS.MeshGateway, alias(MeshGatewayConfig, "mesh_gateway")),
+    DestinationPeer: described(
+      "The name of the peer (another cluster) that exports the destination. It cannot be combined with `Datacenter`.",
+      newText("destination_peer"),
+    ),
+    DestinationPort: described(
+      "Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration.",
+      newText("destination_port"),
+    ),
+    DestinationPartition: described(COMMON_MEANINGS.Partition, newText("destination_partition")),
+    LocalBindSocketPath: described(
+      "The path of a Unix socket on which the proxy listens for this upstream, in place of `LocalBindPort`.",
+      newText("local_bind_socket_path"),
+    ),
+    LocalBindSocketMode: described(
+      "The file mode of `LocalBindSocketPath` as an octal number, such as `0600`.",
+      newText("local_bind_socket_mode"),
+    ),
+    CentrallyConfigured: extension(
+      omitEmpty(
+        bool({
+          description:
+            "True if the upstream comes from a config entry, and not from the registration of the proxy. Do not set it yourself.",
+        }),
+      ),
+    ),
+  },
+  { IngressHosts: list(text()) },
+);
+export type Upstream = Static<typeof Upstream>;
+
+export const ExposePath = struct("ExposePath", {
+  ListenerPort: alias(
+    omitEmpty(
+      int({
+        description:
+          "The port on which the proxy serves this path. Required, and each exposed path needs another port.",
+      }),
+    ),
+    "listener_port",
+  ),
+  Path: omitEmpty(
+    text({ description: "The exact HTTP path to expose, such as `/metrics`. Required." }),
+  ),
+  LocalPathPort: alias(
+    omitEmpty(int({ description: "The port on which the service itself serves this path." })),
+    "local_path_port",
+  ),
+  Protocol: omitEmpty(
+    text({ description: "The protocol of the exposed path: `http` (the default) or `http2`." }),
+  ),
+  ParsedFromCheck: alias(
+    omitEmpty(bool({ description: SERVICE_MEANINGS.ParsedFromCheck })),
+    "parsed_from_check",
+  ),
+});
+
+/** Paths of a service that a proxy serves without TLS, for checks and metrics. */
+export const ExposeConfig = struct("ExposeConfig", {
+  Checks: omitEmpty(
+    bool({
+      description:
+        "If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false.",
+    }),
+  ),
+  Paths: omitEmpty(list(ExposePath, { description: SERVICE_MEANINGS.ExposePaths })),
+});
+
+export const ConnectProxyConfig = struct("ConnectProxyConfig", {
+  DestinationServiceName: alias(
+    omitEmpty(
+      text({
+        description:
+          "The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default.",
+      }),
+    ),
+    "destination_service_name",
+  ),
+  DestinationServiceID: alias(
+    omitEmpty(
+      text({
+        description:
+          "The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default.",
+      }),
+    ),
+    "destination_service_id",
+  ),
+  LocalServiceAddress: alias(
+    omitEmpty(
+      text({
+        description:
+          "The address to which the proxy forwards incoming connections. Default: `127.0.0.1`.",
+      }),
+    ),
+    "local_service_address",
+  ),
+  LocalServicePort: alias(
+    omitEmpty(
+      int({
+        description:
+          "The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default.",
+      }),
+    ),
+    "local_service_port",
+  ),
+  Config: omitEmpty(
+    map(any(), {
+      description:
+        "Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The [reference of proxy settings](../reference/proxy-config.md) explains each key.",
+    }),
+  ),
+  Upstreams: omitEmpty(list(Upstream, { description: SERVICE_MEANINGS.Upstreams })),
+  MeshGateway: described(MESH_MEANINGS.MeshGateway, alias(MeshGatewayConfig, "mesh_gateway")),
+  Expose: described(SERVICE_MEANINGS.Expose, ExposeConfig),
+  LocalServiceSocketPath: described(
+    "The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port.",
+    newText("local_service_socket_path"),
+  ),
+  Mode: extension(text({ description: MESH_MEANINGS.Mode })),
+  TransparentProxy: described(
+    MESH_MEANINGS.TransparentProxy,
+    alias(extension(omitZero(TransparentProxyConfig)), "transparent_proxy"),
+  ),
+  MutualTLSMode: described(MESH_MEANINGS.MutualTLSMode, newText("mutual_tls_mode")),
+  AccessLogs: described(
+    MESH_MEANINGS.AccessLogs,
+    alias(extension(omitZero(AccessLogsConfig)), "access_logs"),
+  ),
+  EnvoyExtensions: alias(
+    extension(omitEmpty(list(EnvoyExtension, { description: MESH_MEANINGS.EnvoyExtensions }))),
+    "envoy_extensions",
+  ),
+});
+export type ConnectProxyConfig = Static<typeof ConnectProxyConfig>;
+export const ZERO_PROXY = zeroValue(ConnectProxyConfig);
+
+const PeeringServiceMeta = struct("PeeringServiceMeta", {
+  SNI: list(text()),
+  SpiffeID: list(text()),
+  Protocol: text(),
+});
+
+/** `SidecarService` is only passed on: agents register sidecars as separate services. */
+export const ServiceConnect = struct(
+  "ServiceConnect",
+  { Native: omitEmpty(bool({ description: SERVICE_MEANINGS.Native })) },
+  { SidecarService: any(), PeerMeta: extension(pointer(PeeringServiceMeta)) },
+);
+export type ServiceConnect = Static<typeof ServiceConnect>;
+
+export const NodeService = stored(
+  struct(
+    "NodeService",
+    {
+      Kind: omitEmpty(text({ description: SERVICE_MEANINGS.Kind })),
+      ID: text({ description: SERVICE_MEANINGS.ID }),
+      Service: text({ description: SERVICE_MEANINGS.Service }),
+      Tags: list(text(), { description: SERVICE_MEANINGS.Tags }),
+      Address: text({ description: SERVICE_MEANINGS.Address }),
+      TaggedAddresses: omitEmpty(
+        map(ServiceAddress, { description: SERVICE_MEANINGS.TaggedAddresses }),
+      ),
+      Meta: map(text(), { description: SERVICE_MEANINGS.Meta }),
+      Port: omitEmpty(int({ description: SERVICE_MEANINGS.Port })),
+      Ports: extension(omitEmpty(list(ServicePort, { description: SERVICE_MEANINGS.Ports }))),
+      SocketPath: extension(omitEmpty(text({ description: SERVICE_MEANINGS.SocketPath }))),
+      Weights: described(SERVICE_MEANINGS.Weights, orWhenNil(Weights, { Passing: 1, Warning: 1 })),
+      EnableTagOverride: bool({ description: SERVICE_MEANINGS.EnableTagOverride }),
+      Locality: described(SERVICE_MEANINGS.Locality, extension(omitEmpty(pointer(Locality)))),
+      AI: extension(omitEmpty(ServiceAi)),
+      Proxy: described(SERVICE_MEANINGS.Proxy, ConnectProxyConfig),
+      Connect: described(SERVICE_MEANINGS.Connect, ServiceConnect),
+      PeerName: extension(text({ description: COMMON_MEANINGS.PeerName })),
+      ...RAFT_INDEXES,
+    },
+    { LocallyRegisteredAsSidecar: bool() },
+  ),
+);
+export type NodeService = Static<typeof NodeService>;
+export const DEFAULT_SERVICE: NodeService = {
+  ...zeroValue(NodeService),
+  Weights: { Passing: 1, Warning: 1 },
+};
+
+/** A service instance with its node: an item of `/v1/catalog/service/:name`. */
+export const ServiceNode = struct(
+  "ServiceNode",
+  {
+    ID: text({ description: NODE_MEANINGS.ID }),
+    Node: text({ description: NODE_MEANINGS.Node }),
+    Address: text({ description: NODE_MEANINGS.Address }),
+    Datacenter: text({ description: NODE_MEANINGS.Datacenter }),
+    TaggedAddresses: map(text(), { description: NODE_MEANINGS.TaggedAddresses }),
+    NodeMeta: map(text(), { description: NODE_MEANINGS.Meta }),
+    ServiceKind: text({ description: SERVICE_MEANINGS.Kind }),
+    ServiceID: text({ description: SERVICE_MEANINGS.ID }),
+    ServiceName: text({ description: SERVICE_MEANINGS.Service }),
+    ServiceTags: list(text(), { description: SERVICE_MEANINGS.Tags }),
+    ServiceAddress: text({ description: SERVICE_MEANINGS.Address }),
+    ServiceTaggedAddresses: omitEmpty(
+      map(ServiceAddress, { description: SERVICE_MEANINGS.TaggedAddresses }),
+    ),
+    ServiceWeights: described(SERVICE_MEANINGS.Weights, Weights),
+    ServiceMeta: map(text(), { description: SERVICE_MEANINGS.Meta }),
+    ServicePort: int({ description: SERVICE_MEANINGS.Port }),
+    ServicePorts: extension(omitEmpty(list(ServicePort, { description: SERVICE_MEANINGS.Ports }))),
+    ServiceSocketPath: extension(text({ description: SERVICE_MEANINGS.SocketPath })),
+    ServiceEnableTagOverride: bool({ description: SERVICE_MEANINGS.EnableTagOverride }),
+    ServiceProxy: described(SERVICE_MEANINGS.Proxy, ConnectProxyConfig),
+    ServiceConnect: described(SERVICE_MEANINGS.Connect, ServiceConnect),
+    ServiceLocality: described(SERVICE_MEANINGS.Locality, extension(pointer(Locality))),
+    ...RAFT_INDEXES,
+  },
+  imported,
+);
+export type ServiceNode = Static<typeof ServiceNode>;
+
+/** How to run a check that is registered in the catalog. Servers run it only for external nodes. */
+export const HealthCheckDefinition = struct("HealthCheckDefinition", {
+  Interval: omitEmpty(
+    duration({
+      output: "string",
+      description:
+        "The time between two runs of the check of an external node. Default: 30 seconds; the minimum is 1 second.",
+    }),
+  ),
+  OutputMaxSize: omitEmpty(
+    int({
+      description:
+        "Only stored. The servers limit the output of the checks of external nodes by their own `check_output_max_size`.",
+    }),
+  ),
+  Timeout: omitEmpty(
+    duration({
+      output: "string",
+      description:
+        "The time after which a run of the check counts as critical. Default: 10 seconds.",
+    }),
+  ),
+  DeregisterCriticalServiceAfter: omitEmpty(
+    duration({
+      output: "string",
+      description:
+        "If the check of an external node stays critical for this long, the servers deregister its service instance. Default: never.",
+    }),
+  ),
+  HTTP: omitEmpty(text({ description: CHECK_MEANINGS.HTTP })),
+  Header: omitEmpty(map(list(text()), { description: CHECK_MEANINGS.Header })),
+  Method: omitEmpty(text({ description: CHECK_MEANINGS.Method })),
+  Body: omitEmpty(text({ description: CHECK_MEANINGS.Body })),
+  TLSSkipVerify: omitEmpty(bool({ description: CHECK_MEANINGS.TLSSkipVerify })),
+  TCP: omitEmpty(text({ description: CHECK_MEANINGS.TCP })),
+  ScriptArgs: omitEmpty(list(text(), { description: CHECK_MEANINGS.OnlyStored })),
+  DockerContainerID: omitEmpty(text({ description: CHECK_MEANINGS.OnlyStored })),
+  Shell: omitEmpty(text({ description: CHECK_MEANINGS.OnlyStored })),
+  GRPC: omitEmpty(text({ description: CHECK_MEANINGS.GRPC })),
+  GRPCUseTLS: omitEmpty(bool({ description: CHECK_MEANINGS.GRPCUseTLS })),
+  AliasNode: omitEmpty(text({ description: CHECK_MEANINGS.OnlyStored })),
+  AliasService: omitEmpty(text({ description: CHECK_MEANINGS.OnlyStored })),
+  TTL: omitEmpty(duration({ output: "string", description: CHECK_MEANINGS.OnlyStored })),
+  TLSServerName: extension(omitEmpty(text({ description: CHECK_MEANINGS.OnlyStored }))),
+  DisableRedirects: extension(omitEmpty(bool({ description: CHECK_MEANINGS.OnlyStored }))),
+  TCPUseTLS: extension(omitEmpty(bool({ description: CHECK_MEANINGS.OnlyStored }))),
+  UDP: extension(omitEmpty(text({ description: CHECK_MEANINGS.OnlyStored }))),
+  H2PING: extension(omitEmpty(text({ description: CHECK_MEANINGS.OnlyStored }))),
+  H2PingUseTLS: extension(omitEmpty(bool({ description: CHECK_MEANINGS.OnlyStored }))),
+  OSService: extension(omitEmpty(text({ description: CHECK_MEANINGS.OnlyStored }))),
+  SessionName: extension(
+    omitEmpty(
+      text({
+        description:
+          "For a check with the `Type` `session`: the servers keep the check passing while its node has a session with this name, and critical otherwise.",
+      }),
+    ),
+  ),
+});
+export type HealthCheckDefinition = Static<typeof HealthCheckDefinition>;
+export const ZERO_CHECK_DEFINITION = zeroValue(HealthCheckDefinition);
+
+/** Returns the `Type` of a catalog check; empty if its definition has none. If it has several, the order is that of Consul 1.8. */
+export function catalogCheckType(of: HealthCheckDefinition): string {
+  const isAlias = of.AliasNode !== "" || of.AliasService !== "";
+  if (of.Interval <= 0) return of.TTL > 0 ? "ttl" : isAlias ? "alias" : "";
+  if (of.GRPC !== "") return "grpc";
+  if (of.HTTP !== "") return "http";
+  if (of.TTL > 0) return "ttl";
+  if (of.TCP !== "") return "tcp";
+  if (of.UDP !== "") return "udp";
+  if (of.H2PING !== "") return "h2ping";
+  if (of.OSService !== "") return "os_service";
+  if (isAlias) return "alias";
+  if ((of.ScriptArgs?.length ?? 0) === 0) return "";
+  return of.DockerContainerID === "" ? "script" : "docker";
+}
+
+export type CheckStatus = "passing" | "warning" | "critical";
+
+export const HealthCheck = stored(
+  struct(
+    "HealthCheck",
+    {
+      Node: text({ description: CHECK_MEANINGS.Node }),
+      CheckID: text({ description: CHECK_MEANINGS.CheckID }),
+      Name: text({ description: CHECK_MEANINGS.Name }),
+      Status: text({
+        description:
+          "The result of the check: `passing`, `warning` or `critical`. DNS leaves out instances with a critical check.",
+      }),
+      Notes: text({ description: CHECK_MEANINGS.Notes }),
+      Output: text({
+        description:
+          "The text that the last run of the check produced, such as the response of the service or an error. While the status stays the same, the catalog gets a new output only every `check_update_interval`.",
+      }),
+      ServiceID: text({
+        description:
+          "The ID of the service instance that the check tests. If it is empty, the check tests the node, and counts for all instances on that node.",
+      }),
+      ServiceName: text({
+        description:
+          "The name of the service that the check tests. It is copied from the instance, and is empty for a check of the node.",
+      }),
+      ServiceTags: list(text(), {
+        description:
+          "The tags of the instance that the check tests. They are copied from the instance.",
+      }),
+      Type: text({
+        description:
+          "How the check works: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. It is empty for `serfHealth`, the check that says whether the node's agent is alive.",
+      }),
+      Interval: extension(
+        text({
+          description:
+            "The time between two runs of the check, such as `10s`, for information. It is empty or `0s` if no agent runs the check at intervals.",
+        }),
+      ),
+      Timeout: extension(
+        text({
+          description:
+            "The time limit of one run of the check, such as `5s`, for information. It is empty or `0s` if the definition of the check sets none.",
+        }),
+      ),
+      ExposedPort: extension(
+        int({
+          description:
+            "The port of the proxy through which the agent runs this check, if the proxy has `Expose.Checks`. Otherwise it is 0.",
+        }),
+      ),
+      Definition: described(
+        "How to run a check that was registered directly in the catalog. The servers run it only if the node has the metadata `external-node` with the value `true`. It is empty for the checks of agents.",
+        HealthCheckDefinition,
+      ),
+      ...RAFT_INDEXES,
+    },
+    imported,
+  ),
+);
+export type HealthCheck = Static<typeof HealthCheck>;
+export const ZERO_CHECK = zeroValue(HealthCheck);
+
+/** A service instance with its node and checks: an item of `/v1/health/service/:name`. */
+export const CheckServiceNode = struct("CheckServiceNode", {
+  Node: described("The node on which the instance runs.", Node),
+  Service: described("The service instance, with its address, port and tags.", NodeService),
+  Checks: list(HealthCheck, {
+    description:
+      "The checks of the instance and those of its node. The worst status among them is the health of the instance.",
+  }),
+});
+export type CheckServiceNode = Static<typeof CheckServiceNode>;
+
+export const NodeServices = struct("NodeServices", {
+  Node: described("The node that the request names.", Node),
+  Services: map(NodeService, { description: "The service instances on the node, by their IDs." }),
+});
+export type NodeServices = Static<typeof NodeServices>;
+
+export const NodeServiceList = struct("NodeServiceList", {
+  Node: described(
+    "The node that the request names, or null if the catalog does not have it.",
+    pointer(Node),
+  ),
+  Services: list(NodeService, {
+    description: "The service instances that are registered on the node.",
+  }),
+});
+export type NodeServiceList = Static<typeof NodeServiceList>;
+
+/** A node with its services and checks, for the web UI. */
+export const NodeInfo = struct(
+  "NodeInfo",
+  {
+    ID: text({ description: NODE_MEANINGS.ID }),
+    Node: text({ description: NODE_MEANINGS.Node }),
+    Address: text({ description: NODE_MEANINGS.Address }),
+    TaggedAddresses: map(text(), { description: NODE_MEANINGS.TaggedAddresses }),
+    Meta: map(text(), { description: NODE_MEANINGS.Meta }),
+    Services: list(NodeService, {
+      description: "The service instances that are registered on the node.",
+    }),
+    Checks: list(HealthCheck, {
+      description: "The checks of the node and of all its service instances.",
+    }),
+  },
+  imported,
+);
+export type NodeInfo = Static<typeof NodeInfo>;
+
+/**
+ * Set if the token of a catalog write belongs to the client that requested the change. Without it, the write can be the sync of an agent,
+ * which uses a stored token whoever caused the change. Only the history uses it, and no log command contains it.
+ */
+const FROM_CALLER = { IsFromCaller: extension(bool()) };
+
+/** Body of `/v1/catalog/register` and of log command 0. */
+export const RegisterRequest = stored(
+  struct(
+    "RegisterRequest",
+    {
+      Datacenter: text({ description: COMMON_MEANINGS.Datacenter }),
+      ID: text({
+        description:
+          "The UUID of the node. It is optional, and lets the catalog recognize a node that has changed its name.",
+      }),
+      Node: text({ description: "The name of the node to create or update. Required." }),
+      Address: text({
+        description: `${NODE_MEANINGS.Address} Required, unless \`SkipNodeUpdate\` is set.`,
+      }),
+      TaggedAddresses: map(text(), { description: NODE_MEANINGS.TaggedAddresses }),
+      NodeMeta: map(text(), { description: NODE_MEANINGS.Meta }),
+      Service: described(
+        "A service instance to create or replace on the node.",
+        pointer(NodeService),
+      ),
+      Check: described(
+        "One check to create or replace on the node. This only stores the check: no agent starts to run it.",
+        pointer(HealthCheck),
+      ),
+      Checks: list(HealthCheck, {
+        description: "Several checks to create or replace on the node, in addition to `Check`.",
+      }),
+      Locality: described(NODE_MEANINGS.Locality, extension(omitEmpty(pointer(Locality)))),
+      SkipNodeUpdate: bool({
+        description:
+          "If true, a node that exists keeps its address and metadata, and only the service and the checks are written. Default: false.",
+      }),
+    },
+    { Token: text(), ...RAFT_INDEXES, PeerName: extension(text()), ...FROM_CALLER },
+  ),
+);
+export type RegisterRequest = Static<typeof RegisterRequest>;
+
+/** Body of `/v1/catalog/deregister` and of log command 1. */
+export const DeregisterRequest = struct(
+  "DeregisterRequest",
+  {
+    Datacenter: text({ description: COMMON_MEANINGS.Datacenter }),
+    Node: text({
+      description:
+        "The name of the node. Required. Without `ServiceID` and `CheckID`, the whole node is removed, with all its services and checks.",
+    }),
+    ServiceID: text({
+      description:
+        "The ID of the service instance to remove from the node, together with its checks.",
+    }),
+    CheckID: text({
+      description:
+        "The ID of the check to remove from the node. It is ignored if `ServiceID` is set.",
+    }),
+  },
+  { Token: text(), PeerName: extension(text()), ...FROM_CALLER },
+);
+export type DeregisterRequest = Static<typeof DeregisterRequest>;
+
+/** The service of each server, and the check with the gossip state of each node. */
+export const CONSUL_SERVICE = "consul";
+export const SERF_HEALTH = "serfHealth";
+/** With "true" for this key in the `Meta` of its `service-defaults`, a service fails open (rpc/feeds/fail-open.ts). */
+export const FAIL_OPEN = "fail-open";
+/** With "true" for this key in the `Meta` of a node, the servers run its checks. */
+export const EXTERNAL_NODE_META = "external-node";
+export const EXTERNAL_NODE_HEALTH = "externalNodeHealth";
+export const NODE_MAINTENANCE = "_node_maintenance";
+export const SERVICE_MAINTENANCE_PREFIX = "_service_maintenance:";
+
+const CHECKS_OF_NODES: ReadonlySet<string> = new Set(
+  [SERF_HEALTH, NODE_MAINTENANCE, EXTERNAL_NODE_HEALTH].map(foldCase),
+);
+
+/** Whether a check with this ID always belongs to the node, even if it names a service. */
+export const isCheckOfNode = (checkId: string): boolean => CHECKS_OF_NODES.has(foldCase(checkId));
+
+/** Whether a check enables the maintenance mode of a node or a service. */
+export const isMaintenance = ({ CheckID }: HealthCheck): boolean =>
+  CheckID === NODE_MAINTENANCE || CheckID.startsWith(SERVICE_MAINTENANCE_PREFIX);
+/** Whether a check reports that its node has failed in the gossip pool. */
+export const isNodeFailure = ({ CheckID, Status }: HealthCheck): boolean =>
+  CheckID === SERF_HEALTH && Status === "critical";
+
+/** Returns the ID of the service whose maintenance mode a check with this ID enables; undefined for other checks. */
+export const serviceOfMaintenance = (checkId: string): string | undefined =>
+  foldCase(checkId).startsWith(SERVICE_MAINTENANCE_PREFIX)
+    ? checkId.slice(SERVICE_MAINTENANCE_PREFIX.length)
+    : undefined;
+
+/** Returns the address at which an instance is reached, from another datacenter if `isRemote`. */
+export function instanceAddress(
+  node: Node,
+  service: NodeService,
+  isRemote: boolean,
+): ServiceAddress {
+  const { Address, Port } = service;
+  const wan = isRemote ? service.TaggedAddresses?.["wan"] : undefined;
+  if (wan !== undefined && wan.Address !== "") return wan;
+  const wanNode = isRemote ? node.TaggedAddresses?.["wan"] : undefined;
+  return { Address: Address || wanNode || node.Address, Port };
+}

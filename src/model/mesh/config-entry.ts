@@ -1,0 +1,431 @@
+/** Config entries: cluster-wide settings of the service mesh (Consul docs: "Configuration Entries"). */
+import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { SERVICE_MEANINGS } from "../catalog/catalog-meanings.ts";
+import { COMMON_MEANINGS } from "../schema/common-meanings.ts";
+import {
+  ApiGateway,
+  BoundApiGateway,
+  FileSystemCertificate,
+  HttpRoute,
+  InlineCertificate,
+  TcpRoute,
+} from "./api-gateway-entries.ts";
+import { ExposeConfig, MeshGatewayConfig } from "../catalog/catalog.ts";
+import {
+  FailoverPolicy,
+  PrioritizeByLocality,
+  ServiceResolver,
+  ServiceRouter,
+  ServiceSplitter,
+} from "./chain-entries.ts";
+import { ENTRY_HEAD, ENTRY_TAIL, later, newest, PassiveHealthCheck } from "./entry-fields.ts";
+import { IngressGateway, TerminatingGateway } from "./gateway-entries.ts";
+import { ServiceIntentions } from "./intention.ts";
+import { JwtProvider } from "./jwt-provider.ts";
+import { AccessLogsConfig, EnvoyExtension, TransparentProxyConfig } from "./proxy-settings.ts";
+import {
+  alias,
+  any,
+  bool,
+  described,
+  extension,
+  int,
+  list,
+  map,
+  nullableInt,
+  omitEmpty,
+  pointer,
+  struct,
+  text,
+  uint32,
+  type Static,
+} from "../schema/schema.ts";
+
+/** How the proxies of a service reach one of its upstreams, or all of them. */
+const UpstreamConfig = struct("UpstreamConfig", {
+  Name: omitEmpty(
+    text({
+      description:
+        "The name of the upstream service to which these settings apply. Required in `Overrides`, and not allowed in `Defaults`.",
+    }),
+  ),
+  Peer: text({
+    description:
+      "The name of the peer that exports the upstream service. It is empty for a service of this cluster.",
+  }),
+  Protocol: omitEmpty(
+    text({
+      description:
+        "The protocol with which the proxy speaks to the upstream: `tcp`, `http`, `http2` or `grpc`. Default: the protocol of the upstream service.",
+    }),
+  ),
+  ConnectTimeoutMs: omitEmpty(
+    int({
+      description:
+        "The longest time to open a connection to an instance of the upstream, in milliseconds. Default: `ConnectTimeout` of its `service-resolver`, or 5000.",
+    }),
+  ),
+  MeshGateway: described(MESH_MEANINGS.MeshGateway, MeshGatewayConfig),
+  Limits: described(
+    "Limits for the connections and requests that each proxy sends to the upstream.",
+    omitEmpty(
+      pointer(
+        struct("UpstreamLimits", {
+          MaxConnections: omitEmpty(nullableInt({ description: MESH_MEANINGS.MaxConnections })),
+          MaxPendingRequests: omitEmpty(
+            nullableInt({ description: MESH_MEANINGS.MaxPendingRequests }),
+          ),
+          MaxConcurrentRequests: omitEmpty(
+            nullableInt({ description: MESH_MEANINGS.MaxConcurrentRequests }),
+          ),
+        }),
+      ),
+    ),
+  ),
+  PassiveHealthCheck: described(
+    MESH_MEANINGS.PassiveHealthCheck,
+    omitEmpty(pointer(PassiveHealthCheck)),
+  ),
+  BalanceOutboundConnections: omitEmpty(
+    text({
+      description:
+        "With `exact_balance`, Envoy spreads the connections to this upstream evenly over its threads. Default: the operating system distributes them.",
+    }),
+  ),
+  EnvoyListenerJSON: omitEmpty(
+    text({
+      description:
+        "A complete listener of Envoy, as JSON text, that replaces the generated listener for this upstream. Setting it needs `mesh:write`.",
+    }),
+  ),
+  EnvoyClusterJSON: omitEmpty(
+    text({
+      description:
+        "A complete cluster of Envoy, as JSON text, that replaces the generated cluster for this upstream. Setting it needs `mesh:write`.",
+    }),
+  ),
+});
+export type UpstreamConfig = Static<typeof UpstreamConfig>;
+
+/** How a service reaches its upstreams, and whether it accepts connections without mutual TLS. */
+export const PROXY_MODE = {
+  Mode: later(text({ description: MESH_MEANINGS.Mode })),
+  TransparentProxy: described(MESH_MEANINGS.TransparentProxy, later(TransparentProxyConfig)),
+  MutualTLSMode: later(text({ description: MESH_MEANINGS.MutualTLSMode })),
+};
+
+/** Addresses outside of the catalog, which transparent proxies reach through a terminating gateway. */
+export const DestinationConfig = struct("DestinationConfig", {
+  Addresses: omitEmpty(
+    list(text(), {
+      description:
+        "The host names and IP addresses of the destination, without wildcards. At least one is required.",
+    }),
+  ),
+  Port: omitEmpty(int({ description: "The port of the destination, from 1 to 65535. Required." })),
+});
+export type DestinationConfig = Static<typeof DestinationConfig>;
+/** The addresses of a destination that are no IP addresses. */
+export const DESTINATION_HOST = /^[\w-]{1,63}(\.[\w-]{1,63})*\.?$/;
+
+/** Settings of one service. */
+export const ServiceDefaults = struct("ServiceConfigEntry", {
+  ...ENTRY_HEAD,
+  Protocol: text({
+    description:
+      "The protocol that the service speaks: `tcp`, `http`, `http2` or `grpc`. Routes, splits and intentions for single requests need one of the last three. Default: `protocol` in the `Config` of `proxy-defaults`, or `tcp`.",
+  }),
+  ...PROXY_MODE,
+  MeshGateway: described(MESH_MEANINGS.MeshGateway, MeshGatewayConfig),
+  Expose: described(SERVICE_MEANINGS.Expose, ExposeConfig),
+  ExternalSNI: omitEmpty(
+    text({
+      description:
+        "The server name that proxies request in TLS connections to this service, in place of its name in the mesh. Set it for a service whose TLS is managed outside the mesh.",
+    }),
+  ),
+  UpstreamConfig: described(
+    "Says how the proxies of this service reach the services that it calls.",
+    later(
+      pointer(
+        struct("UpstreamConfiguration", {
+          Overrides: omitEmpty(
+            list(UpstreamConfig, {
+              description:
+                "Settings for single upstreams, each selected by its `Name`. They take precedence over `Defaults`.",
+            }),
+          ),
+          Defaults: described(
+            "The settings for all upstreams of the service.",
+            omitEmpty(pointer(UpstreamConfig)),
+          ),
+        }),
+      ),
+    ),
+  ),
+  Destination: described(
+    "Gives this name to addresses outside the catalog. Transparent proxies reach them through a terminating gateway. It cannot be combined with `UpstreamConfig`.",
+    later(pointer(DestinationConfig)),
+  ),
+  MaxInboundConnections: later(
+    int({
+      description:
+        "The largest number of connections that each proxy of the service accepts at one time. It closes further connections. Default: no limit.",
+    }),
+  ),
+  LocalConnectTimeoutMs: later(
+    int({
+      description:
+        "The longest time for a proxy to connect to its own service instance, in milliseconds. Default: 5000 with Envoy.",
+    }),
+  ),
+  LocalRequestTimeoutMs: later(
+    int({
+      description:
+        "The longest time for the service instance to answer an HTTP request from its proxy, in milliseconds. Default: Envoy's 15000.",
+    }),
+  ),
+  BalanceInboundConnections: later(
+    text({
+      description:
+        "With `exact_balance`, Envoy spreads incoming connections evenly over its threads. Default: the operating system distributes them.",
+    }),
+  ),
+  EnvoyExtensions: later(list(EnvoyExtension, { description: MESH_MEANINGS.EnvoyExtensions })),
+  MaxRequestHeadersKB: newest(
+    uint32(
+      nullableInt({
+        description:
+          "The largest size of the headers of a request that the proxies of the service accept, in KiB, up to 8192. Default: Envoy's 60.",
+      }),
+    ),
+  ),
+  ...ENTRY_TAIL,
+});
+export type ServiceDefaults = Static<typeof ServiceDefaults>;
+
+/** Settings of all proxies. Its name is always `global`. */
+export const ProxyDefaults = struct(
+  "ProxyConfigEntry",
+  {
+    ...ENTRY_HEAD,
+    Config: map(any(), {
+      description:
+        "Settings that all proxies get in their `Config`, such as `protocol`. The registration of a proxy can override each of them. The [reference of proxy settings](../reference/proxy-config.md) explains each key.",
+    }),
+    ...PROXY_MODE,
+    MeshGateway: described(MESH_MEANINGS.MeshGateway, MeshGatewayConfig),
+    Expose: described(SERVICE_MEANINGS.Expose, ExposeConfig),
+    AccessLogs: described(MESH_MEANINGS.AccessLogs, later(AccessLogsConfig)),
+    EnvoyExtensions: later(list(EnvoyExtension, { description: MESH_MEANINGS.EnvoyExtensions })),
+    FailoverPolicy: described(
+      "Only stored. Proxies always try failover targets in the order in which they are listed.",
+      later(pointer(FailoverPolicy)),
+    ),
+    PrioritizeByLocality: described(
+      MESH_MEANINGS.PrioritizeByLocality,
+      later(pointer(PrioritizeByLocality)),
+    ),
+    ...ENTRY_TAIL,
+  },
+  // The state store copies it from `Config`.
+  { Protocol: extension(text()) },
+);
+export type ProxyDefaults = Static<typeof ProxyDefaults>;
+
+const MeshTlsConfig = struct("MeshDirectionalTLSConfig", {
+  TLSMinVersion: omitEmpty(text({ description: MESH_MEANINGS.TLSMinVersion })),
+  TLSMaxVersion: omitEmpty(text({ description: MESH_MEANINGS.TLSMaxVersion })),
+  CipherSuites: omitEmpty(list(text(), { description: MESH_MEANINGS.CipherSuites })),
+  ECDHCurves: newest(
+    list(text(), {
+      description:
+        "The permitted key exchanges, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384` or `P-521`.",
+    }),
+  ),
+});
+
+const MeshHttpConfig = struct("MeshDirectionalHTTPConfig", {
+  RequestNormalization: described(
+    "Says how proxies clean up the path and headers of a request before they apply intentions, so that an unusual spelling cannot bypass a rule.",
+    omitEmpty(
+      pointer(
+        struct("RequestNormalizationMeshConfig", {
+          InsecureDisablePathNormalization: omitEmpty(
+            bool({
+              description:
+                "If true, proxies do not resolve `.` and `..` in paths. A caller can then bypass intentions that match paths. Default: false.",
+            }),
+          ),
+          MergeSlashes: omitEmpty(
+            bool({
+              description:
+                "If true, proxies replace several slashes in a row with one. Without it, they do so only for services whose intentions have `Permissions`.",
+            }),
+          ),
+          PathWithEscapedSlashesAction: omitEmpty(
+            text({
+              description:
+                "What Envoy does with a path that contains `%2F` or `%5C`: `KEEP_UNCHANGED`, `REJECT_REQUEST`, `UNESCAPE_AND_REDIRECT`, `UNESCAPE_AND_FORWARD`, or `IMPLEMENTATION_SPECIFIC_DEFAULT`.",
+            }),
+          ),
+          HeadersWithUnderscoresAction: omitEmpty(
+            text({
+              description:
+                "What Envoy does with a header whose name contains `_`: `ALLOW` (the default), `REJECT_REQUEST` or `DROP_HEADER`.",
+            }),
+          ),
+        }),
+      ),
+    ),
+  ),
+});
+
+/** Settings of the whole mesh. In Consul since version 1.10. Its name is always `mesh`. */
+export const Mesh = struct("MeshConfigEntry", {
+  ...ENTRY_HEAD,
+  TransparentProxy: described(
+    "The settings of all proxies with the mode `transparent`.",
+    struct("TransparentProxyMeshConfig", {
+      MeshDestinationsOnly: bool({
+        description:
+          "If true, transparent proxies close connections to addresses outside the mesh. By default, they pass such connections on unchanged.",
+      }),
+    }),
+  ),
+  AllowEnablingPermissiveMutualTLS: omitEmpty(
+    bool({
+      description:
+        "If true, services may use the `MutualTLSMode` `permissive`, which admits clients without a certificate. Default: false.",
+    }),
+  ),
+  ValidateClusters: newest(
+    bool({
+      description:
+        "If true, Envoy refuses a set of routes in which one leads to a destination that it does not know. Default: false.",
+    }),
+  ),
+  TLS: described(
+    "The versions and cipher suites of TLS that proxies use with each other.",
+    omitEmpty(
+      pointer(
+        struct("MeshTLSConfig", {
+          Incoming: described(
+            "The TLS settings for the connections that proxies accept from the mesh.",
+            omitEmpty(pointer(MeshTlsConfig)),
+          ),
+          Outgoing: described(
+            "The TLS settings for the connections that proxies open to their upstreams.",
+            omitEmpty(pointer(MeshTlsConfig)),
+          ),
+        }),
+      ),
+    ),
+  ),
+  HTTP: described(
+    "Says how all proxies treat HTTP requests.",
+    omitEmpty(
+      pointer(
+        struct("MeshHTTPConfig", {
+          SanitizeXForwardedClientCert: bool({
+            description:
+              "If true, proxies do not pass the header `X-Forwarded-Client-Cert`, which describes the certificate of the caller, to their services. Default: false.",
+          }),
+          Incoming: described(
+            "The settings for the requests that proxies receive.",
+            newest(pointer(MeshHttpConfig)),
+          ),
+        }),
+      ),
+    ),
+  ),
+  Peering: described(
+    "Says how the servers connect to those of peers.",
+    omitEmpty(
+      pointer(
+        struct("PeeringMeshConfig", {
+          PeerThroughMeshGateways: bool({
+            description:
+              "If true, the connections between the servers of this cluster and those of its peers pass through mesh gateways. Default: false.",
+          }),
+        }),
+      ),
+    ),
+  ),
+  ...ENTRY_TAIL,
+});
+export type Mesh = Static<typeof Mesh>;
+
+/** The services that peers may reach. Its name is always `default`. */
+const ExportedServices = struct("ExportedServicesConfigEntry", {
+  ...ENTRY_HEAD,
+  Services: omitEmpty(
+    list(
+      struct("ExportedService", {
+        Name: text({
+          description: "The name of the service to export, or `*` for all services. Required.",
+        }),
+        Namespace: omitEmpty(text({ description: COMMON_MEANINGS.Namespace })),
+        Consumers: omitEmpty(
+          list(
+            struct("ServiceConsumer", {
+              Partition: omitEmpty(
+                text({
+                  description:
+                    "Only stored. Rollcall has no admin partitions, so a consumer with this field gets nothing.",
+                }),
+              ),
+              Peer: alias(
+                omitEmpty(
+                  text({
+                    description:
+                      "The name of the peering whose cluster gets the service. `*` is not allowed.",
+                  }),
+                ),
+                "peer_name",
+              ),
+              SamenessGroup: omitEmpty(text({ description: COMMON_MEANINGS.SamenessGroup })),
+            }),
+            { description: "The peers that get the service. At least one is required." },
+          ),
+        ),
+      }),
+      { description: "The services that peers may discover and call." },
+    ),
+  ),
+  ...ENTRY_TAIL,
+});
+
+/** The record of each kind of config entry. */
+export const CONFIG_ENTRIES = {
+  "service-defaults": ServiceDefaults,
+  "proxy-defaults": ProxyDefaults,
+  "service-router": ServiceRouter,
+  "service-splitter": ServiceSplitter,
+  "service-resolver": ServiceResolver,
+  "ingress-gateway": IngressGateway,
+  "terminating-gateway": TerminatingGateway,
+  "service-intentions": ServiceIntentions,
+  mesh: Mesh,
+  "exported-services": ExportedServices,
+  "api-gateway": ApiGateway,
+  "bound-api-gateway": BoundApiGateway,
+  "http-route": HttpRoute,
+  "tcp-route": TcpRoute,
+  "inline-certificate": InlineCertificate,
+  "file-system-certificate": FileSystemCertificate,
+  "jwt-provider": JwtProvider,
+} as const;
+export type ConfigEntryKind = keyof typeof CONFIG_ENTRIES;
+export type ConfigEntryOf<K extends ConfigEntryKind> = Static<(typeof CONFIG_ENTRIES)[K]>;
+export type ConfigEntry = { [K in ConfigEntryKind]: ConfigEntryOf<K> }[ConfigEntryKind];
+
+const { Name: _name, ...MESH_JSON } = Mesh.properties;
+/** The JSON of each kind. The only entry of the kind `mesh` has no name there. */
+export const ENTRY_JSON = { ...CONFIG_ENTRIES, mesh: struct("MeshConfigEntry", MESH_JSON) };
+
+export const isConfigEntryKind = (kind: string): kind is ConfigEntryKind =>
+  Object.hasOwn(CONFIG_ENTRIES, kind);
+
+/** The key exchanges that the `mesh` entry and the configuration of an agent can name. */
+export const ECDH_CURVES = ["X25519MLKEM768", "X25519", "P-256", "P-384", "P-521"];

@@ -1,0 +1,304 @@
+/**
+ * Intentions: which services may connect to which (Consul HTTP API, "Intentions - Connect"). Servers store one config entry
+ * `service-intentions` for each destination. An `Intention` is the view of one of its sources.
+ */
+import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { COMMON_MEANINGS, RAFT_INDEXES } from "../schema/common-meanings.ts";
+import { blake2b256 } from "../acl/blake2b.ts";
+import { ENTRY_HEAD, ENTRY_TAIL, newest } from "./entry-fields.ts";
+import { foldCase } from "../catalog/fold-case.ts";
+import { compareKeys, encodeKeyText } from "../../go/index.ts";
+import { oncePer } from "../repeated-inputs.ts";
+import {
+  bool,
+  bytes,
+  described,
+  extension,
+  int,
+  list,
+  map,
+  nullableTime,
+  omitEmpty,
+  pointer,
+  struct,
+  text,
+  time,
+  type Static,
+} from "../schema/schema.ts";
+import { zeroValue } from "../schema/zero-value.ts";
+
+/** The fields that an intention and a source in a config entry share. */
+const MEANINGS = {
+  Description: "A free text that tells people why the intention exists.",
+  Unused: "Only stored, for clients of early versions of Consul. It has no effect.",
+};
+
+/** A condition for a header of an HTTP request. Exactly one of `Present` and the texts is set. */
+const HeaderMatch = struct("IntentionHTTPHeaderPermission", {
+  Name: text({ description: MESH_MEANINGS.HeaderName }),
+  Present: omitEmpty(bool({ description: MESH_MEANINGS.Present })),
+  Exact: omitEmpty(text({ description: MESH_MEANINGS.Exact })),
+  Prefix: omitEmpty(text({ description: MESH_MEANINGS.Prefix })),
+  Suffix: omitEmpty(text({ description: MESH_MEANINGS.Suffix })),
+  Contains: newest(text({ description: "The condition is met if the value contains this text." })),
+  Regex: omitEmpty(text({ description: MESH_MEANINGS.Regex })),
+  Invert: omitEmpty(bool({ description: MESH_MEANINGS.Invert })),
+  IgnoreCase: newest(
+    bool({
+      description:
+        "If true, the comparison ignores the difference between upper and lower case. It cannot be combined with `Present` or `Regex`.",
+    }),
+  ),
+});
+
+const JWT = described(
+  "Requires a valid JSON Web Token in each request that is allowed. Only Envoy verifies tokens, and only for HTTP services.",
+  omitEmpty(
+    pointer(
+      struct("IntentionJWTRequirement", {
+        Providers: omitEmpty(
+          list(
+            struct("IntentionJWTProvider", {
+              Name: omitEmpty(
+                text({
+                  description:
+                    "The name of the `jwt-provider` config entry that describes the issuer.",
+                }),
+              ),
+              VerifyClaims: omitEmpty(
+                list(
+                  struct("IntentionJWTClaimVerification", {
+                    Path: omitEmpty(
+                      list(text(), {
+                        description:
+                          'The keys that lead to the claim in the token\'s payload, such as `["perms", "role"]` for a nested claim.',
+                      }),
+                    ),
+                    Value: omitEmpty(text({ description: "The text that the claim must equal." })),
+                  }),
+                  { description: "The claims that the token must all have, with their values." },
+                ),
+              ),
+            }),
+            {
+              description:
+                "The accepted issuers of tokens. A request needs a valid token from one of them.",
+            },
+          ),
+        ),
+      }),
+    ),
+  ),
+);
+export type JwtRequirement = Static<typeof JWT>;
+
+/** Allows or denies some HTTP requests. */
+export const IntentionPermission = struct("IntentionPermission", {
+  Action: text<"allow" | "deny">({
+    description: "Decides about the requests that match: `allow` or `deny`. Required.",
+  }),
+  HTTP: described(
+    "The conditions for the path, headers and method. A request matches if it meets all of them.",
+    omitEmpty(
+      pointer(
+        struct("IntentionHTTPPermission", {
+          PathExact: omitEmpty(text({ description: MESH_MEANINGS.PathExact })),
+          PathPrefix: omitEmpty(text({ description: MESH_MEANINGS.PathPrefix })),
+          PathRegex: omitEmpty(text({ description: MESH_MEANINGS.PathRegex })),
+          Header: omitEmpty(list(HeaderMatch, { description: MESH_MEANINGS.Header })),
+          Methods: omitEmpty(list(text(), { description: MESH_MEANINGS.Methods })),
+        }),
+      ),
+    ),
+  ),
+  JWT,
+});
+export type IntentionPermission = Static<typeof IntentionPermission>;
+
+const SOURCE_NAME = text({
+  description: "The name of the service that opens the connections, or `*` for all services.",
+});
+const TYPE = text({
+  description:
+    "The kind of the source. It is always `consul`, which stands for a service in the catalog.",
+});
+const PEER = omitEmpty(
+  text({
+    description:
+      "The name of the peer (another cluster) in which the calling service runs. It is absent for a service of this cluster.",
+  }),
+);
+const ACTION = omitEmpty(
+  text<"allow" | "deny" | "">({
+    description:
+      "Decides about all connections from the source: `allow` or `deny`. Set either this field or `Permissions`.",
+  }),
+);
+const PERMISSIONS = omitEmpty(
+  list(IntentionPermission, {
+    description:
+      "Rules for single HTTP requests, in place of `Action`. The first rule that matches a request decides. If none matches, the default policy for intentions decides.",
+  }),
+);
+const PRECEDENCE = int({
+  description:
+    "The rank of the intention, which the servers compute: exact names rank higher than `*`. If several intentions apply to a connection, the one with the highest number decides.",
+});
+
+/** The legacy fields belong to intentions that were created with an ID. Any other write of the entry removes them. */
+export const SourceIntention = struct("SourceIntention", {
+  Name: SOURCE_NAME,
+  Action: ACTION,
+  Permissions: PERMISSIONS,
+  Precedence: PRECEDENCE,
+  LegacyID: omitEmpty(
+    text({
+      description:
+        "The UUID of an intention that was created through the older API with IDs. A write of the whole entry removes it.",
+    }),
+  ),
+  Type: TYPE,
+  Description: omitEmpty(text({ description: MEANINGS.Description })),
+  LegacyMeta: omitEmpty(
+    map(text(), {
+      description: "The metadata of an intention that was created through the older API with IDs.",
+    }),
+  ),
+  LegacyCreateTime: omitEmpty(
+    nullableTime({
+      description: "The time at which the intention was created through the older API with IDs.",
+    }),
+  ),
+  LegacyUpdateTime: omitEmpty(
+    nullableTime({
+      description:
+        "The time at which the intention was last changed through the older API with IDs.",
+    }),
+  ),
+  Peer: PEER,
+  SamenessGroup: omitEmpty(text({ description: COMMON_MEANINGS.SamenessGroup })),
+});
+export type SourceIntention = Static<typeof SourceIntention>;
+export const ZERO_SOURCE_INTENTION = zeroValue(SourceIntention);
+
+/** The intentions for one destination. */
+export const ServiceIntentions = struct("ServiceIntentionsConfigEntry", {
+  ...ENTRY_HEAD,
+  Sources: list(SourceIntention, {
+    description:
+      "The services that may, or may not, call the service that this entry is named after. An entry named `*` applies to all services.",
+  }),
+  JWT,
+  ...ENTRY_TAIL,
+});
+export type ServiceIntentions = Static<typeof ServiceIntentions>;
+export const ZERO_SERVICE_INTENTIONS: ServiceIntentions = {
+  ...zeroValue(ServiceIntentions),
+  Kind: "service-intentions",
+};
+
+const ServiceName = struct("ServiceName", { Name: text() });
+
+/** The change of one source in log command 12. It selects the source by its ID, or by both names. */
+export const IntentionMutation = struct("IntentionMutation", {
+  ID: text(),
+  Destination: ServiceName,
+  Source: ServiceName,
+  Value: pointer(SourceIntention),
+});
+export type IntentionMutation = Static<typeof IntentionMutation>;
+
+export const Intention = struct("Intention", {
+  CreatedAt: omitEmpty(
+    time({
+      description:
+        "The time at which the intention was created. Only intentions with an `ID` have a meaningful one.",
+    }),
+  ),
+  UpdatedAt: omitEmpty(
+    time({
+      description:
+        "The time at which the intention was last changed. Only intentions with an `ID` have a meaningful one.",
+    }),
+  ),
+  ID: omitEmpty(
+    text({
+      description:
+        "The UUID of the intention. Only intentions that were created with `POST /v1/connect/intentions` have one.",
+    }),
+  ),
+  Description: omitEmpty(text({ description: MEANINGS.Description })),
+  SourceNS: text({ description: COMMON_MEANINGS.Namespace }),
+  SourceName: SOURCE_NAME,
+  DestinationNS: text({ description: COMMON_MEANINGS.Namespace }),
+  DestinationName: text({
+    description: "The name of the service that receives the connections, or `*` for all services.",
+  }),
+  SourcePartition: extension(omitEmpty(text({ description: COMMON_MEANINGS.Partition }))),
+  DestinationPartition: extension(omitEmpty(text({ description: COMMON_MEANINGS.Partition }))),
+  SourcePeer: extension(PEER),
+  SourceSamenessGroup: extension(omitEmpty(text({ description: COMMON_MEANINGS.SamenessGroup }))),
+  SourceType: TYPE,
+  Action: ACTION,
+  Permissions: extension(PERMISSIONS),
+  JWT: extension(JWT),
+  DefaultAddr: omitEmpty(text({ description: MEANINGS.Unused })),
+  DefaultPort: omitEmpty(int({ description: MEANINGS.Unused })),
+  Meta: omitEmpty(
+    map(text(), {
+      description: "Pairs of keys and values for your own use. They are only stored.",
+    }),
+  ),
+  Precedence: PRECEDENCE,
+  Hash: omitEmpty(
+    bytes({
+      description: "A hash of the intention's content, which the servers compute.",
+    }),
+  ),
+  ...RAFT_INDEXES,
+});
+export type Intention = Static<typeof Intention>;
+export const ZERO_INTENTION = zeroValue(Intention);
+
+/** Where servers store intentions: in the table of Consul 1.8, or in config entries. */
+export type IntentionOrigin = "legacy" | "config";
+
+/** The end of a connection by which intentions are selected. */
+export type IntentionSide = "source" | "destination";
+
+/** Returns the names of an intention with folded case. Each match reads all intentions, and folding a long name can take a millisecond. */
+export const foldedNamesOf = oncePer(
+  ({ SourceName, DestinationName }: Intention): Readonly<Record<IntentionSide, string>> => ({
+    source: foldCase(SourceName),
+    destination: foldCase(DestinationName),
+  }),
+);
+
+/** Returns the intention with Consul's `Hash`, by which a secondary datacenter finds the changed intentions with an ID. */
+export function withIntentionHash(one: Intention): Intention {
+  const { ID, Description, SourceNS, SourceName, DestinationNS, DestinationName } = one;
+  const names = [SourceNS, SourceName, DestinationNS, DestinationName];
+  const precedence = String.fromCharCode(one.Precedence).padEnd(8, "\0");
+  const meta = Object.entries(one.Meta ?? {}).toSorted(([a], [b]) => compareKeys(a, b));
+  const fields = [
+    ID,
+    Description,
+    ...names,
+    one.SourceType,
+    one.Action,
+    precedence,
+    ...meta.flat(),
+  ];
+  return { ...one, Hash: blake2b256(encodeKeyText(fields.join(""))) };
+}
+
+/** Names an intention in a reason, as Consul does. */
+export function intentionText(one: Intention): string {
+  const id = one.ID === "" ? "" : `ID: ${one.ID}, `;
+  const count = one.Permissions?.length ?? 0;
+  const decision = count > 0 ? `Permissions: ${count}` : `Action: ${one.Action.toUpperCase()}`;
+  return (
+    `${one.SourceNS}/${one.SourceName} => ${one.DestinationNS}/${one.DestinationName} ` +
+    `(${id}Precedence: ${one.Precedence}, ${decision})`
+  );
+}

@@ -1,0 +1,59 @@
+/** The facts that each server knows only about itself: its condition, its disk and its certificates. */
+import { bool, int, list, struct, text, type Static } from "../schema/schema.ts";
+
+const Expiry = struct("CertificateExpiry", {
+  Kind: text<"agent" | "agent-ca" | "mesh-root" | "mesh-signing">({
+    description:
+      "agent: the server's own certificate; agent-ca: an authority that it trusts; mesh-root and mesh-signing: the CA of the service mesh",
+  }),
+  Subject: text({ description: "Common name in the certificate; empty for the service mesh" }),
+  SecondsLeft: int({
+    description: "Time until the expiry by the server's clock, in seconds; negative afterward",
+  }),
+});
+
+/** Returns a name for the directory that has the data directories of `rollcall demo`. */
+export const demoDirectoryName = (uuid: string): string => `rollcall-demo-${uuid.slice(-12)}`;
+
+/** Whether a server's data ends with its process, as under `-dev` and in `rollcall demo`. */
+export const hasTemporaryData = ({ Error, DataDir }: ServerReport): boolean =>
+  Error === "" && (DataDir === "" || /\brollcall-demo-[\da-f]{12}[/\\]server-\d$/.test(DataDir));
+
+export const ServerReport = struct("ServerReport", {
+  Name: text({ description: "Node name of the server" }),
+  Address: text({ description: "Address of the server's RPC port, as host:port" }),
+  Error: text({
+    description:
+      "Reason why the server gave no report; if set, the fields from `Condition` on are empty",
+  }),
+  OtherLeader: text({
+    description:
+      "Address of the server's leader if that leader belongs to another cluster, and otherwise empty. Such a server gives no report",
+  }),
+  Condition: text({ description: "current, behind, stalled or damaged" }),
+  Reason: text({ description: "Cause of the condition; empty for a current server" }),
+  StateSizeBytes: int({ description: "Estimated memory of the server's data, in bytes" }),
+  DiskFreeBytes: int({
+    description: "Free space on the disk of the data directory, in bytes; -1 if it is unknown",
+  }),
+  DataDir: text({ description: "Data directory; empty if the server keeps its data in memory" }),
+  Expiries: list(Expiry, { description: "The certificates that the server uses" }),
+});
+export type ServerReport = Static<typeof ServerReport>;
+
+export const ServerReports = struct("ServerReports", {
+  Servers: list(ServerReport, { description: "One report for each server, sorted by name" }),
+  MayReadAllNodes: bool({ description: "Whether the token of the request may read every node" }),
+  MayReadAllServices: bool({
+    description: "Whether the token of the request may read every service",
+  }),
+});
+export type ServerReports = Static<typeof ServerReports>;
+
+/** `Forwarded` asks a server only for its own report. */
+export const ReportsRequest = struct(
+  "ReportsRequest",
+  { Datacenter: text(), Forwarded: bool() },
+  { Token: text() },
+);
+export type ReportsRequest = Static<typeof ReportsRequest>;

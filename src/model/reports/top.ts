@@ -1,0 +1,102 @@
+/** The callers that cause the most load (`rollcall top`). */
+import { RollcallError } from "../../errors/index.ts";
+import { bool, described, int, list, map, struct, text, type Static } from "../schema/schema.ts";
+
+const GROUPS = ["source", "token", "method", "subject"];
+const DURATION_MAX_MS = 60_000;
+/** In the order of rows, a call weighs as much as this many bytes of replies. */
+const CALL_WEIGHT_BYTES = 4096;
+const ROWS_MAX = 50;
+
+/** `Source` selects the calls of one IP address. `limits.rpc_client_timeout` does not apply to a call with `WaitMs`, the duration. */
+export const TopRequest = struct(
+  "TopRequest",
+  { Datacenter: text(), By: text(), Source: text(), WaitMs: int(), Forwarded: bool() },
+  { Token: text() },
+);
+export type TopRequest = Static<typeof TopRequest>;
+export type TopQuery = Pick<TopRequest, "By" | "Source" | "WaitMs">;
+
+const COUNTS = {
+  Calls: int({
+    description:
+      "The number of replies during the recording, including errors and the events of streams.",
+  }),
+  Blocking: int({
+    description: "How many of the `Calls` were replies to blocking queries, or events of streams.",
+  }),
+  Bytes: int({ description: "The total size of the replies, in bytes." }),
+  Errors: int({
+    description:
+      "The number of calls that failed. A read of a record that does not exist is not an error.",
+  }),
+};
+const TopCounts = struct("TopCounts", COUNTS);
+export type TopCounts = Static<typeof TopCounts>;
+export const NO_CALLS: TopCounts = { Calls: 0, Blocking: 0, Bytes: 0, Errors: 0 };
+
+/** `Description` is the node of an address, or that of a token. Only servers know it. */
+const TopRow = struct("TopRow", {
+  Name: text({
+    description:
+      "What the calls of this row have in common: their source address, token, method or subject, as the parameter `by` selects.",
+  }),
+  Description: text({
+    description:
+      "The node name of a source address, or the description of a token. It is empty if that is not known.",
+  }),
+  ...COUNTS,
+});
+export type TopRow = Static<typeof TopRow>;
+
+export const Top = struct("Top", {
+  DurationMs: int({
+    description: "The length of the recording, in milliseconds. All counts are sums for this time.",
+  }),
+  Rows: list(TopRow, {
+    description:
+      "The 50 groups of calls that caused the most load, the heaviest first. One call weighs as much as 4,096 bytes of replies.",
+  }),
+  Total: described(
+    "The sums of all recorded calls, including those that have no row, but not those of `BetweenServers`.",
+    TopCounts,
+  ),
+  BetweenServers: described(
+    "The sums of the calls that servers made to each other, such as forwarded requests. They are in no row.",
+    TopCounts,
+  ),
+  MaxMissedCalls: int({
+    description:
+      "The largest number of calls that a row can lack, because the recording tracks a limited number of groups. The totals are exact.",
+  }),
+  Agents: list(text(), { description: "The names of the agents whose calls were recorded." }),
+  Missing: map(text(), {
+    description: "The servers that did not record, by name, each with the reason.",
+  }),
+});
+export type Top = Static<typeof Top>;
+
+/** @throws {RollcallError} `request/bad` */
+export function checkTopQuery({ By, WaitMs }: TopQuery): void {
+  const fail = (text: string) => new RollcallError("request/bad", text);
+  if (!GROUPS.includes(By)) throw fail(`Invalid by: use one of ${GROUPS.join(", ")}`);
+  if (!(WaitMs > 0 && WaitMs <= DURATION_MAX_MS)) throw fail("Invalid duration: use 1ms to 60s");
+}
+
+export const weightOf = ({ Calls, Bytes }: TopCounts): number => Calls + Bytes / CALL_WEIGHT_BYTES;
+
+export const sumCounts = (all: readonly TopCounts[]): TopCounts => ({
+  Calls: all.reduce((sum, { Calls }) => sum + Calls, 0),
+  Blocking: all.reduce((sum, { Blocking }) => sum + Blocking, 0),
+  Bytes: all.reduce((sum, { Bytes }) => sum + Bytes, 0),
+  Errors: all.reduce((sum, { Errors }) => sum + Errors, 0),
+});
+
+/** Adds up the rows with equal names, and returns the heaviest. */
+export function leadingRows(rows: readonly TopRow[]): TopRow[] {
+  const byName = new Map<string, TopRow>();
+  for (const row of rows) {
+    byName.set(row.Name, { ...row, ...sumCounts([row, byName.get(row.Name) ?? NO_CALLS]) });
+  }
+  return [...byName.values()].sort((a, b) => weightOf(b) - weightOf(a)).slice(0, ROWS_MAX);
+}

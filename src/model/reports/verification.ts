@@ -1,0 +1,85 @@
+/** The comparison of the servers' states (docs/runbooks/different-data.md), and the messages that servers exchange for it. */
+import { extension, int, list, struct, text, type Static } from "../schema/schema.ts";
+
+export const ReplicaResult = struct("ReplicaResult", {
+  ID: text({ description: "The ID of the server in the Raft configuration." }),
+  Name: text({ description: "The node name of the server." }),
+  Status: text({
+    description:
+      "Is `equal` or `different` if the data of this server was compared with that of another server, and `unknown` if it could not be compared.",
+  }),
+  Index: int({ description: "The Raft index at which the data of this server was compared." }),
+  ComparedWith: text({
+    description: "The name of the server with whose data this server was compared.",
+  }),
+  Table: text({ description: "The table that contains the first record that differs." }),
+  Record: text({ description: "The key of the first record that differs." }),
+  Difference: text({
+    description:
+      "How the first such record differs on this server: it is `missing`, `extra` or `changed`.",
+  }),
+  Error: text({ description: "The reason why this server could not be compared." }),
+  Verdict: text({
+    description:
+      "What follows from a difference: `repairing` (the server repairs itself), `replace` (start it with an empty data directory), `recurred` (a repair did not help), `unreachable` (it has not confirmed its repair), or `no-majority` (the correct data is unknown).",
+  }),
+});
+export type ReplicaResult = Static<typeof ReplicaResult>;
+
+const OUTVOTED = "A majority of the voters has another state.";
+const ADVICE = {
+  "no-majority":
+    "No majority of the voters is known to have one state. Do not erase any server. Start all servers, and verify again.",
+  repairing: `${OUTVOTED} The server repairs itself.`,
+  replace: `${OUTVOTED} The server cannot repair itself: start it with an empty data directory.`,
+  recurred: `${OUTVOTED} A repair has not removed this difference, and is not repeated. Save its state, and report a bug.`,
+  unreachable: `${OUTVOTED} The server has not confirmed its repair. Verify again.`,
+} as const;
+
+/** What follows from the difference of a server. */
+export type Verdict = keyof typeof ADVICE;
+
+/** Returns "" for a verdict of another version. */
+export const adviceFor = (verdict: string): string =>
+  Object.hasOwn(ADVICE, verdict) ? ADVICE[verdict as Verdict] : "";
+
+export const Verification = struct("Verification", {
+  Index: int({ description: "The Raft index at which the summaries in `Tables` were computed." }),
+  Tables: list(
+    struct("TableSummary", {
+      Name: text({ description: "The name of the table, such as `nodes`." }),
+      Records: int({ description: "The number of records in the table." }),
+      Hash: text({
+        description:
+          "A hash of all records of the table. Servers with equal data have equal hashes.",
+      }),
+    }),
+    { description: "A summary of each table of the cluster's data." },
+  ),
+  Servers: list(ReplicaResult, { description: "The result of the comparison for each server." }),
+});
+export type Verification = Static<typeof Verification>;
+
+export const ReplicaRequest = struct("ReplicaRequest", {
+  /** Of the verification; random. */
+  ID: text(),
+  /** Raft ID of the server that sends the request. */
+  Coordinator: text(),
+  Index: int(),
+  Table: text(),
+  Page: int(),
+  /** The first record that differs, for a repair. */
+  Record: extension(text()),
+});
+export type ReplicaRequest = Static<typeof ReplicaRequest>;
+
+export const TableHashes = struct("TableHashes", {
+  Name: text(),
+  Records: int(),
+  Pages: list(text()),
+});
+export type TableHashes = Static<typeof TableHashes>;
+
+/** `Key` can be a secret; `Name` is for operators. */
+export const RecordHash = struct("RecordHash", { Key: text(), Name: text(), Hash: text() });
+export type RecordHash = Static<typeof RecordHash>;

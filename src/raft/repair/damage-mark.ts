@@ -1,0 +1,63 @@
+/** The durable mark of a damaged server. It is written before a repair removes the evidence, and deleted when the repair is complete. */
+import { readReplaceable, type Disk } from "../../platform/index.ts";
+import { BEFORE_FIRST, UNKNOWN_INDEX, type Position, type Term } from "../core/entry.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "../wal/index.ts";
+
+export interface DamageMark {
+  readonly reason: string;
+  /** See `CoreStart.lost`. */
+  readonly lost: Position;
+  /** The snapshots may contain a wrong state, and must be replaced by the leader's. */
+  readonly isStateWrong: boolean;
+  /** How often the server has discarded its state during this repair. */
+  readonly discards: number;
+}
+
+export interface Location {
+  readonly disk: Disk;
+  readonly directory: string;
+}
+
+const NAME = "damage.json";
+/** The previous release writes a second copy, which can be the only one. It must not outlast the repair. */
+const PREVIOUS_COPY = "lost.json";
+
+export const NO_DAMAGE: DamageMark = {
+  reason: "entries of its log were lost",
+  lost: BEFORE_FIRST,
+  isStateWrong: false,
+  discards: 0,
+};
+
+/** @param term the server's current term, which bounds the loss if the mark is unreadable */
+export async function readDamageMark(
+  { disk, directory }: Location,
+  term: Term,
+): Promise<DamageMark | undefined> {
+  const bytes =
+    (await readReplaceable(disk, `${directory}/${NAME}`)) ??
+    (await readReplaceable(disk, `${directory}/${PREVIOUS_COPY}`));
+  if (bytes === undefined) return undefined;
+  const stored = decodeCheckedJson(bytes) as Position | undefined;
+  if (stored !== undefined) {
+    const { index, term: lostTerm, ...rest } = stored;
+    return { ...NO_DAMAGE, ...rest, lost: { index, term: lostTerm } };
+  }
+  const reason = "the record of an earlier damage is unreadable";
+  return { reason, lost: { index: UNKNOWN_INDEX, term }, isStateWrong: true, discards: 0 };
+}
+
+export async function saveDamageMark(
+  { disk, directory }: Location,
+  { lost: { index, term }, ...rest }: DamageMark,
+): Promise<void> {
+  const bytes = encodeCheckedJson({ index, term, ...rest });
+  await disk.replace(`${directory}/${NAME}`, bytes);
+}
+
+export async function clearDamageMark({ disk, directory }: Location): Promise<void> {
+  for (const name of [PREVIOUS_COPY, NAME]) await disk.remove(`${directory}/${name}`);
+}
+
+/** Returns the directory of the files that a repair has set aside. */
+export const damagedDirectoryOf = (directory: string): string => `${directory}/damaged`;

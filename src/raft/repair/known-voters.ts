@@ -1,0 +1,25 @@
+/**
+ * `voters.json`: the IDs of the voters, outside of the log and the snapshots. If these are damaged, it tells whether another server can
+ * have a copy. It is only a hint, and nothing waits for it.
+ */
+import { readReplaceable } from "../../platform/index.ts";
+import type { ServerId } from "../core/configuration.ts";
+import type { Location } from "./damage-mark.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "../wal/index.ts";
+
+/** @returns undefined if the file is missing or damaged */
+export async function readKnownVoters({
+  disk,
+  directory,
+}: Location): Promise<readonly ServerId[] | undefined> {
+  const stored = decodeCheckedJson(await readReplaceable(disk, `${directory}/voters.json`));
+  return (stored as { readonly voters: readonly ServerId[] } | undefined)?.voters;
+}
+
+export async function saveKnownVoters(
+  location: Location,
+  voters: readonly ServerId[],
+): Promise<void> {
+  if ((await readKnownVoters(location))?.join() === voters.join()) return;
+  await location.disk.replace(`${location.directory}/voters.json`, encodeCheckedJson({ voters }));
+}

@@ -1,0 +1,189 @@
+/**
+ * Knows whether a running server is damaged, and repairs it. stored-log.ts repairs what a server finds at its start.
+ *
+ *     a snapshot or an applied entry is corrupt ─► take a new snapshot
+ *     an entry throws ─► rebuild the state locally (applier.ts) ─► it throws again ─┐
+ *     a majority has another state ─────────────────────────────────────────────────┴► once another server leads: discard all, restart
+ *     the leader has continued without the backup that this server has restored ─► discard all, restart
+ *
+ * A server that has discarded its log is like a new one to its leader, also to one of Consul. The server that leads never discards, so one
+ * complete copy remains even if all servers have the same fault.
+ */
+import { messageOf } from "../../errors/index.ts";
+import { RepeatLimit } from "../../platform/index.ts";
+import type { RaftOptions } from "../api.ts";
+import type { Applier } from "../applier.ts";
+import { votersOf, type Configuration } from "../core/configuration.ts";
+import type { RaftCore } from "../core/core.ts";
+import {
+  clearDamageMark,
+  damagedDirectoryOf,
+  NO_DAMAGE,
+  saveDamageMark,
+  type DamageMark,
+} from "./damage-mark.ts";
+import { latestOf } from "../core/entry.ts";
+import { saveKnownVoters } from "./known-voters.ts";
+import type { Snapshotter } from "../snapshots/snapshotter.ts";
+
+const VERIFY_INTERVAL_MS = 24 * 3_600_000;
+/** A leader with the same fault resigns within this time, in election timeouts. It grows fourfold with each discard. */
+const LEADER_TIMEOUTS = 2;
+const LEADER_WAIT_MAX_MS = 3_600_000;
+
+export interface RepairParts {
+  readonly core: RaftCore;
+  readonly applier: Pick<Applier<unknown>, "failure">;
+  readonly snapshotter: Pick<Snapshotter, "require">;
+  /** Stops Raft, runs the function, and asks the owner for a new start. */
+  readonly restart: (prepare: () => Promise<void>) => void;
+}
+
+export class Repair implements Disposable {
+  readonly #options: RaftOptions<unknown>;
+  readonly #parts: RepairParts;
+  readonly #warnings: RepeatLimit;
+  #mark: DamageMark | undefined;
+  /** The last write of the mark or the voters. They must not overtake each other. */
+  #writing: Promise<void> = Promise.resolve();
+  /** The leader that this server has followed without a break while it needs a copy. */
+  #source: { readonly term: number; readonly since: number } | undefined;
+  #savedConfiguration: Configuration | undefined;
+  /** Files that were already set aside at the last daily pass. */
+  #oldFiles: readonly string[] = [];
+  #timer: Disposable;
+
+  constructor(options: RaftOptions<unknown>, parts: RepairParts, mark: DamageMark | undefined) {
+    this.#options = options;
+    this.#parts = parts;
+    this.#mark = mark;
+    this.#warnings = new RepeatLimit(options.clock);
+    this.#timer = this.#verifyLater();
+  }
+
+  /** Whether a majority has another state. */
+  get isStateWrong(): boolean {
+    return this.#mark?.isStateWrong === true;
+  }
+
+  /** Why the server is damaged; undefined if it is not. */
+  get damage(): string | undefined {
+    const { applier, core } = this.#parts;
+    const { failure } = applier;
+    if (failure !== undefined) return `log entry ${failure.index} cannot be applied`;
+    if (core.state.hasFailedRestore) return "it has the backup of a restore that has failed";
+    const mark = this.#mark;
+    if (mark === undefined) return undefined;
+    return mark.isStateWrong || !core.hasRecoveredLostEntries ? mark.reason : undefined;
+  }
+
+  /** Takes effect at once, and resolves once it is durable. */
+  markStateWrong(reason: string): Promise<void> {
+    const mark = { ...(this.#mark ?? NO_DAMAGE), reason, isStateWrong: true };
+    this.#mark = mark;
+    return this.#write(() => saveDamageMark(this.#options, mark));
+  }
+
+  /** Continues the repair. Call it after each step of the core. */
+  review(hasState: boolean): void {
+    const { damage } = this;
+    if (damage !== undefined) return this.#reviewDamage(damage);
+    const { logger } = this.#options;
+    const warn = (error: unknown): void =>
+      logger.warn("failed to write to the raft directory", { error: messageOf(error) });
+    const { configuration } = this.#parts.core;
+    if (configuration !== this.#savedConfiguration && configuration.servers.length > 0) {
+      this.#savedConfiguration = configuration;
+      const voters = votersOf(configuration).map(({ id }) => id);
+      this.#write(() => saveKnownVoters(this.#options, voters)).catch(warn);
+    }
+    if (this.#mark === undefined || !hasState) return;
+    this.#mark = undefined;
+    logger.info("the repair is complete");
+    this.#write(() => clearDamageMark(this.#options)).catch(warn);
+  }
+
+  /** Resolves once no file is being written. */
+  get idle(): Promise<void> {
+    return this.#writing;
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer[Symbol.dispose]();
+  }
+
+  #reviewDamage(reason: string): void {
+    const { clock, logger, electionTimeoutMs } = this.#options;
+    const { core, applier } = this.#parts;
+    const { leader, term, lastContactAt = 0, state } = core;
+    // This server refuses the leader that has revealed the failure, so it cannot follow that leader for a while first.
+    if (state.hasFailedRestore) return this.#startDiscard(reason);
+    if (leader === undefined) {
+      this.#source = undefined;
+      if (state.now < state.refuseVotesUntil || this.#warnings.admit() === undefined) return;
+      const advice =
+        applier.failure === undefined
+          ? 'Start the other servers. If their data is lost, run "rollcall recover"'
+          : 'If it fails on all servers, write its index into "raft/skipped-entries" on each, and restart them';
+      logger.error(`this server is damaged, and no leader can repair it. ${advice}`, { reason });
+      return;
+    }
+    if (!this.isStateWrong && applier.failure?.isRepeated !== true) return;
+    if (this.#source?.term !== term) this.#source = { term, since: clock.now() };
+    const waitMs = LEADER_TIMEOUTS * electionTimeoutMs * 4 ** (this.#mark?.discards ?? 0);
+    const hasLedMs = lastContactAt - this.#source.since;
+    if (hasLedMs >= Math.min(waitMs, LEADER_WAIT_MAX_MS)) this.#startDiscard(reason);
+  }
+
+  /** Does nothing while a snapshot arrives. The server still votes as if it had the log that it discards. */
+  #startDiscard(reason: string): void {
+    const { core, restart } = this.#parts;
+    const { installing, log, lost: lostBefore } = core.state;
+    if (installing > 0) return;
+    const { logger } = this.#options;
+    logger.warn("setting the state of this server aside, to get that of the leader", { reason });
+    const lost = latestOf(lostBefore, log.last);
+    const discards = (this.#mark?.discards ?? 0) + 1;
+    restart(() => this.#discard({ reason, lost, isStateWrong: true, discards }));
+  }
+
+  /** After a crash in between, the mark makes the server discard again. */
+  async #discard(mark: DamageMark): Promise<void> {
+    const { snapshots, wal } = this.#options;
+    await saveDamageMark(this.#options, mark);
+    for (let stored = snapshots.newest; stored !== undefined; stored = snapshots.newest) {
+      await snapshots.setAside(stored);
+    }
+    await wal.resetTo(0, 0);
+    await saveDamageMark(this.#options, { ...mark, isStateWrong: false });
+  }
+
+  #write(write: () => Promise<void>): Promise<void> {
+    const written = this.#writing.then(write);
+    this.#writing = written.catch(() => undefined);
+    return written;
+  }
+
+  #verifyLater(): Disposable {
+    const { clock, logger, verifyIntervalMs = VERIFY_INTERVAL_MS } = this.#options;
+    return clock.after(verifyIntervalMs, () => {
+      this.#timer = this.#verifyLater();
+      this.#verifyFiles().catch((error: unknown) => {
+        logger.error("failed to verify the raft directory", { error: messageOf(error) });
+      });
+    });
+  }
+
+  /** Reads all files, so that damage is found while the state in memory and the other copies are good. */
+  async #verifyFiles(): Promise<void> {
+    const { snapshots, wal, disk, directory } = this.#options;
+    const { core, snapshotter } = this.#parts;
+    for (const stored of snapshots.all) await snapshots.verify(stored);
+    snapshotter.require(core.state.log.snapshot.index);
+    snapshotter.require(await wal.verify());
+    if (this.damage !== undefined) return;
+    const aside = damagedDirectoryOf(directory);
+    for (const name of this.#oldFiles) await disk.remove(`${aside}/${name}`);
+    this.#oldFiles = ((await disk.list(aside)) ?? []).map(({ name }) => name);
+  }
+}

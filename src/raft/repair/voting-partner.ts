@@ -1,0 +1,105 @@
+/**
+ * `partner.json`: the other voter of a cluster that has exactly two.
+ *
+ * A server that has lost entries refuses each candidate that may lack them. With two voters, that would prevent all elections, although
+ * both voters have each committed entry. The damaged log cannot tell that there were two, so this file does. It is a promise:
+ *
+ *   1. It is written only once the configuration with two voters is committed. The partner then has all earlier entries too.
+ *   2. It is deleted before this server acknowledges other voters, with which it could commit entries that the partner lacks.
+ *
+ * Without the file, or with a damaged one, the server only refuses more votes.
+ */
+import { messageOf } from "../../errors/index.ts";
+import { readReplaceable } from "../../platform/index.ts";
+import type { RaftOptions } from "../api.ts";
+import { votersOf, type Configuration, type ServerId } from "../core/configuration.ts";
+import type { CoreState, Partner } from "../core/core-state.ts";
+import type { Location } from "./damage-mark.ts";
+import { readKnownVoters } from "./known-voters.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "../wal/index.ts";
+
+type Options = Location & Pick<RaftOptions<unknown>, "id" | "logger">;
+
+const pathOf = (directory: string): string => `${directory}/partner.json`;
+
+/** Returns the other one of exactly two voters, if `id` is one of them. */
+function partnerAmong(voters: readonly ServerId[], id: ServerId): ServerId | undefined {
+  return voters.length === 2 && voters.includes(id) ? voters.find((one) => one !== id) : undefined;
+}
+
+export async function openVotingPartner(options: Options): Promise<VotingPartner> {
+  const { disk, directory, id } = options;
+  const bytes = await readReplaceable(disk, pathOf(directory));
+  if (bytes === undefined) return new VotingPartner(options, undefined);
+  const stored = decodeCheckedJson(bytes) as Partner | undefined;
+  // Version 1.1.0 does not delete the file when the voters change, but it updates `voters.json`.
+  const known = partnerAmong((await readKnownVoters(options)) ?? [], id);
+  if (stored !== undefined && stored.id === known) return new VotingPartner(options, stored);
+  await disk.remove(pathOf(directory));
+  return new VotingPartner(options, undefined);
+}
+
+export class VotingPartner {
+  readonly #options: Options;
+  /** What the file contains once `#writing` has ended, unless its write has failed. */
+  #partner: Partner | undefined;
+  #writing: Promise<void> = Promise.resolve();
+  /** The partner in the latest configuration, which is cached because each step asks for it. */
+  #latest: { readonly configuration: Configuration; readonly id: ServerId | undefined } | undefined;
+
+  constructor(options: Options, partner: Partner | undefined) {
+    this.#options = options;
+    this.#partner = partner;
+  }
+
+  get partner(): Partner | undefined {
+    return this.#partner;
+  }
+
+  /** Resolves once the file is not being written. */
+  get idle(): Promise<void> {
+    return this.#writing;
+  }
+
+  /**
+   * Updates the file. Call it at the start, and after each step of the core before its effects.
+   * @returns the deletion of the file, if there is one. The server must acknowledge nothing before it has succeeded
+   */
+  review(core: Readonly<CoreState>): Promise<void> | undefined {
+    const { disk, directory, logger } = this.#options;
+    const { log, commitIndex } = core;
+    const id = this.#partnerIn(log.configuration);
+    if (this.#partner !== undefined) {
+      if (this.#partner.id === id) return undefined;
+      // A log that has lost its end can have a configuration from before the file.
+      const isEarlier = core.lacksLostEntries && log.configurationIndex <= this.#partner.has.index;
+      if (isEarlier) return undefined;
+      this.#partner = undefined;
+      return this.#write(() => disk.remove(pathOf(directory)));
+    }
+    // A later configuration can be among the lost entries.
+    if (id === undefined || log.configurationIndex > commitIndex || core.lacksLostEntries) {
+      return undefined;
+    }
+    const partner = { id, has: { index: commitIndex, term: log.termAt(commitIndex) ?? 0 } };
+    this.#partner = partner;
+    this.#write(() => disk.replace(pathOf(directory), encodeCheckedJson(partner))).catch(
+      (error: unknown) => logger.warn("failed to write partner.json", { error: messageOf(error) }),
+    );
+    return undefined;
+  }
+
+  #partnerIn(configuration: Configuration): ServerId | undefined {
+    if (this.#latest?.configuration !== configuration) {
+      const voters = votersOf(configuration).map(({ id }) => id);
+      this.#latest = { configuration, id: partnerAmong(voters, this.#options.id) };
+    }
+    return this.#latest.id;
+  }
+
+  #write(write: () => Promise<void>): Promise<void> {
+    const written = this.#writing.then(write);
+    this.#writing = written.catch(() => undefined);
+    return written;
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Takes snapshots of the local state machine, and yields to the event loop between slices. Checks at random
+ * intervals whether one is due, so that servers do not take them at the same time.
+ */
+import { messageOf } from "../../errors/index.ts";
+import {
+  paced,
+  type Clock,
+  type Logger,
+  type Random,
+  type Scheduler,
+} from "../../platform/index.ts";
+import { RaftError, type SnapshotStore, type StateMachine, type StoredSnapshot } from "../api.ts";
+import type { Index, Position } from "../core/entry.ts";
+import type { RaftLog } from "../core/raft-log.ts";
+import { writeSnapshot } from "./snapshot-stream.ts";
+
+export interface SnapshotterOptions {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly snapshots: SnapshotStore;
+  readonly stateMachine: StateMachine<unknown>;
+  /** Minimum interval between checks; up to twice as long. */
+  readonly intervalMs: number;
+  /** Applied entries since the last snapshot that make the next one due. */
+  readonly threshold: number;
+  /** Returns `BEFORE_FIRST` while the state must not be stored. */
+  readonly applied: () => Position;
+  readonly log: Pick<RaftLog, "configurationAt" | "configurationIndex">;
+  readonly onTaken: (snapshot: StoredSnapshot) => void;
+}
+
+export class Snapshotter implements Disposable {
+  readonly #options: SnapshotterOptions;
+  #timer: Disposable | undefined;
+  #taking: Promise<StoredSnapshot> | undefined;
+  #isStopped = false;
+  /** Damaged files lack entries up to this index. */
+  #requiredIndex: Index = 0;
+
+  constructor(options: SnapshotterOptions) {
+    this.#options = options;
+    this.#scheduleCheck();
+  }
+
+  /** @throws {RaftError} if there is nothing new, or a configuration is not applied yet */
+  take(): Promise<StoredSnapshot> {
+    this.#taking ??= this.#take().finally(() => (this.#taking = undefined));
+    return this.#taking;
+  }
+
+  /** Takes a snapshot, now or at the next checks, until one contains this index. */
+  require(index: Index): void {
+    this.#requiredIndex = Math.max(this.#requiredIndex, index);
+    if (this.#isRequired && this.#taking === undefined) void this.#takeIfDue();
+  }
+
+  /** Resolves once no snapshot is being taken. */
+  async idle(): Promise<void> {
+    await this.#taking?.catch(() => undefined);
+  }
+
+  get #isRequired(): boolean {
+    return (this.#options.snapshots.newest?.index ?? 0) < this.#requiredIndex;
+  }
+
+  [Symbol.dispose](): void {
+    this.#isStopped = true;
+    this.#timer?.[Symbol.dispose]();
+  }
+
+  #scheduleCheck(): void {
+    const { clock, random, intervalMs } = this.#options;
+    if (this.#isStopped) return;
+    this.#timer = clock.after(intervalMs * (1 + random.float()), () => {
+      void this.#takeIfDue().finally(() => this.#scheduleCheck());
+    });
+  }
+
+  async #takeIfDue(): Promise<void> {
+    const { applied, snapshots, threshold, logger } = this.#options;
+    const count = applied().index - (snapshots.newest?.index ?? 0);
+    if (count < (this.#isRequired ? 1 : threshold)) return;
+    try {
+      await this.take();
+    } catch (error) {
+      logger.warn("failed to take snapshot", { error: messageOf(error) });
+    }
+  }
+
+  async #take(): Promise<StoredSnapshot> {
+    const { snapshots, stateMachine, applied, log, onTaken } = this.#options;
+    const { index, term } = applied();
+    if (index <= (snapshots.newest?.index ?? 0)) throw new RaftError("nothingToSnapshot");
+    // A pending change can wait for a new voter, which needs the required snapshot.
+    if (log.configurationIndex > index && !this.#isRequired) {
+      throw new RaftError("configurationPending");
+    }
+    const { configuration, index: configurationIndex } = log.configurationAt(index);
+    // Before any await: the state is that of `index` only now.
+    const slices = this.#untilStopped(stateMachine.snapshot());
+    const meta = { index, term, configuration, configurationIndex };
+    const snapshot = await writeSnapshot(snapshots, meta, slices);
+    if (!this.#isStopped) onTaken(snapshot);
+    return snapshot;
+  }
+
+  async *#untilStopped(
+    slices: ReturnType<StateMachine<unknown>["snapshot"]>,
+  ): AsyncGenerator<Uint8Array, void> {
+    for await (const slice of paced(slices, this.#options.scheduler, "snapshots")) {
+      if (this.#isStopped) throw new RaftError("shutdown");
+      yield slice;
+    }
+  }
+}

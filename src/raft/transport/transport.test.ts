@@ -1,0 +1,162 @@
+/** Senders that do not identify themselves, as TimeoutNow before raft 1.3; replaced connections. */
+import type { Duplex } from "node:stream";
+import { expect, test } from "vitest";
+import { noLogger } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { StreamTransport, type TransportOptions } from "./transport.ts";
+import { encodeRaftRequest, type RaftRequest } from "../wire/index.ts";
+
+const NOBODY = { ProtocolVersion: 3, ID: new Uint8Array(0), Addr: new Uint8Array(0) };
+const TIMEOUT_NOW: RaftRequest = { kind: "timeoutNow", body: { ...NOBODY, Term: 0 } };
+const VOTE: RaftRequest = {
+  kind: "requestPreVote",
+  body: { ...NOBODY, Term: 9, LastLogIndex: 9, LastLogTerm: 9 },
+};
+
+test.each<[what: string, request: RaftRequest, from: string, isHandled: boolean]>([
+  ["TimeoutNow from the address of a server is handled", TIMEOUT_NOW, "10.0.0.2", true],
+  ["TimeoutNow from another address is refused", TIMEOUT_NOW, "10.0.0.9", false],
+  ["a vote from the address of a server is refused", VOTE, "10.0.0.2", false],
+])("without a sender, %s", async (_, request, from, isHandled) => {
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
+  const handled: string[] = [];
+  using transport = new StreamTransport({
+    clock,
+    scheduler,
+    logger: noLogger,
+    self: { id: "a", address: "10.0.0.1:8300" },
+    dial: () => Promise.reject(new Error("not used")),
+    idAt: () => undefined,
+    isKnown: (id) => id === "b",
+    hasAddress: (_, host) => host === "10.0.0.2",
+    shortTimeoutMs: 1000,
+  });
+  transport.serve(async ({ kind }) => {
+    handled.push(kind);
+    return { kind: "timeoutNow" };
+  });
+  const address = { host: "10.0.0.1", port: 8300 };
+  await using _listener = await network.listen(address, (stream, peer) => {
+    transport.accept(stream, { from: peer.host });
+  });
+  const { signal } = new AbortController();
+  const stream = await clock.until(network.at(from).connect(address, { signal }));
+  stream.on("error", () => {}).write(encodeRaftRequest(request));
+  await clock.run(100);
+  expect(handled).toEqual(isHandled ? ["timeoutNow"] : []);
+  stream.destroy();
+});
+
+/** Sends a thousand votes in one chunk, each of which takes a millisecond. Returns the numbers that were examined at once, and at the end. */
+async function floodWithVotes({ isKnown }: { readonly isKnown: boolean }) {
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
+  let count = 0;
+  let countAtOnce: number | undefined;
+  using transport = new StreamTransport({
+    clock,
+    scheduler,
+    logger: noLogger,
+    self: { id: "a", address: "10.0.0.1:8300" },
+    dial: () => Promise.reject(new Error("not used")),
+    idAt: () => undefined,
+    isKnown: () => {
+      if (++count === 1) clock.after(0, () => (countAtOnce = count));
+      scheduler.spend(1);
+      return isKnown;
+    },
+    hasAddress: () => false,
+    shortTimeoutMs: 1000,
+  });
+  transport.serve(async () => ({ kind: "preVote", term: 1, granted: false }));
+  const address = { host: "10.0.0.1", port: 8300 };
+  await using _listener = await network.listen(address, (stream) => transport.accept(stream));
+  const { signal } = new AbortController();
+  const stream = await clock.until(network.connect(address, { signal }));
+  const body = { ...NOBODY, ID: Buffer.from("b"), Term: 9, LastLogIndex: 9, LastLogTerm: 9 };
+  const vote = encodeRaftRequest({ kind: "requestPreVote", body });
+  stream.on("error", () => {}).resume();
+  stream.write(Buffer.concat(Array.from({ length: 1000 }, () => vote)));
+  await clock.run(1000);
+  stream.destroy();
+  return { countAtOnce, count };
+}
+
+test("ignores the requests after one that was refused", async () => {
+  expect((await floodWithVotes({ isKnown: false })).count).toBeLessThan(10);
+});
+
+test("handles many small requests from an address of no server in portions", async () => {
+  expect(await floodWithVotes({ isKnown: true })).toEqual({ countAtOnce: 20, count: 1000 });
+});
+
+test("replaces connections without losing a request", async () => {
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
+  const local = { host: "10.0.0.1", port: 8300 };
+  const to = { id: "b", address: "10.0.0.1:8300" };
+  const start = (dial: TransportOptions["dial"]) =>
+    new StreamTransport({
+      clock,
+      scheduler,
+      logger: noLogger,
+      self: { id: "a", address: "10.0.0.2:8300" },
+      dial,
+      idAt: () => "a",
+      shortTimeoutMs: 1000,
+    });
+  using receiver = start(() => Promise.reject(new Error("not used")));
+  receiver.serve(async ({ kind }) => {
+    await new Promise<void>((resolve) => clock.after(20, resolve));
+    expect(kind).toBe("timeoutNow");
+    return { kind: "timeoutNow" };
+  });
+  const accepted: Duplex[] = [];
+  await using _listener = await network.listen(local, (stream, { host }) => {
+    accepted.push(stream);
+    // The first byte selects Raft.
+    stream.once("readable", () => {
+      stream.read(1);
+      receiver.accept(stream, { from: host });
+    });
+  });
+  using sender = start((_, signal) => network.connect(local, { signal }));
+  const send = () => sender.send(to, { kind: "timeoutNow", term: 1, leader: "a" });
+  await clock.until(send());
+  const before = [send(), send()];
+  sender.replaceConnections();
+  await clock.run(5);
+  const after = [send(), send()];
+  expect(await clock.until(Promise.all([...before, ...after]))).toHaveLength(4);
+  await clock.run(10);
+  expect(accepted.map(({ destroyed }) => destroyed)).toEqual([true, false]);
+});
+
+test("marks each request whose sender has another address, also after a genuine one on the same connection", async () => {
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
+  const areForeign: boolean[] = [];
+  using transport = new StreamTransport({
+    clock,
+    scheduler,
+    logger: noLogger,
+    self: { id: "a", address: "10.0.0.1:8300" },
+    dial: () => Promise.reject(new Error("not used")),
+    idAt: () => undefined,
+    hasAddress: (id) => id === "b",
+    shortTimeoutMs: 1000,
+  });
+  transport.serve(async (request) => {
+    areForeign.push("isForeign" in request);
+    return { kind: "preVote", term: 1, granted: false };
+  });
+  const address = { host: "10.0.0.1", port: 8300 };
+  await using _listener = await network.listen(address, (stream) => transport.accept(stream));
+  const { signal } = new AbortController();
+  const stream = await clock.until(network.connect(address, { signal }));
+  stream.on("error", () => {}).resume();
+  for (const id of ["c", "b", "b", "c", "c"]) {
+    const body = { ...NOBODY, ID: Buffer.from(id), Term: 9, LastLogIndex: 9, LastLogTerm: 9 };
+    stream.write(encodeRaftRequest({ kind: "requestPreVote", body }));
+  }
+  await clock.run(100);
+  expect(areForeign).toEqual([true, false, false, true, true]);
+  stream.destroy();
+});

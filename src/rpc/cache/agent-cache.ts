@@ -1,0 +1,479 @@
+/**
+ * The agent cache (Consul HTTP API, "Agent Caching"): results of `?cached`, of DNS with `use_cache`, and the intentions that authorize
+ * connections. It returns them without a call to the servers, and so also while no server responds.
+ *
+ * Blocking queries refresh most results in the background. Their age is 0 until these queries fail, or return an outdated result. Prepared queries and the list of
+ * datacenters cannot block: they are fetched again when a caller finds them too old.
+ *
+ * Each of these queries costs the servers, so it is suspended if nobody requests the result. The result then ages, and serves only for outages.
+ *
+ * `SavedResults` has results from before a restart. The cache returns one only if no server responds.
+ */
+import { ALLOW_ALL, type PermissionSource, type ResolvedToken } from "../../acl/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { memoryUpTo, type MemoryBudget } from "../../limits/index.ts";
+import { oncePer } from "../../model/index.ts";
+import {
+  backoffMs,
+  clientOfToken,
+  everyAligned,
+  hashableKeyOf,
+  pause,
+  SizedCache,
+  type Clock,
+  type Instant,
+  type Scheduler,
+} from "../../platform/index.ts";
+import { isOutage, serverFaultOf } from "../call-failure.ts";
+import { LastReply } from "./last-reply.ts";
+import type { Answer, QueryOptions } from "../methods/query.ts";
+import { METHODS, type Delegate, type MethodName, type Methods } from "../methods/table.ts";
+
+/** An entry without its result, and its blocking query. */
+const ENTRY_BYTES = 8192;
+/** An entry that was not requested for this long has expired, as in Consul. */
+const IDLE_MAX_MS = 3 * 24 * 3600 * 1000;
+/** A result is refreshed for this long after its last request, plus twice the time between its first request and that one. */
+const REFRESH_MIN_MS = 15 * 60_000;
+/** The token of a result that is saved, or is not refreshed, is resolved this often. */
+const TOKEN_CHECK_MS = 30_000;
+/** A caller that accepts the cached result if the servers fail waits this long for them. Failures take longer than DNS clients wait. */
+const FALLBACK_MS = 500;
+/** The same for a saved result: the client response timer of RFC 8767 §5. */
+const SAVED_FALLBACK_MS = 1800;
+/** Longest pause between two attempts to end the use of saved results. */
+const RETRY_MAX_MS = 5000;
+
+export interface CacheControl {
+  /** Maximum age of a cached result; Infinity for no limit. */
+  readonly maxAgeMs: number;
+  /** Maximum age of a cached result if a new one cannot be fetched. */
+  readonly staleIfErrorMs: number;
+}
+export const ANY_AGE: CacheControl = { maxAgeMs: Infinity, staleIfErrorMs: 0 };
+
+export interface CacheResult<R = unknown> {
+  readonly reply: R;
+  /** Undefined for a miss: the reply has arrived during this call. */
+  readonly ageMs: number | undefined;
+}
+
+export interface AgentCacheOptions {
+  readonly clock: Clock;
+  readonly memory: MemoryBudget;
+  readonly scheduler: Scheduler;
+  readonly config: () => Pick<RuntimeConfig, "acl" | "cache">;
+  /** Must not add a token: the token of the arguments selects the entry. */
+  readonly delegate: Delegate;
+  /** Undefined if access control is disabled. */
+  readonly permissions: PermissionSource | undefined;
+  /** Called for each returned result that no server could confirm. */
+  readonly onOutdated?: (ageMs: number) => void;
+}
+
+export interface SavedResults {
+  /** Returns undefined if there is none, or if it or its token has expired. */
+  find(query: CachedQuery): { readonly reply: unknown; readonly ageMs: number } | undefined;
+  discard(query: CachedQuery): void;
+  /** Discards the results that a token has read with another `ResolvedToken.fingerprint`. */
+  discardToken(secret: string, fingerprint: string): void;
+}
+
+export interface CachedQuery {
+  readonly key: string;
+  readonly method: MethodName;
+  readonly args: Partial<QueryOptions>;
+}
+
+export interface CachedResult extends CachedQuery {
+  readonly last: LastReply<unknown>;
+  /** The token when the result was first fetched. */
+  readonly caller: ResolvedToken | undefined;
+}
+
+interface Entry extends CachedResult {
+  readonly firstUsedAt: Instant;
+  usedAt: Instant;
+  /** Set while the blocking query is suspended. */
+  resume?: (() => void) | undefined;
+}
+
+export class AgentCache implements Disposable {
+  readonly #options: AgentCacheOptions;
+  readonly #entries: SizedCache<Entry>;
+  readonly #fetches = new Map<string, Promise<unknown>>();
+  /** By `routeOf`: the queries that get saved results at once. The signal aborts when a server responds. */
+  readonly #outages = new Map<string, AbortController>();
+  /** The tokens whose results with other permissions were discarded. */
+  readonly #compared = new WeakSet<ResolvedToken>();
+  readonly maxBytes: number;
+  saved: SavedResults | undefined;
+  /** Starts with the first result. */
+  #tokenTimer: Disposable | undefined;
+  #isCheckingTokens = false;
+  #isClosed = false;
+
+  constructor(options: AgentCacheOptions) {
+    this.#options = options;
+    this.maxBytes = options.memory.cache("agent", () => this.#clear());
+    this.#entries = new SizedCache(this.maxBytes, ({ last }) => last[Symbol.dispose]());
+  }
+
+  /**
+   * Returns the cached result, or fetches it. `MaxStaleMs` limits the age too.
+   * @throws {RollcallError} the error of the servers, unless `control` allows the cached result; always `request/forbidden`
+   */
+  read<M extends MethodName>(
+    method: M,
+    args: Methods[M]["args"],
+    control: CacheControl,
+  ): Promise<CacheResult<Methods[M]["reply"]>> {
+    const query = queryOf(method, args);
+    const known = this.#find(query.key);
+    const result =
+      known === undefined && this.#findSaved(query, control) !== undefined
+        ? this.#readOrUseSaved(query, control)
+        : this.#read(query, control, known);
+    // The key names the method, and so the type of the reply.
+    return result as Promise<CacheResult<Methods[M]["reply"]>>;
+  }
+
+  /** Like `read`, but waits for an index greater than `MinQueryIndex`, for at most `MaxQueryTimeMs`. @throws the signal's reason */
+  async wait<M extends MethodName>(
+    method: M,
+    args: Methods[M]["args"] & QueryOptions,
+    control: CacheControl,
+    signal: AbortSignal,
+  ): Promise<CacheResult<Methods[M]["reply"]>> {
+    const first = await this.read(method, args, control);
+    if (!METHODS[method].canBlock || indexOf(first.reply) > args.MinQueryIndex) return first;
+    const query = queryOf(method, args);
+    const last = this.#entries.peek(query.key)?.last as Followed | undefined;
+    const outage = this.#outages.get(routeOf(query))?.signal;
+    if (last !== undefined) {
+      await last.waitForChange(args.MinQueryIndex, args.MaxQueryTimeMs, signal);
+    } else if (outage !== undefined) {
+      await pause(this.#options.clock, args.MaxQueryTimeMs, AbortSignal.any([signal, outage]));
+    } else {
+      // The result is too large for the cache.
+      const reply = await this.#options.delegate.call(method, args, { signal });
+      return { reply, ageMs: undefined };
+    }
+    signal.throwIfAborted();
+    // One change can end thousands of waits.
+    await this.#options.scheduler.wait("watch", clientOfToken(args.Token), signal);
+    const next = await this.read(method, args, control);
+    return indexOf(next.reply) === indexOf(first.reply) ? next : { ...next, ageMs: undefined };
+  }
+
+  /** Discards a result whose index is lower than one that a client has received by another query. */
+  discardOlder<M extends MethodName>(method: M, args: Methods[M]["args"], index: number): void {
+    const entry = this.#entries.peek(queryOf(method, args).key);
+    if (entry !== undefined && indexOf(entry.last.reply) < index) this.#delete(entry);
+  }
+
+  /** Yields the results, least recently used first. The caller may wait between them. */
+  *results(): Generator<CachedResult, void> {
+    for (const entry of this.#entries.values()) {
+      if (this.#entries.peek(entry.key) === entry) yield entry;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.#clear();
+    for (const outage of this.#outages.values()) outage.abort();
+  }
+
+  #clear(): void {
+    this.#tokenTimer?.[Symbol.dispose]();
+    this.#tokenTimer = undefined;
+    this.#entries.clear();
+  }
+
+  async #read(query: CachedQuery, control = ANY_AGE, known?: Entry): Promise<CacheResult> {
+    const caller = await this.#callerOf(query, known);
+    const maxAgeMs = Math.min(control.maxAgeMs, query.args.MaxStaleMs ?? Infinity);
+    const fetch = async (): Promise<CacheResult> => ({
+      reply: await this.#fetch(query, maxAgeMs, caller),
+      ageMs: undefined,
+    });
+    if (known === undefined || !hasSamePermissions(known, caller)) return fetch();
+    const { resume } = known;
+    if (resume === undefined) return this.#validate(known, { ...control, maxAgeMs }, fetch);
+    const staleIfErrorMs = Math.max(maxAgeMs, control.staleIfErrorMs);
+    return this.#validate(known, { maxAgeMs: 0, staleIfErrorMs }, fetch).finally(resume);
+  }
+
+  #findSaved(query: CachedQuery, { maxAgeMs, staleIfErrorMs }: CacheControl) {
+    const saved = this.saved?.find(query);
+    const limitMs = Math.min(Math.max(maxAgeMs, staleIfErrorMs), query.args.MaxStaleMs ?? Infinity);
+    return saved !== undefined && saved.ageMs < limitMs ? saved : undefined;
+  }
+
+  async #readOrUseSaved(query: CachedQuery, control: CacheControl): Promise<CacheResult> {
+    let reading: Promise<CacheResult> | undefined;
+    if (!this.#outages.has(routeOf(query))) {
+      reading = this.#read(query, control);
+      const responding = this.#unlessSlow(isAnswered(reading), SAVED_FALLBACK_MS);
+      if ((await responding) === true) return reading;
+      void this.#followOutage(query);
+    }
+    const saved = this.#findSaved(query, control);
+    if (saved === undefined) return reading ?? this.#read(query, control);
+    return this.#outdated(saved);
+  }
+
+  /** Repeats one query until a server responds. */
+  async #followOutage(failed: CachedQuery): Promise<void> {
+    const route = routeOf(failed);
+    if (this.#outages.has(route) || this.#isClosed) return;
+    const outage = new AbortController();
+    this.#outages.set(route, outage);
+    const query = { ...failed, args: { ...failed.args, MaxStaleMs: undefined } };
+    for (let count = 1; !outage.signal.aborted; count += 1) {
+      if (await isAnswered(this.#read(query))) break;
+      await pause(this.#options.clock, backoffMs(count, { maxMs: RETRY_MAX_MS }), outage.signal);
+    }
+    this.#outages.delete(route);
+    outage.abort();
+  }
+
+  #outdated<R extends { readonly ageMs: number }>(result: R): R {
+    this.#options.onOutdated?.(result.ageMs);
+    return result;
+  }
+
+  /** While the servers do not respond, `acl.down_policy` decides whether the token keeps the permissions of the entry. */
+  async #callerOf(query: CachedQuery, known: Entry | undefined): Promise<Entry["caller"]> {
+    const { permissions, config } = this.#options;
+    const { Token } = query.args;
+    if (permissions === undefined || Token === undefined) return undefined;
+    const resolving = permissions.resolve(Token);
+    if (!(resolving instanceof Promise)) return resolving;
+    const mustWait = known === undefined || config().acl.downPolicy === "deny";
+    try {
+      const caller = mustWait
+        ? await resolving
+        : ((await this.#unlessSlow(resolving)) ?? known.caller);
+      if (caller?.fingerprint !== undefined && !this.#compared.has(caller)) {
+        this.#compared.add(caller);
+        this.#discardToken(Token, caller.fingerprint);
+      }
+      return caller;
+    } catch (error) {
+      if (invalidatesResult(error)) this.#discardToken(Token);
+      throw error;
+    }
+  }
+
+  /** Keeps the results that a token may no longer read out of the saved ones. @param fingerprint of its permissions; default: it has none */
+  #discardToken(secret: string, fingerprint = "revoked"): void {
+    if (this.saved === undefined) return;
+    for (const entry of this.#entries.values()) {
+      const isOther = entry.args.Token === secret && entry.caller?.fingerprint !== fingerprint;
+      if (isOther) this.#delete(entry);
+    }
+    this.saved.discardToken(secret, fingerprint);
+  }
+
+  /** Returns the result of the entry if it is young enough, or else a new one. */
+  async #validate(
+    { last, method }: Entry,
+    { maxAgeMs, staleIfErrorMs }: CacheControl,
+    fetch: () => Promise<CacheResult>,
+  ): Promise<CacheResult> {
+    const { enabled, tokenTtlMs } = this.#options.config().acl;
+    const { reply, ageMs } = last;
+    const isYoung = last.isCurrent || (maxAgeMs > 0 && ageMs <= maxAgeMs);
+    const needsCheck = enabled && METHODS[method].usesStoredToken && ageMs > tokenTtlMs;
+    if (isYoung && !needsCheck) {
+      const isOutdated = !last.isCurrent && METHODS[method].canBlock;
+      return isOutdated ? this.#outdated({ reply, ageMs }) : { reply, ageMs };
+    }
+    if (!isYoung && ageMs >= staleIfErrorMs) return fetch();
+    try {
+      return (await this.#unlessSlow(fetch())) ?? this.#outdated({ reply, ageMs });
+    } catch (error) {
+      if (invalidatesResult(error)) throw error;
+      return this.#outdated({ reply, ageMs });
+    }
+  }
+
+  /** Resolves with undefined after `maxMs`. */
+  #unlessSlow<T>(promise: Promise<T>, maxMs = FALLBACK_MS): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#options.clock.after(maxMs, () => resolve(undefined));
+      void promise.then(resolve, reject).then(() => timer[Symbol.dispose]());
+    });
+  }
+
+  /** Concurrent callers share one call. */
+  #fetch(query: CachedQuery, maxAgeMs: number, caller: Entry["caller"]): Promise<unknown> {
+    const id = `${maxAgeMs} ${query.key}`;
+    let running = this.#fetches.get(id);
+    if (running === undefined) {
+      const MaxStaleMs = maxAgeMs === Infinity ? undefined : maxAgeMs;
+      running = this.#call(query, { MinQueryIndex: 0, MaxStaleMs })
+        .then((reply) => {
+          this.#store(query, reply, caller);
+          return reply;
+        })
+        .finally(() => this.#fetches.delete(id));
+      this.#fetches.set(id, running);
+    }
+    return running;
+  }
+
+  async #call(
+    query: CachedQuery,
+    more: Partial<QueryOptions>,
+    signal?: AbortSignal,
+  ): Promise<unknown> {
+    const { method, args, key } = query;
+    try {
+      const options = signal === undefined ? {} : { signal };
+      return await this.#options.delegate.call(method, { ...args, ...more }, options);
+    } catch (error) {
+      if (!invalidatesResult(error)) throw error;
+      this.#delete(this.#entries.peek(key));
+      this.saved?.discard(query);
+      const isUnknownToken = messageOf(error).includes("ACL not found");
+      if (isUnknownToken && !METHODS[method].usesStoredToken) this.#discardToken(args.Token ?? "");
+      throw error;
+    }
+  }
+
+  #store(query: CachedQuery, reply: unknown, caller: Entry["caller"]): void {
+    if (this.#isClosed) return;
+    const { clock } = this.#options;
+    const last = new LastReply(clock, reply);
+    const previous = this.#entries.peek(query.key);
+    const firstUsedAt = previous?.firstUsedAt ?? clock.now();
+    const entry = { ...query, last, caller, firstUsedAt, usedAt: clock.now() };
+    this.#delete(previous);
+    this.#entries.set(query.key, entry, this.#sizeOf(entry, reply));
+    if (METHODS[query.method].canBlock) this.#refresh(entry);
+    this.#tokenTimer ??= everyAligned(clock, TOKEN_CHECK_MS, () => void this.#checkTokens());
+  }
+
+  #refresh(entry: Entry): void {
+    const { clock, config } = this.#options;
+    /** The time from which the entry may be fetched with a full burst again. */
+    let refilledAt: number = clock.now();
+    (entry.last as Followed).follow(async (wait, signal) => {
+      const { fetchRate, fetchMaxBurst } = config().cache;
+      const intervalMs = fetchRate > 0 ? 1000 / fetchRate : 0;
+      refilledAt = Math.max(refilledAt, clock.now()) + intervalMs;
+      const delayMs = refilledAt - fetchMaxBurst * intervalMs - clock.now();
+      if (delayMs > 0) await pause(clock, delayMs, signal);
+      await this.#options.scheduler.wait("watch", clientOfToken(entry.args.Token ?? ""), signal);
+      if (this.#isIdle(entry)) this.#delete(entry);
+      else if (this.#maySuspend(entry)) {
+        entry.last.startAging();
+        await new Promise<void>((resume) => (entry.resume = resume));
+        entry.resume = undefined;
+        wait = { ...wait, MinQueryIndex: 0 };
+      }
+      signal.throwIfAborted();
+      const answer = await this.#call(entry, { ...wait, MaxStaleMs: undefined }, signal);
+      signal.throwIfAborted();
+      this.#entries.resize(entry.key, this.#sizeOf(entry, answer));
+      return answer as Answer<object>;
+    });
+  }
+
+  /**
+   * Notices revocations without a request. Otherwise a later outage would return suspended and saved results to a token that may no
+   * longer read them. While the servers are silent, a check can take longer than its interval.
+   */
+  async #checkTokens(): Promise<void> {
+    if (this.#isCheckingTokens) return;
+    this.#isCheckingTokens = true;
+    for (const entry of this.#entries.values()) {
+      const isSuspended = entry.resume !== undefined;
+      if (this.#isClosed || (!isSuspended && this.saved === undefined)) continue;
+      // Resolving a token also discards its saved results that have other permissions.
+      const isRevoked = await this.#isRevoked(entry);
+      if (isSuspended && (isRevoked || this.#isIdle(entry))) this.#delete(entry);
+    }
+    this.#isCheckingTokens = false;
+  }
+
+  /** Whether the token of a result was deleted, or has other permissions. An outage proves neither. */
+  async #isRevoked(entry: Entry): Promise<boolean> {
+    try {
+      const caller = await this.#callerOf(entry, undefined);
+      return caller?.isUnresolved !== true && !hasSamePermissions(entry, caller);
+    } catch (error) {
+      return invalidatesResult(error);
+    }
+  }
+
+  /** Intentions stay current, because in an outage an old result would authorize connections that are denied by now. */
+  #maySuspend({ method, last, firstUsedAt, usedAt }: Entry): boolean {
+    if (method === "Intention.Match" || last.hasListeners) return false;
+    return this.#options.clock.now() - usedAt >= REFRESH_MIN_MS + 2 * (usedAt - firstUsedAt);
+  }
+
+  #isIdle({ usedAt }: Entry): boolean {
+    return this.#options.clock.now() - usedAt >= IDLE_MAX_MS;
+  }
+
+  #find(key: string): Entry | undefined {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return undefined;
+    if (this.#isIdle(entry)) {
+      this.#delete(entry);
+      return undefined;
+    }
+    entry.usedAt = this.#options.clock.now();
+    return entry;
+  }
+
+  /** The results of a server count too: they keep records in memory that its state store has replaced. */
+  #sizeOf({ args }: Entry, reply: unknown): number {
+    return ENTRY_BYTES + memoryUpTo([reply, args], this.maxBytes);
+  }
+
+  #delete(entry: Entry | undefined): void {
+    if (entry === undefined || this.#entries.peek(entry.key) !== entry) return;
+    this.#entries.delete(entry.key);
+    entry.last[Symbol.dispose]();
+  }
+}
+
+type Followed = LastReply<Answer<object>>;
+
+const indexOf = (reply: unknown): number => (reply as Answer<object>).meta.Index;
+
+/** `acl.down_policy = "allow"` gives every token all permissions. */
+const hasSamePermissions = (entry: Entry, caller: Entry["caller"]): boolean =>
+  entry.caller?.authorizer === caller?.authorizer || caller?.authorizer === ALLOW_ALL;
+
+/** Whether the servers have reported that the token or the prepared query is no longer valid. */
+const invalidatesResult = (error: unknown): boolean =>
+  error instanceof RollcallError &&
+  (error.code === "request/forbidden" || error.code === "request/not-found");
+
+/** Resolves to false if a read has failed for lack of a working server or a leader. */
+const isAnswered = (reading: Promise<unknown>): Promise<boolean> =>
+  reading.then(
+    () => true,
+    (error: unknown) => !isOutage(error) && serverFaultOf(error, "own") === undefined,
+  );
+
+/** Queries with the same route need the same servers. */
+const routeOf = ({ args }: CachedQuery): string => `${args.Datacenter} ${args.Consistency}`;
+
+/** Returns the arguments that select the result, as text. DNS uses the same object for each repeated question. */
+const selectionOf = oncePer((args: Partial<QueryOptions>): string => {
+  const { MinQueryIndex: _index, MaxQueryTimeMs: _wait, MaxStaleMs: _age, ...selection } = args;
+  return hashableKeyOf(JSON.stringify(selection));
+});
+
+function queryOf(method: MethodName, given: unknown): CachedQuery {
+  const args = given as Partial<QueryOptions>;
+  return { key: `${method} ${selectionOf(args)}`, method, args };
+}

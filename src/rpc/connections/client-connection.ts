@@ -1,0 +1,401 @@
+/** A client's connection to one server. Each call has a stream of its own; idle streams are reused. */
+import type { Duplex } from "node:stream";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { MsgpackWriter, type MsgpackReader } from "../../msgpack/index.ts";
+import { afterRunningFor, type Clock, type Logger } from "../../platform/index.ts";
+import { isUnknownMethod, notSent, outcomeOf, TimedOut } from "../call-failure.ts";
+import { ClientStream, type OnPush } from "./client-stream.ts";
+import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
+import type { GrpcCalls } from "../grpc-call.ts";
+import type { IncompleteReplies } from "./incomplete-replies.ts";
+import { decodeReply, wireNameOf, type Encoding, type Method } from "../methods/method.ts";
+import { isWatch, waitsForChange } from "../methods/query.ts";
+import { isMovable, METHODS, type RemoteMethodName, type RemoteMethods } from "../methods/table.ts";
+import { rpcMessageArena, writeRpcRequestHeader } from "../wire/index.ts";
+import { YamuxSession } from "../yamux/yamux-session.ts";
+
+export interface CallOptions {
+  readonly signal?: AbortSignal;
+  /** Timeout of the reply; none if absent. */
+  readonly timeoutMs?: number;
+  /** The IP address of the agent for which a server forwards the call. */
+  readonly origin?: string | undefined;
+  /** For `Health.Feed`. Such a call waits for changes without a timeout, and `interrupt` ends it. */
+  readonly onPush?: OnPush | undefined;
+}
+
+const DIAL_TIMEOUT_MS = 10_000;
+const IDLE_CONNECTION_MS = 120_000;
+/** Time for the calls in progress on a connection that is replaced. Blocking queries can take longer. */
+const RETIRED_MS = 30_000;
+/** Time to respond for a server that has given another sign of a failure. */
+const SUSPECT_PING_MS = 2000;
+
+/** Shared by all messages, since its buffer has already grown. */
+const writer = new MsgpackWriter();
+
+interface ClientConnectionOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly datacenter: string;
+  readonly serverDatacenter: string;
+  readonly ownAddress: string | undefined;
+  readonly incomplete: IncompleteReplies;
+  readonly dial: (signal: AbortSignal, type: number) => Promise<Duplex>;
+  /** Called when the server asks to reconnect. */
+  readonly onGoAway: () => void;
+  /** Called when the connection can no longer be used. */
+  readonly onClosed: () => void;
+  /** Called when the connection fails. */
+  readonly onLost: () => void;
+  /** Returns the time until the reply to a call with these arguments must begin; undefined for no limit. */
+  readonly waitMaxMs: (args: unknown) => number | undefined;
+  /** Returns the silence before a ping while all calls wait for a change. */
+  readonly idleSilenceMs: () => number;
+  /** Called when the server closes the connection before its first reply: it may not accept the certificate. */
+  readonly onRefused: (error: string) => void;
+}
+
+export class ClientConnection implements Disposable {
+  readonly #options: ClientConnectionOptions;
+  readonly #closing = new AbortController();
+  readonly #opened: Promise<YamuxSession>;
+  #session: YamuxSession | undefined;
+  readonly #idle: IdleStreams;
+  #grpc: GrpcCalls | undefined;
+  /** The methods that the server has only in gRPC. Consul logs an error for each call of an unknown method. */
+  readonly #grpcMethods = new Set<string>();
+  /** The streams of the calls in progress that `interrupt` ends. */
+  readonly #movable = new Set<ClientStream>();
+  #calls = 0;
+  /** The part of `#calls` that the server should answer at once. */
+  #promptCalls = 0;
+  #isRetired = false;
+  #hasReply = false;
+  #idleTimer: Disposable | undefined;
+  #seq = 0n;
+
+  constructor(options: ClientConnectionOptions) {
+    this.#options = options;
+    this.#idle = new IdleStreams(options.clock);
+    this.#opened = this.#open();
+    // Callers get the error from `#connected`.
+    this.#opened.catch(() => this[Symbol.dispose]());
+  }
+
+  /** Whether the connection was established. */
+  get isOpen(): boolean {
+    return this.#session !== undefined;
+  }
+
+  /** Whether calls may be sent, now or once the connection is established. */
+  get isUsable(): boolean {
+    return !this.#isRetired && !this.#closing.signal.aborted && (this.#session?.canOpen ?? true);
+  }
+
+  /** The number of calls in progress. */
+  get callCount(): number {
+    return this.#calls;
+  }
+
+  /** Resolves once the connection is established. Without calls, it is closed after a while. */
+  async waitUntilOpen(): Promise<void> {
+    await this.#opened;
+    if (this.#calls === 0) this.#closeWhenIdle();
+  }
+
+  /** Closes the connection when the calls in progress have ended, after some time at the latest. */
+  retire(): void {
+    if (this.#isRetired) return;
+    this.#isRetired = true;
+    if (this.#calls === 0) this[Symbol.dispose]();
+    else this.#idleTimer = this.#options.clock.after(RETIRED_MS, () => this[Symbol.dispose]());
+  }
+
+  /** Fails the calls in progress that are not sent yet or may be repeated. Other writes still get their replies. */
+  interrupt(reason: string): void {
+    if (!this.isOpen) this[Symbol.dispose]();
+    for (const stream of this.#movable) stream.interrupt(reason);
+  }
+
+  /** Closes the connection, and so fails all calls, unless the server responds to a ping soon. */
+  closeIfSilent(reason: string): void {
+    this.#session?.ping(SUSPECT_PING_MS, reason);
+  }
+
+  /** @param isConsul whether the server is known to run Consul */
+  async call<M extends RemoteMethodName>(
+    method: M,
+    args: RemoteMethods[M]["args"],
+    options: CallOptions,
+    isConsul: boolean,
+  ): Promise<RemoteMethods[M]["reply"]> {
+    this.#idleTimer?.[Symbol.dispose]();
+    const isPrompt = !waitsForChange(args) && options.onPush === undefined;
+    this.#calls += 1;
+    if (isPrompt) this.#promptCalls += 1;
+    const origin = isConsul ? undefined : (options.origin ?? this.#options.ownAddress);
+    try {
+      if (options.timeoutMs === undefined)
+        return await this.#call(method, args, options.signal, isConsul, origin, options.onPush);
+      using deadline = new Deadline(this.#options.clock, options, options.timeoutMs);
+      return await this.#call(method, args, deadline.signal, isConsul, origin);
+    } finally {
+      this.#calls -= 1;
+      if (isPrompt) this.#promptCalls -= 1;
+      if (this.#calls === 0) {
+        if (this.#isRetired) this[Symbol.dispose]();
+        else this.#closeWhenIdle();
+      }
+    }
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#closing.signal.aborted) return;
+    this.#closing.abort(new RollcallError("net/dial", "session shutdown"));
+    this.#idleTimer?.[Symbol.dispose]();
+    this.#idle[Symbol.dispose]();
+    this.#session?.[Symbol.dispose]();
+    this.#grpc?.[Symbol.dispose]();
+    this.#options.onClosed();
+  }
+
+  async #dial(type: number): Promise<Duplex> {
+    const { clock, dial } = this.#options;
+    const { signal } = this.#closing;
+    const dialing = new AbortController();
+    const abort = (): void => dialing.abort(signal.reason);
+    signal.addEventListener("abort", abort, { once: true });
+    using _timeout = afterRunningFor(clock, DIAL_TIMEOUT_MS, () =>
+      dialing.abort(new RollcallError("net/dial", "i/o timeout")),
+    );
+    return await dial(dialing.signal, type).finally(() =>
+      signal.removeEventListener("abort", abort),
+    );
+  }
+
+  async #open(): Promise<YamuxSession> {
+    const { clock, logger } = this.#options;
+    const { signal } = this.#closing;
+    const connection = await this.#dial(CONNECTION_TYPE.multiplexed);
+    if (signal.aborted) {
+      connection.destroy();
+      throw signal.reason;
+    }
+    this.#session = new YamuxSession(connection, {
+      clock,
+      role: "dialer",
+      preface: prefaceOf(connection, CONNECTION_TYPE.multiplexed),
+      silenceMs: () => (this.#promptCalls > 0 ? 0 : this.#options.idleSilenceMs()),
+      onGoAway: () => {
+        this.#options.onGoAway();
+        this.retire();
+      },
+      onClosed: (error) => {
+        if (error !== undefined) {
+          logger.debug("RPC connection closed", { error: messageOf(error) });
+          this.#options.onLost();
+        }
+        if (!this.#hasReply && !signal.aborted) this.#options.onRefused(messageOf(error));
+        this[Symbol.dispose]();
+      },
+    });
+    return this.#session;
+  }
+
+  #call<M extends RemoteMethodName>(
+    method: M,
+    args: RemoteMethods[M]["args"],
+    signal: AbortSignal | undefined,
+    isConsul: boolean,
+    origin: CallOptions["origin"],
+    onPush?: OnPush,
+  ): Promise<RemoteMethods[M]["reply"]> {
+    const definition = METHODS[method] as Encoding<typeof args, RemoteMethods[M]["reply"]> &
+      Pick<Method<typeof args, RemoteMethods[M]["reply"]>, "fallback">;
+    const { fallback } = definition;
+    const limits = { signal, origin, onPush, isMovable: isMovable(method) || onPush !== undefined };
+    if (fallback === undefined) return this.#send(method, definition, args, limits);
+    const { clock, serverDatacenter } = this.#options;
+    const callInstead = () =>
+      fallback(
+        (name, encoding, fallbackArgs) => this.#send(name, encoding, fallbackArgs, limits),
+        args,
+        {
+          datacenter: serverDatacenter,
+          callGrpc: async (request) => {
+            this.#grpcMethods.add(method);
+            const module = await import("../grpc-call.ts");
+            if (this.#closing.signal.aborted) throw notSent(this.#closing.signal.reason);
+            this.#grpc ??= new module.GrpcCalls(clock, () => this.#dial(CONNECTION_TYPE.grpc));
+            return this.#grpc.call(request, signal);
+          },
+        },
+      );
+    if (this.#grpcMethods.has(method) || (isConsul && "grpc" in definition)) return callInstead();
+    return this.#send(method, definition, args, limits).catch((error: unknown) => {
+      if (!isUnknownMethod(error)) throw error;
+      return callInstead();
+    });
+  }
+
+  async #send<A, R>(
+    name: string,
+    encoding: Encoding<A, R>,
+    args: A,
+    limits: Pick<CallOptions, "origin" | "onPush"> &
+      Readonly<{ signal: AbortSignal | undefined; isMovable: boolean }>,
+  ): Promise<R> {
+    const { signal, origin: Origin, onPush } = limits;
+    const session = this.#session ?? (await this.#connected(signal));
+    this.#seq += 1n;
+    const ServiceMethod = wireNameOf(name, encoding, args);
+    writeRpcRequestHeader(writer.reset(), { Origin, Seq: this.#seq, ServiceMethod });
+    encoding.args.codec.write(writer, encoding.args.toWire(args, this.#options.datacenter));
+    const stream = this.#idle.take() ?? this.#newStream(session);
+    const waitMs = this.#options.waitMaxMs(args);
+    const timer =
+      waitMs === undefined
+        ? undefined
+        : afterRunningFor(this.#options.clock, waitMs, () => stream.interrupt(new TimedOut()));
+    if (limits.isMovable) this.#movable.add(stream);
+    try {
+      const read = (from: MsgpackReader): R => decodeReply(encoding, from, args);
+      // A variable would keep the request in memory while a blocking query waits.
+      const reply = await stream.call(
+        this.#seq,
+        writer.finish(rpcMessageArena),
+        signal,
+        read,
+        isWatch(args),
+        onPush &&
+          ((from) => {
+            this.#hasReply = true;
+            onPush(from);
+          }),
+      );
+      this.#hasReply = true;
+      // The peer may have ended the stream right after its reply.
+      if (stream.isUsable) this.#idle.put(stream);
+      return reply;
+    } finally {
+      timer?.[Symbol.dispose]();
+      this.#movable.delete(stream);
+    }
+  }
+
+  #newStream(session: YamuxSession): ClientStream {
+    try {
+      const { incomplete } = this.#options;
+      return new ClientStream(session, incomplete, (stream) => this.#idle.remove(stream));
+    } catch (error) {
+      throw notSent(error);
+    }
+  }
+
+  /** Waits for the connection. A caller that aborts does not affect the others. */
+  #connected(signal: AbortSignal | undefined): Promise<YamuxSession> {
+    return new Promise((resolve, reject) => {
+      const abort = (): void => reject(connectError(signal?.reason));
+      signal?.addEventListener("abort", abort);
+      this.#opened
+        .then(resolve, (error: unknown) => reject(notSent(error)))
+        .finally(() => signal?.removeEventListener("abort", abort));
+    });
+  }
+
+  #closeWhenIdle(): void {
+    if (this.#closing.signal.aborted) return;
+    this.#idleTimer?.[Symbol.dispose]();
+    this.#idleTimer = this.#options.clock.after(IDLE_CONNECTION_MS, () => this[Symbol.dispose]());
+  }
+}
+
+/** A timeout before anything was sent is a call failure; a caller's own abort reason is thrown as it is. */
+function connectError(reason: unknown): unknown {
+  return outcomeOf(reason) === undefined ? reason : notSent(reason);
+}
+
+/** Combines the caller's signal with a timeout. */
+class Deadline implements Disposable {
+  readonly #own = new AbortController();
+  readonly #outer: AbortSignal | undefined;
+  readonly #timer: Disposable;
+
+  constructor(clock: Clock, { signal }: CallOptions, timeoutMs: number) {
+    this.#outer = signal;
+    if (signal?.aborted === true) this.#own.abort(signal.reason);
+    signal?.addEventListener("abort", this.#abort, { once: true });
+    this.#timer = afterRunningFor(clock, timeoutMs, () => this.#own.abort(new TimedOut()));
+  }
+
+  get signal(): AbortSignal {
+    return this.#own.signal;
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer[Symbol.dispose]();
+    this.#outer?.removeEventListener("abort", this.#abort);
+  }
+
+  readonly #abort = (): void => this.#own.abort(this.#outer?.reason);
+}
+
+const IDLE_STREAMS_MAX = 512;
+/** Never closed while idle; the same number as in Consul. */
+const IDLE_STREAMS_MIN = 32;
+const TRIM_INTERVAL_MS = 5000;
+
+/**
+ * The idle streams of a connection. Opening a stream costs more than a call on it, but open streams use memory on the
+ * server. So idle streams are kept for later calls, and closed after they were not needed for a while.
+ */
+class IdleStreams implements Disposable {
+  readonly #clock: Clock;
+  /** The most recently used one is last. */
+  #streams: ClientStream[] = [];
+  /** The smallest number of idle streams since the last trim: these were not needed. */
+  #unused = 0;
+  #trim: Disposable | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  take(): ClientStream | undefined {
+    const stream = this.#streams.pop();
+    this.#unused = Math.min(this.#unused, this.#streams.length);
+    return stream;
+  }
+
+  /** Keeps an idle stream, or ends it if there are too many. */
+  put(stream: ClientStream): void {
+    if (this.#streams.length >= IDLE_STREAMS_MAX) {
+      stream.end();
+      return;
+    }
+    this.#streams.push(stream);
+    if (this.#trim === undefined) this.#scheduleTrim();
+  }
+
+  /** Removes a closed stream. */
+  remove(stream: ClientStream): void {
+    const at = this.#streams.indexOf(stream);
+    if (at >= 0) this.#streams.splice(at, 1);
+  }
+
+  [Symbol.dispose](): void {
+    this.#trim?.[Symbol.dispose]();
+  }
+
+  #scheduleTrim(): void {
+    this.#trim = undefined;
+    if (this.#streams.length <= IDLE_STREAMS_MIN) return;
+    this.#unused = this.#streams.length;
+    this.#trim = this.#clock.after(TRIM_INTERVAL_MS, () => {
+      const surplus = Math.min(this.#unused, this.#streams.length - IDLE_STREAMS_MIN);
+      for (const stream of this.#streams.splice(0, Math.max(0, surplus))) stream.end();
+      this.#scheduleTrim();
+    });
+  }
+}

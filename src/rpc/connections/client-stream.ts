@@ -1,0 +1,222 @@
+/** The client side of an RPC stream: sends one call at a time. */
+import { RollcallError } from "../../errors/index.ts";
+import { LimitError } from "../../limits/index.ts";
+import type { MsgpackReader } from "../../msgpack/index.ts";
+import type { ByteStream, StreamEvents } from "./byte-stream.ts";
+import { CallFailure, errorOfText, unknownOutcome } from "../call-failure.ts";
+import type { IncompleteReplies, IncompleteReply } from "./incomplete-replies.ts";
+import { SMALL_REPLY_BYTES } from "./reply-queue.ts";
+import {
+  PUSH_HEADER,
+  rpcResponseReader,
+  type RpcMessage,
+  type RpcResponseHeader,
+} from "../wire/index.ts";
+
+/** A reply with more elements counts as large. `SMALL_REPLY_BYTES` can contain 32,000 empty maps, which need 6 MB when decoded. */
+const SMALL_REPLY_ELEMENTS = 4096;
+
+const isSmall = ({ elementCount }: RpcMessage<unknown>, sizeBytes: number): boolean =>
+  sizeBytes <= SMALL_REPLY_BYTES && elementCount <= SMALL_REPLY_ELEMENTS;
+
+/** Reads a message that the server sends before the reply. An exception fails the call. */
+export type OnPush = (from: MsgpackReader) => void;
+
+interface PendingCall {
+  readonly seq: bigint;
+  readonly isWatch: boolean;
+  readonly onPush: OnPush | undefined;
+  readonly onReply: (message: RpcMessage<RpcResponseHeader>) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+export class ClientStream implements StreamEvents {
+  receivesPushes = false;
+  readonly #stream: ByteStream;
+  readonly #onClose: (stream: ClientStream) => void;
+  readonly #reader = rpcResponseReader();
+  readonly #incomplete: IncompleteReplies;
+  #reply: IncompleteReply | undefined;
+  #pending: PendingCall | undefined;
+  /** Whether `#reply` waits to be decoded. */
+  #isReplyComplete = false;
+  #isClosed = false;
+
+  /**
+   * @param onClose called when the stream can no longer be used
+   * @throws {RollcallError} `net/dial` if no stream can be opened
+   */
+  constructor(
+    session: { open(events: StreamEvents): ByteStream },
+    incomplete: IncompleteReplies,
+    onClose: (stream: ClientStream) => void,
+  ) {
+    this.#onClose = onClose;
+    this.#incomplete = incomplete;
+    this.#stream = session.open(this);
+  }
+
+  /**
+   * Sends a request, and returns the decoded reply. After an error the stream is closed.
+   *
+   * @param request must not be changed afterwards
+   * @param isWatch whether a large reply is decoded with the priority `watch`
+   * @throws {RollcallError} the server's error; `CallFailure`; the signal's reason
+   */
+  call<T>(
+    seq: bigint,
+    request: Uint8Array,
+    signal: AbortSignal | undefined,
+    read: (from: MsgpackReader) => T,
+    isWatch = false,
+    onPush?: OnPush,
+  ): Promise<T> {
+    const replied = new Promise<T>((resolve, reject) => {
+      const settle = (): void => {
+        this.#pending = undefined;
+        this.receivesPushes = false;
+        signal?.removeEventListener("abort", abort);
+      };
+      const onError = (error: unknown): void => {
+        settle();
+        this.destroy();
+        reject(error);
+      };
+      const abort = (): void => onError(abortError(signal?.reason));
+      const onReply = ({ header, body }: RpcMessage<RpcResponseHeader>): void => {
+        if (header.Error !== "") {
+          settle();
+          this.end();
+          reject(errorOfText(header.Error));
+          return;
+        }
+        try {
+          resolve(read(body));
+          settle();
+        } catch (error) {
+          onError(failureOf(error));
+        }
+      };
+      signal?.addEventListener("abort", abort);
+      this.#pending = { seq, isWatch, onPush, onReply, onError };
+    });
+    // Outside of the closures, which would keep the request until its reply.
+    this.#stream.write(request);
+    return replied;
+  }
+
+  /** Fails the call in progress, unless its reply has begun to arrive. A pushed message does not end a call. */
+  interrupt(reason: unknown): void {
+    if (this.#reply === undefined || this.#pending?.onPush !== undefined)
+      this.#pending?.onError(unknownOutcome(reason));
+  }
+
+  /** Whether another call may be sent. */
+  get isUsable(): boolean {
+    return !this.#isClosed;
+  }
+
+  /** Ends the stream. The peer ends its side in response. */
+  end(): void {
+    this.#stream.end();
+    this.#close();
+  }
+
+  destroy(): void {
+    this.#stream.destroy();
+    this.#close();
+  }
+
+  #close(): void {
+    this.#isClosed = true;
+    this.#endReply();
+    this.#onClose(this);
+  }
+
+  data(bytes: Uint8Array): void {
+    try {
+      if (this.#isReplyComplete) throw unexpectedReply();
+      this.#reader.add(bytes);
+      let message = this.#reader.take();
+      let newBytes = bytes.length;
+      while (message?.header.Seq === PUSH_HEADER.Seq && this.#pending?.onPush !== undefined) {
+        this.#stream.release(newBytes + this.#endReply());
+        newBytes = 0;
+        this.receivesPushes = true;
+        this.#pending.onPush(message.body);
+        message = this.#reader.take();
+        if (message === undefined) return;
+      }
+      const sizeBytes = newBytes + (this.#reply?.sizeBytes ?? 0);
+      if (message !== undefined && isSmall(message, sizeBytes)) {
+        this.#decode(message, newBytes);
+        return;
+      }
+      const reply = (this.#reply ??= {
+        sizeBytes: 0,
+        unreleasedBytes: 0,
+        release: (count) => this.#stream.release(count),
+        fail: (error) => this.#fail(error),
+      });
+      if (this.#incomplete.add(reply, newBytes) && message !== undefined) {
+        this.#isReplyComplete = true;
+        this.#incomplete.complete(reply, () => this.#decode(message, 0), this.#pending?.isWatch);
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** @param uncountedBytes received bytes that are not part of `#reply` */
+  #decode(message: RpcMessage<RpcResponseHeader>, uncountedBytes: number): void {
+    this.#isReplyComplete = false;
+    this.#stream.release(uncountedBytes + this.#endReply());
+    try {
+      if (message.header.Seq !== this.#pending?.seq) throw unexpectedReply();
+      this.#pending.onReply(message);
+      if (this.#reader.take() !== undefined) throw unexpectedReply();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Returns the number of its unreleased bytes. */
+  #endReply(): number {
+    const reply = this.#reply;
+    if (reply === undefined) return 0;
+    this.#incomplete.remove(reply);
+    this.#reply = undefined;
+    return reply.unreleasedBytes;
+  }
+
+  ended(): void {
+    if (this.#pending === undefined) this.end();
+    else this.#fail(new RollcallError("net/dial", "EOF"));
+  }
+
+  /** The session sends the rest of a request by itself. */
+  drained(): void {
+    return undefined;
+  }
+
+  closed(error: Error | undefined): void {
+    if (this.#pending === undefined) this.destroy();
+    else this.#fail(error ?? new RollcallError("net/dial", "stream closed"));
+  }
+
+  #fail(error: unknown): void {
+    if (this.#pending === undefined) this.destroy();
+    else this.#pending.onError(failureOf(error));
+  }
+}
+
+/** Another server would send the same reply, so one that is too large is no failure of this server. */
+const failureOf = (error: unknown): RollcallError =>
+  error instanceof LimitError ? error : unknownOutcome(error);
+
+const unexpectedReply = (): RollcallError =>
+  new RollcallError("wire/malformed", "unexpected reply");
+
+function abortError(reason: unknown): unknown {
+  return reason instanceof CallFailure ? unknownOutcome(reason) : reason;
+}

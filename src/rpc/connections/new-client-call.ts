@@ -1,0 +1,76 @@
+/**
+ * Calls of agents without a certificate. Their connections use TLS without a client certificate (first byte 7), and servers
+ * accept only `AutoEncrypt.Sign` and `AutoConfig.InitialConfiguration` there.
+ */
+import type { Duplex } from "node:stream";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
+import { MsgpackWriter } from "../../msgpack/index.ts";
+import { afterRunningFor, type Clock, type Scheduler } from "../../platform/index.ts";
+import { ConnectionStream, type StreamEvents } from "./byte-stream.ts";
+import { ClientStream } from "./client-stream.ts";
+import { IncompleteReplies } from "./incomplete-replies.ts";
+import { decodeReply, type Encoding } from "../methods/method.ts";
+import type { NewClientMethod } from "../methods/new-client.ts";
+import { METHODS, type RemoteMethods } from "../methods/table.ts";
+import { writeRpcRequestHeader } from "../wire/index.ts";
+
+/** Includes the connection, and the time for which a server waits for its leader. */
+const TIMEOUT_MS = 30_000;
+
+export interface NewClientCallOptions {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
+  /** Opens a connection without client certificate, after its first byte. */
+  readonly dial: (signal: AbortSignal) => Promise<Duplex>;
+  readonly signal: AbortSignal;
+}
+
+/** @throws {RollcallError} with Consul's texts, or the signal's reason */
+export async function callAsNewClient<M extends NewClientMethod>(
+  { clock, scheduler, memory, dial, signal }: NewClientCallOptions,
+  method: M,
+  args: RemoteMethods[M]["args"],
+): Promise<RemoteMethods[M]["reply"]> {
+  const timeout = new AbortController();
+  using _timer = afterRunningFor(clock, TIMEOUT_MS, () =>
+    timeout.abort(new RollcallError("net/dial", "i/o timeout")),
+  );
+  const either = AbortSignal.any([signal, timeout.signal]);
+  let connection: Duplex | undefined;
+  try {
+    connection = await dial(either);
+    return await callOn(connection, { clock, scheduler, memory, signal: either }, method, args);
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof RollcallError)) throw error;
+    throw new RollcallError(error.code, textOf(error), { cause: error });
+  } finally {
+    connection?.destroy();
+  }
+}
+
+function callOn<M extends NewClientMethod>(
+  connection: Duplex,
+  { signal, ...parts }: Omit<NewClientCallOptions, "dial">,
+  method: M,
+  args: RemoteMethods[M]["args"],
+): Promise<RemoteMethods[M]["reply"]> {
+  const encoding = METHODS[method] as Encoding<typeof args, RemoteMethods[M]["reply"]>;
+  const session = {
+    open: (events: StreamEvents) => new ConnectionStream(connection, events),
+  };
+  const stream = new ClientStream(session, new IncompleteReplies(parts), () => {});
+  const writer = new MsgpackWriter();
+  writeRpcRequestHeader(writer, { Seq: 1n, ServiceMethod: method });
+  encoding.args.codec.write(writer, encoding.args.toWire(args, ""));
+  return stream.call(1n, writer.finish(), signal, (from) => decodeReply(encoding, from, args));
+}
+
+/** As in Consul, where the handshake is a part of the call. */
+function textOf(error: unknown): string {
+  const text = messageOf(error).replace(/^rpc error making call: /, "");
+  const isUnconnected = /^(?:dial|lookup) /.test(text);
+  return `rpcinsecure: error ${isUnconnected ? "establishing connection" : "making call"}: ${text}`;
+}

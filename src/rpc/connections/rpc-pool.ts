@@ -1,0 +1,205 @@
+/** Calls to servers, over up to four connections per server. Unused connections are closed after a while. */
+import type { MemoryBudget } from "../../limits/index.ts";
+import { SizedCache, type Clock, type Logger, type Scheduler } from "../../platform/index.ts";
+import { KEEPALIVE_TIMEOUT, notSent, outcomeOf } from "../call-failure.ts";
+import { ClientConnection, type CallOptions } from "./client-connection.ts";
+import { IncompleteReplies } from "./incomplete-replies.ts";
+import { isConsul, type RemoteServer } from "../known-server.ts";
+import { waitsForChange } from "../methods/query.ts";
+import { METHODS, type RemoteMethodName, type RemoteMethods } from "../methods/table.ts";
+import type { DialServer, RpcTls } from "./rpc-tls.ts";
+
+export interface RpcPoolOptions {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
+  readonly logger: Logger;
+  /** Opens a connection to the RPC port of a server. */
+  readonly dial: DialServer;
+  /** Called when a connection fails, and when a server asks this client to reconnect: it may be about to stop. */
+  readonly onUnavailable?: (server: RemoteServer) => void;
+  /** Called when a server closes a connection before its first reply: it may not accept the certificate. */
+  readonly onRefused?: RpcTls["refused"];
+  /** The caller's own: replaces an empty datacenter in the arguments. */
+  readonly datacenter: string;
+  /** The IP address of a server: the origin of its own calls. Absent on a client agent. */
+  readonly ownAddress?: string;
+  /** Returns the timeout of calls that have none and do not wait for a change. 0 or absent: none. */
+  readonly timeoutMs?: () => number;
+  /** Returns the size of the gossip pool. The client agents of a large one send fewer pings. Absent on a server. */
+  readonly memberCount?: () => number;
+  /** The settings from which the deadlines of blocking queries follow. Absent: they have none. */
+  readonly blocking?: { readonly maxQueryTimeMs: number; readonly rpcHoldTimeoutMs: number };
+}
+
+/** With this number of calls on a connection, further blocking queries use another one. Otherwise, they could take all streams that the server allows, and writes would fail. */
+const SHARED_CALLS_MAX = 32;
+/** If there are more, the least recently used connection is closed. */
+const CONNECTIONS_MAX = 4096;
+/** The goal for all client agents together, while they only wait for changes. With 5,000 agents, the usual pings would outnumber all calls. */
+const IDLE_PINGS_PER_S = 128;
+/**
+ * The longest silence before an idle agent pings its server. With this bound, the agent still leaves a silent server within the
+ * 15 s of docs/internals/guarantees.md.
+ */
+const IDLE_SILENCE_MAX_MS = 8000;
+
+interface PooledConnection {
+  readonly key: string;
+  readonly connection: ClientConnection;
+  readonly server: RemoteServer;
+}
+
+/** Servers extend the wait of a query by up to this fraction. */
+const JITTER_FRACTION = 1 / 16;
+/** A server that finds no leader says so after `rpc_hold_timeout`. That error must arrive before the deadline. */
+const ERROR_DELAY_MS = 2000;
+
+export class RpcPool implements AsyncDisposable {
+  readonly #options: RpcPoolOptions;
+  /** By server and kind. */
+  readonly #connections = new SizedCache<PooledConnection>(CONNECTIONS_MAX, ({ connection }) =>
+    connection[Symbol.dispose](),
+  );
+  /** The most recent key. Joining and hashing a new one takes longer than the rest of the search. */
+  #lastKey: Readonly<{ name: string; address: string; isBulk: boolean; key: string }> | undefined;
+  /** The replacement connections that are not established yet. */
+  readonly #replacements = new Set<ClientConnection>();
+  readonly #incomplete: IncompleteReplies;
+  #isClosed = false;
+
+  constructor(options: RpcPoolOptions) {
+    this.#options = options;
+    this.#incomplete = new IncompleteReplies(options);
+  }
+
+  /**
+   * @throws {RollcallError} the server's error; the signal's reason; `CallFailure` if there is no reply, see
+   *   `outcomeOf`
+   */
+  async call<M extends RemoteMethodName>(
+    server: RemoteServer,
+    method: M,
+    args: RemoteMethods[M]["args"],
+    given: CallOptions = {},
+  ): Promise<RemoteMethods[M]["reply"]> {
+    const timeoutMs = this.#options.timeoutMs?.() ?? 0;
+    const waits = waitsForChange(args) || given.onPush !== undefined;
+    const options = timeoutMs <= 0 || waits ? given : { timeoutMs, ...given };
+    options.signal?.throwIfAborted();
+    const connection = this.#connection(server, method, args);
+    const wasOpen = connection.isOpen;
+    try {
+      return await connection.call(method, args, options, isConsul(server));
+    } catch (error) {
+      // The connection was already closed: the server may accept a new one.
+      const canRetry = wasOpen && outcomeOf(error) === "not sent" && !this.#isClosed;
+      if (!canRetry) throw error;
+      return this.#connection(server, method, args).call(method, args, options, isConsul(server));
+    }
+  }
+
+  /** Fails the calls to a server that may be sent to another one, because it is no longer their target. */
+  interrupt(server: RemoteServer, reason: string): void {
+    for (const connection of this.#connectionsTo(server)) connection.interrupt(reason);
+  }
+
+  /** Fails all calls to a server, unless it responds to a ping soon. */
+  closeIfSilent(server: RemoteServer, reason = KEEPALIVE_TIMEOUT): void {
+    for (const connection of this.#connectionsTo(server)) connection.closeIfSilent(reason);
+  }
+
+  #connectionsTo({ name }: RemoteServer): readonly ClientConnection[] {
+    return this.#connections
+      .values()
+      .filter(({ server }) => server.name === name)
+      .map(({ connection }) => connection);
+  }
+
+  /**
+   * Replaces all connections by new ones, because the rules for new ones have changed. Calls use the previous connection
+   * until the new one is established: if that fails, nothing changes.
+   */
+  replaceConnections(): void {
+    for (const { key, connection, server } of this.#connections.values()) {
+      const next = this.#newConnection(key, server);
+      this.#replacements.add(next);
+      next
+        .waitUntilOpen()
+        .then(
+          () => {
+            if (this.#connections.peek(key)?.connection !== connection) next[Symbol.dispose]();
+            else this.#connections.set(key, { key, connection: next, server });
+            connection.retire();
+          },
+          () => {},
+        )
+        .finally(() => this.#replacements.delete(next));
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true;
+    for (const connection of this.#replacements) connection[Symbol.dispose]();
+    this.#connections.clear();
+  }
+
+  #connection(server: RemoteServer, method: RemoteMethodName, args: unknown): ClientConnection {
+    if (this.#isClosed) throw notSent("rpc: connection pool is closed");
+    let key = this.#keyOf(server, METHODS[method].replySize === "bulk");
+    let pooled = this.#connections.get(key);
+    const { MinQueryIndex = 0 } = args as { readonly MinQueryIndex?: number };
+    const isBlocking = MinQueryIndex > 0 || method === "Health.Feed";
+    if (isBlocking && (pooled?.connection.callCount ?? 0) >= SHARED_CALLS_MAX) {
+      key += " blocking";
+      pooled = this.#connections.get(key);
+    }
+    if (pooled === undefined || !pooled.connection.isUsable) {
+      pooled = { key, connection: this.#newConnection(key, server), server };
+      this.#connections.set(key, pooled);
+    }
+    return pooled.connection;
+  }
+
+  #keyOf({ name, address }: RemoteServer, isBulk: boolean): string {
+    const last = this.#lastKey;
+    if (last?.name === name && last.address === address && last.isBulk === isBulk) return last.key;
+    const key = `${name}:${address}${isBulk ? " bulk" : ""}`;
+    this.#lastKey = { name, address, isBulk, key };
+    return key;
+  }
+
+  #newConnection(key: string, server: RemoteServer): ClientConnection {
+    const { clock, logger, dial, datacenter, memberCount, onUnavailable, onRefused } =
+      this.#options;
+    const serverDatacenter = server.datacenter ?? datacenter;
+    const connection: ClientConnection = new ClientConnection({
+      clock,
+      logger,
+      datacenter,
+      serverDatacenter,
+      ownAddress: this.#options.ownAddress,
+      incomplete: this.#incomplete,
+      dial: (signal, type) =>
+        dial(server.address, serverDatacenter, signal, { name: server.name, type }),
+      waitMaxMs: (args) => this.#waitMaxMs(args),
+      idleSilenceMs: () =>
+        Math.min(IDLE_SILENCE_MAX_MS, (1000 * (memberCount?.() ?? 0)) / IDLE_PINGS_PER_S),
+      onGoAway: () => onUnavailable?.(server),
+      onLost: () => onUnavailable?.(server),
+      onRefused: (error) => onRefused?.(server.address, error),
+      onClosed: () => {
+        if (this.#connections.peek(key)?.connection === connection) this.#connections.delete(key);
+      },
+    });
+    return connection;
+  }
+
+  #waitMaxMs(args: unknown): number | undefined {
+    const { blocking } = this.#options;
+    if (blocking === undefined || !waitsForChange(args)) return undefined;
+    const { MaxQueryTimeMs = 0, WaitMs = 0 } = args as Readonly<Record<string, number>>;
+    const waitMs = MaxQueryTimeMs || WaitMs || blocking.maxQueryTimeMs;
+    return waitMs * (1 + JITTER_FRACTION) + blocking.rpcHoldTimeoutMs + ERROR_DELAY_MS;
+  }
+}

@@ -1,0 +1,545 @@
+/**
+ * The server side of an RPC stream (Go's net/rpc): handles one call after the other. The next request is decoded once
+ * the last reply was sent, so that a stream buffers at most one reply. The same applies to the messages that a feed pushes before its reply.
+ */
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { MILLISECOND } from "../../go/index.ts";
+import {
+  LIMITS,
+  replyTooLarge,
+  type LimitLog,
+  type Account,
+  type MemoryBudget,
+  type StreamMemory,
+} from "../../limits/index.ts";
+import { codecOf, duration, int64, malformed, MsgpackWriter, struct } from "../../msgpack/index.ts";
+import { clientMessageOf, type Job, type Logger, type Scheduler } from "../../platform/index.ts";
+import { subjectOfArgs, useOfRpc, type CallRecorder } from "../../top/index.ts";
+import type { ByteStream, StreamEvents } from "./byte-stream.ts";
+import { NO_REPLY } from "../methods/method.ts";
+import { isWatch } from "../methods/query.ts";
+import {
+  decodeCall,
+  findServerCodec,
+  serverCodecOf,
+  type DecodedCall,
+  type MethodScope,
+  type WriteReply,
+} from "../methods/server-codecs.ts";
+import type { PushStream } from "../methods/server-hooks.ts";
+import { callerOf, type RpcHandlers } from "../methods/table.ts";
+import { SMALL_REPLY_BYTES, type ReplyQueue } from "./reply-queue.ts";
+import {
+  rpcMessageArena,
+  rpcRequestReader,
+  writeRpcResponseHeader,
+  type RpcMessage,
+  type RpcRequestHeader,
+} from "../wire/index.ts";
+
+/** Only a call of a known method can be larger, and none of a client without certificate. */
+const UNIDENTIFIED_BYTES_MAX = 65_536;
+/** Reading a header of this size takes no noticeable time. */
+const USUAL_HEADER_BYTES = 256;
+/** Includes the arguments of a usual query. */
+const PEEKED_BYTES = 2048;
+/** Memory of a decoded element at most: an empty map. */
+const ELEMENT_BYTES = 256;
+/** An idle stream. The server adds this to the account of the connection, and the stream removes it when it closes. */
+export const STREAM_BYTES = 1024;
+/** A call in progress, such as a blocking query. A waiting or incomplete request counts as much at least: it is part of a larger buffer. */
+const CALL_BYTES = 4096;
+/** The encoded arguments of a usual call, which `CALL_BYTES` includes. */
+const USUAL_CALL_BYTES = 1024;
+const USUAL_CALL_ELEMENTS = 64;
+const SMALL_ARGUMENT_BYTES = 16_384;
+/** The keys of caches repeat the texts of a query. Larger arguments are usually those of writes. */
+const TEXT_COPIES = 3;
+
+/** Skips the other arguments of a query. */
+const waitCodec = codecOf(struct({ MinQueryIndex: int64, MaxQueryTime: duration }));
+
+/** Pushed messages count as replies of this method in `top`. No other method has them. */
+const FEED_HEADER: RpcRequestHeader = { Seq: 0n, ServiceMethod: "Health.Feed" };
+
+/** An empty error text means success. */
+const NO_TEXT = "unknown error";
+
+/** Shared by all messages, since its buffer has already grown. */
+const writer = new MsgpackWriter({ maxBytes: LIMITS.reply_size.value, tooLarge: replyTooLarge });
+/** Finds out whether a reply is small enough to overtake others. */
+const smallWriter = new MsgpackWriter({ maxBytes: SMALL_REPLY_BYTES });
+
+/**
+ * Unused controllers, since creating one costs more than a call. They belong to no stream, because an idle stream with a
+ * controller would use twice the memory.
+ */
+const controllers: AbortController[] = [];
+const CONTROLLERS_MAX = 256;
+
+export interface ServerStreamOptions {
+  readonly logger: Logger;
+  readonly limitLog: LimitLog;
+  readonly handlers: RpcHandlers;
+  /** Rewrites the texts of errors. */
+  readonly errorText?: ((text: string) => string) | undefined;
+  readonly scope: MethodScope;
+  readonly scheduler: Scheduler;
+  readonly budget: MemoryBudget;
+  /** The IP address of the client. */
+  readonly from: string;
+  /** False if the client's certificate shows that it is not a server of this datacenter. */
+  readonly canBeServer: boolean;
+  /** The memory accounts of the stream's connection. */
+  readonly memory: StreamMemory;
+  readonly replies: ReplyQueue;
+  readonly onRequest: () => void;
+}
+
+export class ServerStream implements StreamEvents, PushStream {
+  readonly #stream: ByteStream;
+  readonly #options: ServerStreamOptions;
+  #reader = rpcRequestReader();
+  /** Received, and not yet released to the peer. */
+  #unreleasedBytes = 0;
+  /** Size of the last reply, until it is sent. */
+  #replyBytes = 0;
+  /** The buffer of a large reply until it is sent, or its result until it is encoded. The connection's account holds it. */
+  #held: object | undefined;
+  /** The part of the current call that counts for the connection. */
+  #callBytes = 0;
+  #reportedBytes = 0;
+  /** The part of `#replyBytes` that was reported to `ReplyQueue`. */
+  #reportedReplyBytes = 0;
+  /** Aborts the current call; undefined if there is none. */
+  #aborting: AbortController | undefined;
+  /** The arguments of the current call, until its reply is written. */
+  #args: unknown;
+  #abortJob: Job | undefined;
+  /** Continues the stream, while `ReplyQueue` delays it. */
+  #delayed: (() => void) | undefined;
+  /** Continues the current call, once the message that it has pushed is sent. */
+  #afterPush: (() => void) | undefined;
+  /** Starts the next request while it waits in the scheduler. Afterward, it tells in which queue the current call has waited. */
+  #startJob: Job | undefined;
+  #peerHasEnded = false;
+  /** Whether the stream handles no further requests. */
+  #isStopped = false;
+  /** A client can keep its side of a stopped stream open. The stream and its last reply count until both sides are closed. */
+  #isClosed = false;
+
+  constructor(stream: ByteStream, options: ServerStreamOptions) {
+    this.#stream = stream;
+    this.#options = options;
+  }
+
+  data(bytes: Uint8Array): void {
+    if (this.#isStopped) {
+      this.#stream.release(bytes.length);
+      return;
+    }
+    this.#reader.add(bytes);
+    this.#unreleasedBytes += bytes.length;
+    this.#next();
+    this.#reportMemory();
+  }
+
+  /** A client that has ended its side does not wait for blocking queries. */
+  ended(): void {
+    this.#peerHasEnded = true;
+    this.#abort();
+    this.#next();
+  }
+
+  drained(): void {
+    if (this.#replyBytes > 0) this.#releaseHeld();
+    this.#replyBytes = 0;
+    const afterPush = this.#afterPush;
+    this.#afterPush = undefined;
+    afterPush?.();
+    this.#next();
+    this.#reportMemory();
+  }
+
+  hasRoom(retry: () => void): boolean {
+    const { replies } = this.#options;
+    if (this.#isStopped || this.#delayed !== undefined) return false;
+    if (this.#replyBytes > 0) this.#afterPush = retry;
+    else if (replies.hasRoom) return true;
+    else {
+      this.#delayed = () => {
+        this.#delayed = undefined;
+        retry();
+      };
+      replies.wait(this.#delayed);
+    }
+    return false;
+  }
+
+  push(message: Uint8Array): void {
+    this.#send(FEED_HEADER, message, false);
+    this.#reportMemory();
+  }
+
+  closed(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#options.memory.add(-STREAM_BYTES);
+    this.#releaseHeld();
+    this.#stop();
+    this.#reportMemory();
+  }
+
+  /**
+   * Handles requests until it must wait for a handler, for the client, for more data, or for the scheduler.
+   * @param isScheduled whether the scheduler has started the first request
+   */
+  #next(isScheduled = false): void {
+    for (; !this.#isStopped && !this.#isWaiting && this.#replyBytes === 0; isScheduled = false) {
+      if (
+        !isScheduled &&
+        this.#reader.lengthBytes > 0 &&
+        !this.#options.scheduler.mayStart("normal")
+      ) {
+        this.#schedule();
+        break;
+      }
+      const message = this.#takeRequest();
+      if (message === undefined) break;
+      this.#start(message);
+    }
+    const isIdle = !this.#isWaiting && this.#replyBytes === 0;
+    if (this.#peerHasEnded && isIdle && !this.#isStopped) this.#end();
+  }
+
+  #schedule(): void {
+    const run = (): void => {
+      this.#next(true);
+      if (this.#peerHasEnded) this.#abort();
+      this.#reportMemory();
+    };
+    const { scheduler, from } = this.#options;
+    const method = this.#nextHeader()?.ServiceMethod ?? "";
+    const { priority = "normal", kind } = findServerCodec(method) ?? {};
+    this.#startJob =
+      priority === "normal" && kind === "query" && this.#isWatchNext()
+        ? { priority: "watch", kind: "next queries", client: `${from} ${method}`, run }
+        : { priority, kind: method, client: from, run };
+    scheduler.add(this.#startJob);
+  }
+
+  /** Returns false for a request that is large, incomplete or invalid. */
+  #isWatchNext(): boolean {
+    try {
+      const wait = this.#reader.peek(PEEKED_BYTES, (_, body) => waitCodec.read(body));
+      if (wait === undefined) return false;
+      const { MinQueryIndex, MaxQueryTime } = wait;
+      return isWatch({ MinQueryIndex, MaxQueryTimeMs: MaxQueryTime / MILLISECOND });
+    } catch {
+      // `#start` reports the error.
+      return false;
+    }
+  }
+
+  /** Returns undefined for an unknown method, and for a header that is incomplete or invalid. */
+  #nextHeader(): RpcRequestHeader | undefined {
+    try {
+      const header = this.#reader.peekHeader(USUAL_HEADER_BYTES);
+      return findServerCodec(header?.ServiceMethod ?? "") === undefined ? undefined : header;
+    } catch {
+      // `#takeRequest` reports the error.
+      return undefined;
+    }
+  }
+
+  /** Whether the next request has to wait for the current one, or for the scheduler. */
+  get #isWaiting(): boolean {
+    return (this.#aborting ?? this.#delayed ?? this.#startJob?.queue) !== undefined;
+  }
+
+  #takeRequest(): RpcMessage<RpcRequestHeader> | undefined {
+    try {
+      const message = this.#reader.take();
+      if (message !== undefined) this.#options.onRequest();
+      else if (this.#reader.lengthBytes > UNIDENTIFIED_BYTES_MAX) this.#checkMethod();
+      // The client may send the rest of an incomplete request, but not many more requests.
+      if (message !== undefined) this.#release(this.#reader.lengthBytes);
+      else if (this.#reader.isWaiting) this.#release();
+      return message;
+    } catch (error) {
+      this.#options.logger.debug("RPC stream closed", { error: messageOf(error) });
+      this.#options.limitLog.report(error, this.#options.from);
+      const header = this.#nextHeader();
+      // Without a reply, the client would have to assume that its write may have taken effect.
+      if (header !== undefined)
+        this.#write(header, `rpc: cannot read request: ${messageOf(error)}`, nothing);
+      this.closed();
+      this.#stream.destroy();
+      return undefined;
+    }
+  }
+
+  /** @throws {RollcallError} if the incomplete request is not a call of a known method, or is too large for a new client */
+  #checkMethod(): void {
+    const header = this.#reader.peekHeader();
+    if (header === undefined) throw malformed("header too large");
+    if (this.#options.scope === "new-client") throw malformed("request too large");
+    serverCodecOf(header.ServiceMethod, this.#options.scope);
+  }
+
+  /** @param keptBytes stay unreleased */
+  #release(keptBytes = 0): void {
+    const bytes = this.#unreleasedBytes - keptBytes;
+    if (bytes <= 0) return;
+    this.#unreleasedBytes = keptBytes;
+    this.#stream.release(bytes);
+  }
+
+  #start({ header, body }: RpcMessage<RpcRequestHeader>): void {
+    const { handlers, scope, memory, budget, from } = this.#options;
+    const { elementsLeft } = body;
+    const origin = this.#originOf(header);
+    const source = origin ?? from;
+    let decoded: DecodedCall;
+    try {
+      const codec = serverCodecOf(header.ServiceMethod, scope);
+      decoded = decodeCall(codec, body);
+      this.#args = decoded.args;
+      const caller = callerOf(decoded.args, source);
+      const refusal = handlers.refusalOf?.(header.ServiceMethod, codec.rate, caller);
+      if (refusal !== undefined) decoded = () => Promise.reject(refusal);
+    } catch (error) {
+      this.#options.limitLog.report(error, this.#options.from);
+      this.#refuse(header, messageOf(error));
+      return;
+    }
+    // The received request no longer counts.
+    this.#reportMemory();
+    const argumentBytes = estimateArgumentBytes(body.offset, elementsLeft - body.elementsLeft);
+    // Large arguments have an account that outlives the stream: not every wait of a handler can be aborted.
+    const own = argumentBytes > SMALL_ARGUMENT_BYTES ? budget.open("requests", from) : undefined;
+    const callBytes = CALL_BYTES + (own === undefined ? argumentBytes : 0);
+    if (own?.grow(argumentBytes) === false || !memory.requests.grow(callBytes)) {
+      own?.[Symbol.dispose]();
+      this.#refuse(header, memory.requests.exceeded().message);
+      return;
+    }
+    this.#callBytes = callBytes;
+    this.#reportedBytes += callBytes;
+    this.#aborting = controllers.pop() ?? new AbortController();
+    // A forwarded call counts here too, because the first server may not have its token or its key yet. If it comes from the API of
+    // that server, only that server knows the caller.
+    const usage = handlers.recorder?.usage;
+    const use =
+      usage && useOfRpc(header.ServiceMethod, this.#args, origin === from ? undefined : source);
+    if (use) usage.start(use);
+    const handled = decoded(handlers, this.#aborting.signal, source, this);
+    (own === undefined ? handled : disposeAfter(handled, own)).then(
+      (write) => {
+        if (use) usage.end(use);
+        this.#reply(header, "", write);
+      },
+      (error: unknown) => {
+        if (use)
+          usage.end(use, error instanceof RollcallError && error.code === "request/forbidden");
+        this.#fail(header, error);
+      },
+    );
+  }
+
+  /** Returns undefined unless the call comes from a server. The address alone is weak proof, because any member can announce a server in gossip. */
+  #originOf({ Origin }: RpcRequestHeader): string | undefined {
+    const { handlers, from, canBeServer } = this.#options;
+    return Origin !== undefined && canBeServer && handlers.isServerAddress?.(from)
+      ? Origin
+      : undefined;
+  }
+
+  #fail(header: RpcRequestHeader, error: unknown): void {
+    this.#options.limitLog.report(error, this.#options.from);
+    const isExpected = error instanceof RollcallError && error.code !== "disk/failed";
+    if (!isExpected && !this.#isStopped && !this.#peerHasEnded) {
+      this.#options.logger.error("RPC call failed", {
+        method: header.ServiceMethod,
+        error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+      });
+    }
+    const text = clientMessageOf(error) || NO_TEXT;
+    this.#reply(header, this.#options.errorText?.(text) ?? text, nothing);
+  }
+
+  #reply(header: RpcRequestHeader, error: string, write: WriteReply): void {
+    const { replies } = this.#options;
+    // The call can have pushed a message that is still unsent, or wait for room for the next one.
+    if (this.#delayed !== undefined) replies.remove(this.#delayed);
+    if (this.#replyBytes > 0 && !this.#isStopped) {
+      this.#afterPush = () => this.#reply(header, error, write);
+      return;
+    }
+    if (
+      this.#isStopped ||
+      replies.hasRoom ||
+      (replies.hasRoomForSmall && isSmall(header, error, write))
+    ) {
+      this.#sendReply(header, error, write);
+      return;
+    }
+    // Replies with the same cached result count once.
+    const result = (write.reply as { readonly value?: unknown } | undefined)?.value ?? write.reply;
+    if (typeof result === "object" && result !== null && !this.#hold(result)) {
+      this.#reply(header, this.#options.memory.replies.exceeded().message, nothing);
+      return;
+    }
+    this.#delayed = () => this.#sendReply(header, error, write);
+    replies.wait(this.#delayed);
+  }
+
+  #hold(value: object, sizeBytes?: number): boolean {
+    const fits = this.#options.memory.replies.hold(value, sizeBytes);
+    if (fits) this.#held = value;
+    return fits;
+  }
+
+  #releaseHeld(): void {
+    if (this.#held !== undefined) this.#options.memory.replies.release(this.#held);
+    this.#held = undefined;
+  }
+
+  #sendReply(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {
+    this.#delayed = undefined;
+    this.#releaseHeld();
+    const finished = this.#aborting;
+    this.#aborting = undefined;
+    // The next call may get the same controller.
+    if (this.#abortJob !== undefined) this.#options.scheduler.delete(this.#abortJob);
+    this.#abortJob = undefined;
+    this.#startJob = undefined;
+    this.#callBytes = 0;
+    if (this.#isStopped) return this.#reportMemory();
+    if (finished?.signal.aborted === false && controllers.length < CONTROLLERS_MAX)
+      controllers.push(finished);
+    try {
+      this.#write(header, error, write);
+    } catch (failure) {
+      this.#options.limitLog.report(failure, this.#options.from);
+      this.#write(header, messageOf(failure) || NO_TEXT, nothing);
+    }
+    this.#next();
+    this.#reportMemory();
+  }
+
+  /** The end of an unreadable request is unknown, so the stream must be closed. */
+  #refuse(header: RpcRequestHeader, error: string): void {
+    this.#write(header, error, nothing);
+    this.#end();
+  }
+
+  #write(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {
+    const { Seq, ServiceMethod } = header;
+    writeRpcResponseHeader(writer.reset(), { Error: error, Seq, ServiceMethod });
+    write(writer);
+    this.#send(header, writer.finish(rpcMessageArena), error !== "");
+  }
+
+  /** @throws {LimitError} if a large message does not fit into the pool `replies` */
+  #send(header: RpcRequestHeader, bytes: Uint8Array, isError: boolean): void {
+    // Until it is sent, a reply keeps the whole buffer that it is part of in memory.
+    const { byteLength } = bytes.buffer;
+    if (bytes.length > SMALL_REPLY_BYTES && !isError && !this.#hold(bytes, byteLength)) {
+      throw this.#options.memory.replies.exceeded();
+    }
+    const { recorder } = this.#options.handlers;
+    if (recorder?.isRecording) this.#count(recorder, header, isError, bytes.length);
+    if (header !== FEED_HEADER) this.#args = undefined;
+    if (this.#stream.write(bytes)) this.#releaseHeld();
+    else this.#replyBytes = byteLength;
+  }
+
+  #count(recorder: CallRecorder, header: RpcRequestHeader, hasFailed: boolean, sizeBytes: number) {
+    const args = this.#args ?? {};
+    recorder.count({
+      via: this.#originOf(header) === undefined ? "agent" : "server",
+      ...callerOf(args, this.#options.from),
+      method: header.ServiceMethod,
+      subject: subjectOfArgs(header.ServiceMethod, args),
+      isBlocking:
+        header === FEED_HEADER ||
+        (typeof args === "object" && "MinQueryIndex" in args && args.MinQueryIndex !== 0),
+      hasFailed,
+      sizeBytes,
+    });
+  }
+
+  #end(): void {
+    this.#stop();
+    this.#stream.end();
+  }
+
+  #stop(): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#args = undefined;
+    this.#reader = rpcRequestReader();
+    if (this.#delayed !== undefined) this.#options.replies.remove(this.#delayed);
+    if (this.#startJob !== undefined) this.#options.scheduler.delete(this.#startJob);
+    this.#reportMemory();
+    // Further data is released at once, so that the client is not blocked.
+    this.#release();
+    this.#abort();
+  }
+
+  /**
+   * A job, because clients can close a hundred thousand streams at once. It waits in the same queue as the call did, so that a client
+   * cannot start calls faster than they are aborted.
+   */
+  #abort(): void {
+    const aborting = this.#aborting;
+    if (aborting === undefined || this.#abortJob !== undefined) return;
+    const { priority = "normal", kind = "", client = this.#options.from } = this.#startJob ?? {};
+    const run = (): void => aborting.abort(new RollcallError("request/aborted"));
+    this.#abortJob = { priority, kind, client, run };
+    this.#options.scheduler.add(this.#abortJob);
+  }
+
+  #reportMemory(): void {
+    const { lengthBytes, bufferBytes } = this.#reader;
+    const requestBytes = lengthBytes > 0 ? Math.max(bufferBytes, CALL_BYTES) : bufferBytes;
+    const smallReplyBytes = this.#held === undefined ? this.#replyBytes : 0;
+    const bytes = this.#isClosed ? 0 : requestBytes + this.#callBytes + smallReplyBytes;
+    const more = bytes - this.#reportedBytes;
+    this.#reportedBytes = bytes;
+    const replyBytes = this.#isClosed ? 0 : this.#replyBytes;
+    const previousReplyBytes = this.#reportedReplyBytes;
+    this.#reportedReplyBytes = replyBytes;
+    this.#options.memory.add(more);
+    this.#options.replies.update(previousReplyBytes, replyBytes);
+  }
+}
+
+/** Returns the memory of decoded arguments, beyond that of usual ones. */
+function estimateArgumentBytes(encodedBytes: number, elementCount: number): number {
+  const textBytes = Math.max(0, encodedBytes - USUAL_CALL_BYTES);
+  const elementBytes = Math.max(0, elementCount - USUAL_CALL_ELEMENTS) * ELEMENT_BYTES;
+  return textBytes + TEXT_COPIES * Math.min(textBytes, SMALL_ARGUMENT_BYTES) + elementBytes;
+}
+
+const disposeAfter = <T>(handled: Promise<T>, account: Account): Promise<T> =>
+  handled.finally(() => account[Symbol.dispose]());
+
+function isSmall(
+  { Seq, ServiceMethod }: RpcRequestHeader,
+  error: string,
+  write: (into: MsgpackWriter) => void,
+): boolean {
+  try {
+    writeRpcResponseHeader(smallWriter.reset(), { Error: error, Seq, ServiceMethod });
+    write(smallWriter);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function nothing(into: MsgpackWriter): void {
+  NO_REPLY.codec.write(into, {});
+}

@@ -1,0 +1,182 @@
+/**
+ * The events of a feed: a server encodes them, and a client agent applies them to its list of instances.
+ *
+ * Each version of an instance has a stamp, which is a hash of its encoding. An index alone cannot tell that a check was removed, or that
+ * a restore has replaced an instance by an older one. So an event that continues from an index names the stamps of all unchanged
+ * instances, and a subscriber that lacks one of them starts again.
+ */
+import { hash } from "node:crypto";
+import { LIMITS, memoryUpTo, replyTooLarge } from "../../limits/index.ts";
+import {
+  bool,
+  bytes,
+  CheckServiceNode,
+  int,
+  list,
+  msgpackCodec,
+  struct,
+  text,
+  type Static,
+} from "../../model/index.ts";
+import { MsgpackWriter } from "../../msgpack/index.ts";
+import { PUSH_HEADER, writeRpcResponseHeader } from "../wire/index.ts";
+
+const FeedEvent = struct("FeedEvent", {
+  Index: int(),
+  /** The number of instances after the event. */
+  Count: int(),
+  /** If true, `Stamps` names the instances that stay. Otherwise the event follows the previous one, and `Stamps` names those that go. */
+  IsResumption: bool(),
+  Stamps: list(text()),
+  /** Sorted by their position in the new list. */
+  Added: list(struct("FeedInstance", { Position: int(), Stamp: text(), Instance: bytes() })),
+  /** Only in a resumption. Whether answers to queries that select by content must say that ACLs may have filtered them. */
+  HasFilterNote: bool(),
+});
+export type FeedEvent = Static<typeof FeedEvent>;
+export const feedEventCodec = msgpackCodec(FeedEvent);
+export const instanceCodec = msgpackCodec(CheckServiceNode);
+
+/** Base64 characters in a stamp: 96 bits. */
+const STAMP_CHARS = 16;
+/** The memory of an encoded instance, without its bytes. */
+const ENCODED_BYTES = 512;
+
+const writer = new MsgpackWriter({ maxBytes: LIMITS.reply_size.value, tooLarge: replyTooLarge });
+
+/** The instances of a service at an index. */
+export interface ServiceState {
+  readonly instances: readonly CheckServiceNode[];
+  readonly index: number;
+}
+
+interface EncodedInstance {
+  readonly instance: CheckServiceNode;
+  readonly stamp: string;
+  readonly encoding: Uint8Array;
+  /** A subscriber with at least this index is expected to have this version. */
+  readonly changedAt: number;
+}
+
+/** Encodes the states of one feed, whose indexes increase. It encodes each version of an instance once, and each change once. */
+export class FeedEncoder {
+  readonly #reserve: (sizeBytes: number) => void;
+  #encoded: readonly EncodedInstance[] = [];
+  #index = 0;
+  /** The event that leads from the previous state to the current one. */
+  #change: { readonly fromIndex: number; readonly message: Uint8Array } | undefined;
+
+  /** @param reserve gets the memory that the encoder needs in all, and throws if it is too much */
+  constructor(reserve: (sizeBytes: number) => void) {
+    this.#reserve = reserve;
+  }
+
+  /** Returns the message that all subscribers with the previous state share; undefined if `sentIndex` is that of an earlier one. */
+  changeTo(state: ServiceState, sentIndex: number): Uint8Array | undefined {
+    this.#update(state);
+    return this.#change?.fromIndex === sentIndex ? this.#change.message : undefined;
+  }
+
+  /** Returns the message for a subscriber that has the instances of `knownIndex` from any server. With 0, it contains all instances. */
+  resumptionOf(state: ServiceState, knownIndex: number, HasFilterNote: boolean): Uint8Array {
+    this.#update(state);
+    const isKnown = ({ changedAt }: EncodedInstance) => knownIndex > 0 && changedAt <= knownIndex;
+    const Stamps = this.#encoded.filter(isKnown).map(({ stamp }) => stamp);
+    return this.#messageOf({ IsResumption: true, Stamps, HasFilterNote }, isKnown);
+  }
+
+  #update({ instances, index }: ServiceState): void {
+    const [previous, fromIndex] = [this.#encoded, this.#index];
+    if (index === fromIndex) return;
+    const byService = new Map(previous.map((one) => [one.instance.Service, one]));
+    const byStamp = new Map(previous.map((one) => [one.stamp, one]));
+    let sizeBytes = 0;
+    let reservedBytes = 0;
+    this.#encoded = instances.map((instance) => {
+      let one = byService.get(instance.Service);
+      if (one === undefined || !hasSameRecords(one.instance, instance)) {
+        const [encoding, stamp] = encodeInstance(instance);
+        const changedAt = fromIndex === 0 ? lastIndexOf(instance) : byStamp.get(stamp)?.changedAt;
+        one = { instance, stamp, encoding, changedAt: changedAt ?? index };
+      }
+      // The message of the change can repeat each instance.
+      sizeBytes += ENCODED_BYTES + 2 * one.encoding.length;
+      // Each instance repeats the checks of its node, so the encodings can be much larger than the records.
+      if (sizeBytes > 2 * reservedBytes) this.#reserve((reservedBytes = sizeBytes));
+      return one;
+    });
+    this.#reserve(sizeBytes);
+    this.#index = index;
+    this.#change = undefined;
+    if (fromIndex === 0) return;
+    const removed = new Set(byStamp.keys());
+    for (const { stamp } of this.#encoded) removed.delete(stamp);
+    const event = { IsResumption: false, Stamps: [...removed], HasFilterNote: false };
+    this.#change = { fromIndex, message: this.#messageOf(event, (one) => byStamp.has(one.stamp)) };
+  }
+
+  #messageOf(
+    event: Pick<FeedEvent, "IsResumption" | "Stamps" | "HasFilterNote">,
+    isKnown: (one: EncodedInstance) => boolean,
+  ): Uint8Array {
+    const Added = this.#encoded.flatMap((one, Position) =>
+      isKnown(one) ? [] : { Position, Stamp: one.stamp, Instance: one.encoding },
+    );
+    writeRpcResponseHeader(writer.reset(), PUSH_HEADER);
+    writer.omitsZeros = true;
+    const Count = this.#encoded.length;
+    feedEventCodec.write(writer, { ...event, Index: this.#index, Count, Added });
+    return writer.finish();
+  }
+}
+
+function encodeInstance(instance: CheckServiceNode): readonly [bytes: Uint8Array, stamp: string] {
+  writer.reset().omitsZeros = true;
+  instanceCodec.write(writer, instance);
+  const encoding = writer.finish();
+  return [encoding, hash("sha256", encoding, "base64").slice(0, STAMP_CHARS)];
+}
+
+/** The state store replaces a record that changes, so identical records have equal content. */
+const hasSameRecords = (a: CheckServiceNode, b: CheckServiceNode): boolean =>
+  a.Node === b.Node &&
+  a.Checks?.length === b.Checks?.length &&
+  (a.Checks ?? []).every((check, at) => check === b.Checks?.[at]);
+
+const lastIndexOf = ({ Node, Service, Checks }: CheckServiceNode): number =>
+  (Checks ?? []).reduce(
+    (last, { ModifyIndex }) => Math.max(last, ModifyIndex),
+    Math.max(Node.ModifyIndex, Service.ModifyIndex),
+  );
+
+/** An instance as a subscriber keeps it. */
+export interface FeedItem {
+  readonly stamp: string;
+  readonly instance: CheckServiceNode;
+  readonly sizeBytes: number;
+}
+
+/**
+ * Returns the list after an event; undefined if the event does not fit the list.
+ * @throws {RollcallError} `wire/malformed`
+ */
+export function applyFeedEvent(
+  items: readonly FeedItem[],
+  { Count, IsResumption, Stamps, Added }: FeedEvent,
+): readonly FeedItem[] | undefined {
+  const named = new Set(Stamps);
+  const kept = items.filter(({ stamp }) => named.has(stamp) === IsResumption);
+  if (kept.length + (Added?.length ?? 0) !== Count) return undefined;
+  const result: FeedItem[] = [];
+  const rest = kept.values();
+  for (const { Position, Stamp: stamp, Instance } of Added ?? []) {
+    while (result.length < Position) {
+      const { done, value } = rest.next();
+      if (done === true) return undefined;
+      result.push(value);
+    }
+    const instance = instanceCodec.decode(Instance ?? new Uint8Array());
+    result.push({ stamp, instance, sizeBytes: memoryUpTo(instance, Infinity) });
+  }
+  return [...result, ...rest];
+}

@@ -1,0 +1,136 @@
+/** Selects instances by status, tags, node metadata and a filter. Servers do so for a query, and client agents for the result of a feed. */
+import {
+  entriesOf,
+  foldCase,
+  isMaintenance,
+  oncePer,
+  type CheckServiceNode,
+  type HealthCheck,
+} from "../../model/index.ts";
+import type { ExcludedInstance, HealthServiceQuery, Instances, Reason } from "../methods/health.ts";
+
+type Metadata = Readonly<Record<string, string>>;
+
+/** @param matches the compiled `Filter` of the query */
+export function selectInstances(
+  instances: readonly CheckServiceNode[],
+  args: HealthServiceQuery,
+  matches: (instance: CheckServiceNode) => boolean,
+): Instances {
+  const reasonsAgainst = exclusionRule(args, matches);
+  const Nodes: CheckServiceNode[] = [];
+  const Excluded: ExcludedInstance[] = [];
+  for (const instance of instances) {
+    const Reasons = reasonsAgainst(instance);
+    if (Reasons.length === 0) Nodes.push(instance);
+    else {
+      const { ID: ServiceID, Service } = instance.Service;
+      const otherName = Service === args.ServiceName ? {} : { Service };
+      Excluded.push({ Node: instance.Node.Node, ServiceID, Reasons, ...otherName });
+    }
+  }
+  return { Nodes, Excluded };
+}
+
+/** Whether the arguments select records by what they contain. */
+export function selectsByContent(args: object): boolean {
+  const {
+    Filter = "",
+    NodeMetaFilters = {},
+    ServiceTags = [],
+    Status = "any",
+    ServiceAddress = "",
+    Search = "",
+    State = "any",
+  }: Partial<HealthServiceQuery & Record<"Search" | "State", string>> = args;
+  const hasList = ServiceTags.length > 0 || Object.keys(NodeMetaFilters).length > 0;
+  const hasStatus = Status !== "any" || State !== "any";
+  return hasList || hasStatus || `${Filter}${ServiceAddress}${Search}` !== "";
+}
+
+/** Returns a function that lists the reasons to exclude an instance; none if it is in the result. */
+function exclusionRule(
+  args: HealthServiceQuery,
+  matches: (instance: CheckServiceNode) => boolean,
+): (instance: CheckServiceNode) => Reason[] {
+  return (instance) => {
+    const reasons: Reason[] = [];
+    const Tag = missingTag(instance.Service.Tags, args.ServiceTags);
+    if (Tag !== undefined) reasons.push({ Kind: "tag", Tag: shorten(Tag) });
+    const meta = missingMeta(instance.Node.Meta, args.NodeMetaFilters);
+    if (meta !== undefined) {
+      reasons.push({ Kind: "node-meta", Key: shorten(meta[0]), Value: shorten(meta[1]) });
+    }
+    if (!matches(instance)) reasons.push({ Kind: "filter", Filter: shorten(args.Filter) });
+    for (const check of instance.Checks ?? []) {
+      if (isExcludedBy(args.Status, check.Status)) reasons.push(reasonOf(check));
+    }
+    return reasons;
+  };
+}
+
+/** The reasons of each excluded instance repeat arguments of the request. */
+const REPEATED_MAX_CHARS = 512;
+const shorten = (text: string): string =>
+  text.length > REPEATED_MAX_CHARS ? `${text.slice(0, REPEATED_MAX_CHARS)}…` : text;
+
+function isExcludedBy(wanted: HealthServiceQuery["Status"], status: string): boolean {
+  switch (wanted) {
+    case "any":
+      return false;
+    case "not-critical":
+      return status === "critical";
+    case "passing":
+      return status !== "passing";
+  }
+}
+
+function reasonOf(check: HealthCheck): Reason {
+  const { CheckID, Status, Output, Notes } = check;
+  return isMaintenance(check)
+    ? { Kind: "maintenance", CheckID, Notes }
+    : { Kind: "check", CheckID, Status, Output };
+}
+
+/** Clients send long lists, which must not be read again for each record. */
+const pairsOf = oncePer((wanted: Metadata) => entriesOf(wanted));
+/** Maps each tag in lower case to the tag. */
+const tagsOf = oncePer(
+  (wanted: readonly string[]) => new Map(wanted.map((tag) => [foldCase(tag), tag])),
+);
+
+type Pair = readonly [key: string, value: string];
+
+/** Stands for a filter without keeping its texts in memory. */
+const identityOf = oncePer((_wanted: Metadata) => ({}));
+/**
+ * Thousands of checks and instances can belong to the same node. Only the last comparison of each node is cached, because thousands of blocking
+ * queries can each have a filter.
+ */
+const lastComparisons = new WeakMap<Metadata, Readonly<{ filter: object; missingAt: number }>>();
+
+/** Returns the first wanted pair that the metadata does not contain. */
+export function missingMeta(meta: Metadata | null, wanted: Metadata): Pair | undefined {
+  const pairs = pairsOf(wanted);
+  if (meta === null || pairs.length === 0) return pairs[0];
+  const filter = identityOf(wanted);
+  let last = lastComparisons.get(meta);
+  if (last?.filter !== filter) {
+    const missingAt = pairs.findIndex(
+      ([key, value]) => !Object.hasOwn(meta, key) || meta[key] !== value,
+    );
+    lastComparisons.set(meta, (last = { filter, missingAt }));
+  }
+  return last.missingAt === -1 ? undefined : pairs[last.missingAt];
+}
+
+/** Returns the first wanted tag that the service does not have, ignoring case. */
+export function missingTag(
+  tags: readonly string[] | null,
+  wanted: readonly string[],
+): string | undefined {
+  if (wanted.length === 0) return undefined;
+  const present = new Set((tags ?? []).map(foldCase));
+  for (const [tag, given] of tagsOf(wanted)) if (!present.has(tag)) return given;
+  return undefined;
+}

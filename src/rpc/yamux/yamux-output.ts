@@ -1,0 +1,204 @@
+/**
+ * The frames that a yamux session sends: those of one iteration of the event loop are written together, except for
+ * the first few.
+ *
+ * Bounds: data stays in its streams while more than `OUT_BYTES_MAX` are being written. If control frames accumulate,
+ * the session must stop reading (`isFull`). A connection that accepts no data for `WRITE_TIMEOUT_MS` is closed.
+ */
+import type { Duplex } from "node:stream";
+import { RollcallError } from "../../errors/index.ts";
+import { afterRunningFor, type Clock } from "../../platform/index.ts";
+import { encodeYamuxHeader, YAMUX_HEADER_BYTES, type YamuxHeader } from "../wire/index.ts";
+import type { YamuxStream } from "./yamux-stream.ts";
+
+const OUT_BYTES_MAX = 262_144;
+/** Unsent control frames, beyond which the session stops reading. The last received chunk can add 64 KiB. */
+const CONTROL_BYTES_MAX = 16_384;
+/** Then control frames are encoded early, since objects use ten times as much memory. */
+const FRAMES_MAX = 256;
+/** Longer payloads are written as they are, shorter ones are copied into one chunk. */
+const COPIED_BYTES_MAX = 16_384;
+/** This number of frames is written before the iteration ends, so that the peer can start its work. */
+const EARLY_FRAMES = 6;
+const WRITE_TIMEOUT_MS = 10_000;
+
+interface Frame {
+  readonly header: YamuxHeader;
+  readonly payload: Uint8Array | undefined;
+}
+
+interface OutputOptions {
+  readonly clock: Clock;
+  /** Sent before the first frame. */
+  readonly preface: Uint8Array | undefined;
+  /** Called when everything was written. */
+  readonly idle: () => void;
+  readonly failed: (error: Error) => void;
+}
+
+export class YamuxOutput {
+  /** The time of the last write. */
+  writtenAt = -Infinity;
+  /** The size of all frames so far, modulo 2³². */
+  sentBytes = 0;
+  readonly #connection: Duplex;
+  readonly #options: OutputOptions;
+  #frames: Frame[] = [];
+  /** Encoded frames, to be sent before `#frames`. */
+  #chunks: Uint8Array[] = [];
+  #outBytes = 0;
+  #preface: Uint8Array | undefined;
+  #flush: Disposable | undefined;
+  /** Set while the connection accepts no more data. */
+  #writeTimeout: Disposable | undefined;
+  readonly #waiting = new Set<YamuxStream>();
+  #hasWrittenEarly = false;
+  #isClosed = false;
+
+  constructor(connection: Duplex, options: OutputOptions) {
+    this.#connection = connection;
+    this.#options = options;
+    this.#preface = options.preface;
+    connection.on("drain", () => this.#drained());
+  }
+
+  /** Whether data frames may be sent; control frames always may. */
+  get hasRoom(): boolean {
+    return this.#writeTimeout === undefined && this.#outBytes < OUT_BYTES_MAX;
+  }
+
+  /** Whether control frames accumulate, since the peer does not read. */
+  get isFull(): boolean {
+    return this.#writeTimeout !== undefined && this.#outBytes > CONTROL_BYTES_MAX;
+  }
+
+  /** Calls the stream's `pump` when data may be sent again. */
+  waitForRoom(stream: YamuxStream): void {
+    this.#waiting.add(stream);
+  }
+
+  remove(stream: YamuxStream): void {
+    this.#waiting.delete(stream);
+  }
+
+  send(header: YamuxHeader, payload?: Uint8Array): void {
+    if (this.#isClosed) return;
+    if (this.#frames.length === EARLY_FRAMES) this.#writeEarly();
+    this.#frames.push({ header, payload });
+    const sizeBytes = YAMUX_HEADER_BYTES + (payload?.length ?? 0);
+    this.#outBytes += sizeBytes;
+    this.sentBytes = (this.sentBytes + sizeBytes) >>> 0;
+    if (this.#writeTimeout !== undefined) {
+      if (this.#frames.length >= FRAMES_MAX) this.#encode();
+      return;
+    }
+    this.#flush ??= this.#options.clock.after(0, () => {
+      this.#flush = undefined;
+      this.#flushNow();
+    });
+  }
+
+  /** Writes the remaining frames if possible, so that the peer gets the reason. */
+  close(): void {
+    if (this.#writeTimeout === undefined) this.#flushNow();
+    this.#isClosed = true;
+    this.#flush?.[Symbol.dispose]();
+    this.#writeTimeout?.[Symbol.dispose]();
+    this.#frames = [];
+    this.#chunks = [];
+  }
+
+  /** Another frame must follow: only `#flushNow` notices that the connection accepts no more data. */
+  #writeEarly(): void {
+    if (this.#hasWrittenEarly || !this.hasRoom || this.#connection.destroyed) return;
+    this.#hasWrittenEarly = true;
+    this.#encode();
+    this.#connection.cork();
+    for (const chunk of this.#chunks.splice(0)) this.#connection.write(chunk);
+    this.#connection.uncork();
+  }
+
+  #flushNow(): void {
+    this.#hasWrittenEarly = false;
+    this.#encode();
+    const chunks = this.#chunks;
+    this.#chunks = [];
+    this.#outBytes = 0;
+    if (chunks.length === 0 || this.#connection.destroyed) return;
+    this.writtenAt = this.#options.clock.now();
+    this.#connection.cork();
+    let canContinue = true;
+    for (const chunk of chunks) canContinue = this.#connection.write(chunk);
+    this.#connection.uncork();
+    if (canContinue) {
+      this.#resume();
+    } else {
+      this.#writeTimeout ??= afterRunningFor(this.#options.clock, WRITE_TIMEOUT_MS, () =>
+        this.#options.failed(new RollcallError("net/dial", "connection write timeout")),
+      );
+    }
+  }
+
+  #drained(): void {
+    this.#writeTimeout?.[Symbol.dispose]();
+    this.#writeTimeout = undefined;
+    if (this.#isClosed) return;
+    if (this.#outBytes > 0) this.#flushNow();
+    else this.#resume();
+  }
+
+  #resume(): void {
+    this.#options.idle();
+    // Streams with more data than fits wait again, behind the others.
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const stream of waiting) stream.pump();
+  }
+
+  /** Encodes all frames into as few chunks as possible. */
+  #encode(): void {
+    const frames = this.#frames;
+    this.#frames = [];
+    const chunks = this.#chunks;
+    if (this.#preface !== undefined) chunks.push(this.#preface);
+    this.#preface = undefined;
+    let start = 0;
+    while (start < frames.length) {
+      let end = start;
+      let sizeBytes = 0;
+      let long: Uint8Array | undefined;
+      while (end < frames.length && long === undefined) {
+        const payload = frames[end]?.payload;
+        sizeBytes += YAMUX_HEADER_BYTES;
+        if (payload !== undefined && payload.length > COPIED_BYTES_MAX) long = payload;
+        else sizeBytes += payload?.length ?? 0;
+        end += 1;
+      }
+      chunks.push(copyFrames(frames, start, end, sizeBytes));
+      if (long !== undefined) chunks.push(long);
+      start = end;
+    }
+  }
+}
+
+/** Copies headers and short payloads into one chunk. */
+function copyFrames(
+  frames: readonly Frame[],
+  start: number,
+  end: number,
+  sizeBytes: number,
+): Uint8Array {
+  const chunk = Buffer.allocUnsafe(sizeBytes);
+  let at = 0;
+  for (let i = start; i < end; i += 1) {
+    const frame = frames[i];
+    if (frame === undefined) break;
+    encodeYamuxHeader(frame.header, chunk, at);
+    at += YAMUX_HEADER_BYTES;
+    const { payload } = frame;
+    if (payload === undefined || payload.length > COPIED_BYTES_MAX) continue;
+    chunk.set(payload, at);
+    at += payload.length;
+  }
+  return chunk;
+}

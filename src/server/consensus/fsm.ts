@@ -1,0 +1,184 @@
+/** Raft's finite state machine over the state store: decodes and applies commands, saves and restores snapshots. */
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import type { Command, SkipsType } from "../../model/index.ts";
+import { noLogger, type Logger, type Random, type Scheduler } from "../../platform/index.ts";
+import type { Entry, StateMachine } from "../../raft/index.ts";
+import { SERVER_RULES, type ServerRules } from "../server-rules.ts";
+import {
+  ChunkCollector,
+  decodeSnapshot,
+  decodeStamped,
+  encodeSnapshot,
+  encodeStamped,
+  faultOfChunk,
+  faultOfCommand,
+  INVALID_TEMPLATE,
+  isChunk,
+  splitCommand,
+  Store,
+  type ApplyResult,
+  type CommandChunk,
+  type CommandStamp,
+  type SnapshotContent,
+} from "../state/index.ts";
+
+interface FsmOptions {
+  readonly rules?: Pick<ServerRules, "faultOfCommand">;
+  readonly store: Store;
+  readonly random: Random;
+  /** If given, decoding a snapshot yields to the event loop more often. A server that answers requests needs this. */
+  readonly scheduler?: Scheduler;
+  readonly logger?: Logger;
+  readonly skipsType?: SkipsType;
+  /** Applies a command; `store.apply` if not given. */
+  readonly apply?: Store["apply"];
+}
+export interface Fsm {
+  readonly applyCommand: Store["apply"];
+  /**
+   * No server stores an entry that it cannot decode: see `faultOf` and `entriesOf`. If decoding fails all the same, as for the chunks
+   * of a hostile writer, all servers skip the entry. Any other exception of `apply` reaches Raft, which treats this server as damaged.
+   */
+  readonly stateMachine: StateMachine<ApplyResult>;
+  /** Returns the current state; later commands do not change it. */
+  readonly content: () => SnapshotContent;
+  /** Replaces the store's state. */
+  readonly install: (content: SnapshotContent) => void;
+  /** Encodes a command as log entries: several if it is too large for one. @throws {RollcallError} `request/too-large` */
+  readonly entriesOf: (command: Command, stamp?: CommandStamp) => readonly CommandChunk[];
+}
+
+/** Result of an entry without an effect: a chunk of a large command, or an unknown command that may be ignored. */
+const NOTHING_DONE: ApplyResult = {
+  kind: "done",
+  value: null,
+  effects: { lockDelays: [], createdSessions: [], destroyedSessions: [], hasTombstone: false },
+};
+
+/** Skipped entries that are logged after each start, so that they cannot fill the disk. */
+const LOGGED_SKIPS_MAX = 100;
+
+export function createFsm({
+  store,
+  random,
+  scheduler,
+  logger = noLogger,
+  skipsType,
+  rules = SERVER_RULES,
+  apply = (index, command, stamp) => store.apply(index, command, stamp),
+}: FsmOptions): Fsm {
+  const chunks = new ChunkCollector();
+  const operations = random.fork("chunks");
+
+  const commandData = ({ term, data, extensions }: Entry): Uint8Array | undefined =>
+    isChunk(extensions) ? chunks.add({ term, data, extensions }) : data;
+
+  let skipCount = 0;
+  const skip = ({ index, term, data }: Entry, error: RollcallError): ApplyResult => {
+    skipCount += 1;
+    if (skipCount <= LOGGED_SKIPS_MAX) {
+      logger.error(
+        "skipped a log entry that cannot be applied: its writer is hostile, faulty or newer",
+        {
+          index,
+          term,
+          type: data[0],
+          error: messageOf(error),
+        },
+      );
+    }
+    const text = `log entry ${index} cannot be applied: ${messageOf(error)}`;
+    return { kind: "refused", error: new RollcallError("request/refused", text, { cause: error }) };
+  };
+
+  // Consul's leaders validate a template only when they apply it. So its refusal is usually right, but an earlier version has
+  // another language, and may have stored the query. Invalid templates have their own count, so that they cannot hide other skips.
+  let templateCount = 0;
+  const reportTemplate = (index: number, command: Command, result: ApplyResult): void => {
+    if (command.type !== "PreparedQuery" || result.kind !== "refused") return;
+    const { message } = result.error;
+    if (!message.startsWith(INVALID_TEMPLATE)) return;
+    templateCount += 1;
+    if (templateCount > LOGGED_SKIPS_MAX) return;
+    logger.warn(
+      "did not store a prepared query with an invalid template; if the leader lists this query, correct its template",
+      { index, id: command.body.Query.ID.slice(0, 36), error: message.slice(0, 500) },
+    );
+  };
+
+  const content = (): SnapshotContent => ({
+    tables: store.snapshot(),
+    lastIndex: store.lastIndex,
+    chunks: chunks.state,
+  });
+
+  const decode = (slices: AsyncIterable<Uint8Array>): Promise<SnapshotContent> =>
+    decodeSnapshot(slices, { scheduler, skipsType });
+  const install = (content: SnapshotContent): void => {
+    store.restore(content);
+    chunks.restore(content.chunks);
+  };
+
+  return {
+    applyCommand: apply,
+    content,
+    install,
+    stateMachine: {
+      apply: (entry) => {
+        try {
+          const data = commandData(entry);
+          const decoded = data === undefined ? undefined : decodeStamped(data, skipsType);
+          if (decoded === undefined) return NOTHING_DONE;
+          const result = apply(entry.index, decoded.command, decoded.stamp);
+          reportTemplate(entry.index, decoded.command, result);
+          return result;
+        } catch (error) {
+          if (error instanceof RollcallError) return skip(entry, error);
+          throw error;
+        }
+      },
+      faultOf: ({ data, extensions }) =>
+        isChunk(extensions) ? faultOfChunk(extensions) : rules.faultOfCommand(data, skipsType),
+      snapshot: () => encodeSnapshot(content()),
+      restore: async (slices) => install(await decode(slices)),
+      reset: () =>
+        install({
+          tables: new Store().snapshot(),
+          lastIndex: 0,
+          chunks: new ChunkCollector().state,
+        }),
+      decode: async (slices) => {
+        const received = await decode(slices);
+        return () => install(received);
+      },
+    },
+    entriesOf: (command, stamp) => {
+      const { encoded, commandBytes } = encodeStamped(command, stamp);
+      const entries = splitCommand(encoded, () => drawOperationId(operations), commandBytes);
+      const fault = hasOnlyKeys(command) ? undefined : faultOfCommand(encoded);
+      if (fault === undefined) return entries;
+      throw new RollcallError("request/too-large", `The request does not fit the log: ${fault}`);
+    },
+  };
+}
+
+/** Returns the rule of `skip_record_types`, which logs one warning for each type that it meets. */
+export function skipTypes(types: readonly number[], logger: Logger): SkipsType {
+  const unseen = new Set(types);
+  return (type) => {
+    if (unseen.delete(type))
+      logger.warn("dropping records of a later version of Consul (skip_record_types)", { type });
+    return types.includes(type);
+  };
+}
+
+/**
+ * Returns whether a command only concerns keys. Commands on keys have no maps and no free-form values, so they stay within the
+ * limits of the decoder.
+ */
+const hasOnlyKeys = ({ type, body }: Command): boolean =>
+  type === "KVS" || (type === "Txn" && (body.Ops ?? []).every(({ KV }) => KV !== null));
+
+function drawOperationId(random: Random): bigint {
+  return Buffer.from(random.bytes(8)).readBigUInt64BE();
+}

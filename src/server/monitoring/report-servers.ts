@@ -1,0 +1,117 @@
+/** Collects the report of each server of this datacenter, for `rollcall status`. It needs no leader. */
+import { messageOf } from "../../errors/index.ts";
+import { ServerReport, zeroValue, type ReportsRequest } from "../../model/index.ts";
+import { waitAtMost } from "../../platform/index.ts";
+import { knownServer, type KnownServer, type RpcPool } from "../../rpc/index.ts";
+import type { Consensus } from "../consensus/consensus.ts";
+import { runsConsul } from "../feature-gates.ts";
+import { meshExpiries } from "./gauges.ts";
+import type { ServerSetup } from "../start/server-setup.ts";
+import type { Store } from "../state/index.ts";
+
+/** A server whose disk hangs must still report its condition, so it waits less long for its disk than the others wait for it. */
+const DISK_TIMEOUT_MS = 1000;
+const LIMITS = { timeoutMs: 2000 };
+
+type ReportOptions = ServerSetup &
+  Readonly<{ rpc: RpcPool; store: Store; consensus: Pick<Consensus, "condition" | "leader"> }>;
+
+/** Returns the reports, sorted by name; for a forwarded request only that of this server. */
+export async function reportServers(
+  options: ReportOptions,
+  request: ReportsRequest,
+): Promise<readonly ServerReport[]> {
+  const { config, lookup, pool } = options;
+  if (request.Forwarded) return [await reportSelf(options)];
+
+  const foreign = pool
+    .members()
+    .flatMap((member) => (member.status === "foreign" ? (knownServer(member) ?? []) : []));
+  const replies = [...lookup.all, ...foreign]
+    .filter(({ name }) => name !== config.nodeName)
+    .map((server) => reportOther(options, request, server));
+  const reports = (await Promise.all([reportSelf(options), ...replies])).flat();
+  return reports.toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
+}
+
+async function reportOther(
+  options: ReportOptions,
+  request: ReportsRequest,
+  server: KnownServer,
+): Promise<readonly ServerReport[]> {
+  const empty = { ...zeroValue(ServerReport), Name: server.name, Address: server.address };
+  try {
+    const OtherLeader = await findOtherLeader(options, server);
+    if (OtherLeader !== "" || server.status === "foreign") {
+      return [{ ...empty, OtherLeader, Error: "it belongs to another cluster" }];
+    }
+    if (runsConsul(server)) return [{ ...empty, Error: "it runs Consul" }];
+
+    const args = { ...request, Forwarded: true };
+    return (await options.rpc.call(server, "Operator.Reports", args, LIMITS)).Servers ?? [];
+  } catch (error) {
+    return [{ ...empty, Error: messageOf(error) }];
+  }
+}
+
+/**
+ * Returns the address of a server's leader, if that is the leader of another cluster; otherwise "".
+ * These calls need no token, which another cluster would not know, and Consul answers them too.
+ */
+async function findOtherLeader(
+  { rpc, consensus, config, self }: ReportOptions,
+  server: KnownServer,
+): Promise<string> {
+  const args = { Datacenter: config.datacenter };
+  const leader = await rpc.call(server, "Status.Leader", args, LIMITS);
+  if (leader === "" || server.status === "foreign") return leader;
+
+  // A server without a leader may only be waiting to be added.
+  const ownLeader = consensus.leader?.address;
+  if (ownLeader === undefined || ownLeader === leader) return "";
+
+  // During an election, the servers of one cluster name different leaders too, but are peers.
+  const peers = await rpc.call(server, "Status.Peers", args, LIMITS);
+  return peers.includes(ownLeader) || peers.includes(self.address) ? "" : leader;
+}
+
+async function reportSelf(options: ReportOptions): Promise<ServerReport> {
+  const { platform, config, store, consensus } = options;
+  const DataDir = config.devMode ? "" : config.dataDir;
+  let DiskFreeBytes = -1;
+  if (DataDir !== "") {
+    const measuring = platform.disk.freeBytes(DataDir).then(
+      (bytes) => void (DiskFreeBytes = Math.min(bytes, Number.MAX_SAFE_INTEGER)),
+      // The report says that the free space is unknown.
+      () => {},
+    );
+    await waitAtMost(platform.clock, DISK_TIMEOUT_MS, measuring);
+  }
+  const wallMs = platform.clock.wallMs();
+  const { hasCertificate, certificates } = options.tlsFiles();
+  const mesh = meshExpiries(store, config, wallMs);
+  return {
+    Name: config.nodeName,
+    Address: options.self.address,
+    Error: "",
+    OtherLeader: "",
+    Condition: consensus.condition.kind,
+    Reason: consensus.condition.reason,
+    StateSizeBytes: store.sizeBytes,
+    DiskFreeBytes,
+    DataDir,
+    Expiries: [
+      ...certificates.map(({ subject, expiresAtWallMs }, at) => ({
+        Kind: hasCertificate && at === 0 ? ("agent" as const) : ("agent-ca" as const),
+        Subject: subject,
+        SecondsLeft: Math.floor((expiresAtWallMs - wallMs) / 1000),
+      })),
+      ...(mesh === undefined
+        ? []
+        : ([
+            { Kind: "mesh-root", Subject: "", SecondsLeft: mesh.rootS },
+            { Kind: "mesh-signing", Subject: "", SecondsLeft: mesh.signingS },
+          ] as const)),
+    ],
+  };
+}

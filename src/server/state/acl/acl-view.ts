@@ -1,0 +1,140 @@
+/**
+ * Reads of ACL records. The state store keeps them as opaque records, which are decoded once.
+ *
+ * Tokens and roles have links to policies and roles. A read omits the links whose target was deleted, and gives the others
+ * the current names.
+ */
+import {
+  AclAuthMethod,
+  AclBindingRule,
+  AclPolicy,
+  AclRole,
+  AclToken,
+  type AclLink,
+} from "../../../model/index.ts";
+import { foldCase, joinKey } from "../keys.ts";
+import { getText } from "../opaque-record.ts";
+import { recordDecoder } from "../record-decoder.ts";
+import type { Tables } from "../tables.ts";
+
+const decodeToken = recordDecoder(AclToken);
+const decodePolicy = recordDecoder(AclPolicy);
+const decodeRole = recordDecoder(AclRole);
+const decodeBindingRule = recordDecoder(AclBindingRule);
+const decodeAuthMethod = recordDecoder(AclAuthMethod);
+
+type AclTableName = "aclTokens" | "aclPolicies" | "aclRoles" | "aclBindingRules" | "aclAuthMethods";
+
+export class AclView {
+  readonly #table: (name: AclTableName) => Tables[AclTableName];
+
+  /** @param table returns a table, and adds the dependency on it */
+  constructor(table: (name: AclTableName) => Tables[AclTableName]) {
+    this.#table = table;
+  }
+
+  token(accessorId: string): AclToken | undefined {
+    const record = this.#table("aclTokens").index("secondary").get(foldCase(accessorId));
+    return record === undefined ? undefined : this.#withCurrentLinks(decodeToken(record));
+  }
+  tokenBySecret(secretId: string): AclToken | undefined {
+    const record = this.#table("aclTokens").get(secretId);
+    return record === undefined ? undefined : this.#withCurrentLinks(decodeToken(record));
+  }
+  /** Returns the keys of a token's roles and of all its policies, also of those that were deleted. */
+  linksOfToken(secretId: string): string[] {
+    const token = mapped(this.#table("aclTokens").get(secretId), decodeToken);
+    const roles = token?.Roles ?? [];
+    const ofRoles = roles.flatMap(
+      ({ ID }) => mapped(this.#table("aclRoles").get(foldCase(ID)), decodeRole)?.Policies ?? [],
+    );
+    return [...roles, ...ofRoles, ...(token?.Policies ?? [])].map(({ ID }) => foldCase(ID));
+  }
+  /** Sorted by secret. */
+  tokens(): AclToken[] {
+    return this.#table("aclTokens")
+      .rows.values()
+      .map((record) => this.#withCurrentLinks(decodeToken(record)));
+  }
+
+  policy(id: string): AclPolicy | undefined {
+    return mapped(this.#table("aclPolicies").get(foldCase(id)), decodePolicy);
+  }
+  policyByName(name: string): AclPolicy | undefined {
+    return mapped(this.#table("aclPolicies").index("secondary").get(foldCase(name)), decodePolicy);
+  }
+  /** Sorted by name. */
+  policies(): AclPolicy[] {
+    return this.#table("aclPolicies").index("secondary").values().map(decodePolicy);
+  }
+
+  role(id: string): AclRole | undefined {
+    const record = this.#table("aclRoles").get(foldCase(id));
+    return record === undefined ? undefined : this.#withCurrentPolicies(decodeRole(record));
+  }
+  roleByName(name: string): AclRole | undefined {
+    const record = this.#table("aclRoles").index("secondary").get(foldCase(name));
+    return record === undefined ? undefined : this.#withCurrentPolicies(decodeRole(record));
+  }
+  /** Sorted by name. */
+  roles(): AclRole[] {
+    return this.#table("aclRoles")
+      .index("secondary")
+      .values()
+      .map((record) => this.#withCurrentPolicies(decodeRole(record)));
+  }
+
+  bindingRule(id: string): AclBindingRule | undefined {
+    return mapped(this.#table("aclBindingRules").get(foldCase(id)), decodeBindingRule);
+  }
+  /** Sorted by ID. @param authMethod "" for the rules of all auth methods */
+  bindingRules(authMethod = ""): AclBindingRule[] {
+    const table = this.#table("aclBindingRules");
+    const found =
+      authMethod === ""
+        ? table.rows.values()
+        : table.index("secondary").values(joinKey(foldCase(authMethod), ""));
+    return found.map(decodeBindingRule);
+  }
+
+  authMethod(name: string): AclAuthMethod | undefined {
+    return mapped(this.#table("aclAuthMethods").get(foldCase(name)), decodeAuthMethod);
+  }
+  /** Sorted by name. */
+  authMethods(): AclAuthMethod[] {
+    return this.#table("aclAuthMethods").rows.values().map(decodeAuthMethod);
+  }
+
+  #withCurrentLinks(token: AclToken): AclToken {
+    const Policies = this.#currentLinks("aclPolicies", token.Policies);
+    const Roles = this.#currentLinks("aclRoles", token.Roles);
+    const isCurrent = Policies === token.Policies && Roles === token.Roles;
+    return isCurrent ? token : { ...token, Policies, Roles };
+  }
+
+  #withCurrentPolicies(role: AclRole): AclRole {
+    const Policies = this.#currentLinks("aclPolicies", role.Policies);
+    return Policies === role.Policies ? role : { ...role, Policies };
+  }
+
+  /** @returns `links` itself if all are current */
+  #currentLinks(
+    name: "aclPolicies" | "aclRoles",
+    links: readonly AclLink[] | null,
+  ): readonly AclLink[] | null {
+    if (links === null || links.length === 0) return links;
+    const table = this.#table(name);
+    let isCurrent = true;
+    const current = links.flatMap((link) => {
+      const target = table.get(foldCase(link.ID));
+      const Name = target === undefined ? undefined : getText(target, "Name");
+      if (Name === link.Name) return [link];
+      isCurrent = false;
+      return Name === undefined ? [] : [{ ...link, Name }];
+    });
+    return isCurrent ? links : current;
+  }
+}
+
+const mapped = <A, B>(value: A | undefined, map: (value: A) => B): B | undefined =>
+  value === undefined ? undefined : map(value);

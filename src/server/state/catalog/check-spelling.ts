@@ -1,0 +1,56 @@
+/**
+ * Checks whose `ServiceID` differs in case from the ID of their instance. Consul 1.16 cannot delete such an instance: it looks
+ * the instance up again for the events of the check, and aborts the command (agent/consul/state/catalog_events.go).
+ */
+import type { Command, HealthCheck } from "../../../model/index.ts";
+import { foldCase, joinKey } from "../keys.ts";
+import type { ReadView } from "../read-view.ts";
+import type { ServiceRecord } from "../tables.ts";
+import type { WriteTx } from "../write-tx.ts";
+
+export const MISSING_SERVICE = "Missing service registration";
+
+/** Returns whether Consul aborts the changes of `tx`. Version 1.8, beside which there is no system metadata, has no events. */
+export function deletesMisspelledInstance(tx: WriteTx): boolean {
+  const { nodes, services, checks } = tx.tables;
+  if (tx.local.tables.systemMetadata.size === 0) return false;
+  if (!tx.changes.some(({ table, next }) => table === services && next === undefined)) return false;
+  const instances = recordsBefore<ServiceRecord>(tx, services);
+  // After a change of a node or of its own checks, Consul creates the events from the remaining instances.
+  const changedNodes = new Set(
+    [...recordsBefore(tx, nodes)].flatMap(([key, node]) => ((node ?? nodes.get(key)) ? [key] : [])),
+  );
+  const misspelled: HealthCheck[] = [];
+  for (const [key, before] of recordsBefore<HealthCheck>(tx, checks)) {
+    const ofNode = [before, checks.get(key)].find((check) => check?.ServiceID === "");
+    if (ofNode !== undefined) changedNodes.add(foldCase(ofNode.Node));
+    if (before === undefined) continue;
+    const instanceKey = joinKey(foldCase(before.Node), foldCase(before.ServiceID));
+    const deleted = services.get(instanceKey) ? undefined : instances.get(instanceKey);
+    if (deleted !== undefined && deleted.Service.ID !== before.ServiceID) misspelled.push(before);
+  }
+  return misspelled.some(({ Node }) => !changedNodes.has(foldCase(Node)));
+}
+
+/** Returns the records of a table that the command has changed, as they were before it. */
+function recordsBefore<R>(tx: WriteTx, table: object): ReadonlyMap<string, R | undefined> {
+  const changes = tx.changes.filter((change) => change.table === table);
+  return new Map(changes.toReversed().map(({ key, previous }) => [key, previous as R | undefined]));
+}
+
+/**
+ * Returns the commands that a leader proposes before it deletes an instance: each gives a check the spelling of the instance.
+ * Deleting the checks instead would make a critical instance pass for a moment.
+ */
+export function respellCheckCommands(view: ReadView, node: string, id: string): Command[] {
+  const ServiceID = view.service(node, id)?.Service.ID;
+  if (ServiceID === undefined) return [];
+  return view
+    .checksOf(node, id)
+    .filter((check) => check.ServiceID !== "" && check.ServiceID !== ServiceID)
+    .map((check) => {
+      const Check = { Verb: "cas", Check: { ...check, ServiceID } } as const;
+      const Ops = [{ KV: null, Node: null, Service: null, Check }];
+      return { type: "Txn", body: { Datacenter: "", Ops } };
+    });
+}

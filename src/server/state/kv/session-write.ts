@@ -1,0 +1,106 @@
+/**
+ * Log command 3 Session, and the invalidation of sessions when their node is deregistered or one of their checks is
+ * deregistered or critical (Consul: agent/consul/state/session.go).
+ */
+import { refused } from "../../../errors/index.ts";
+import type { DirEntry, SessionRequest } from "../../../model/index.ts";
+import { foldCase, joinKey, shortNodeKeyOf } from "../keys.ts";
+import { deleteKey } from "./kv-write.ts";
+import { deleteQueriesOfSession } from "../catalog/prepared-query-write.ts";
+import { checksOfSession, indexRow } from "../tables.ts";
+import { dependency } from "../watch-registry.ts";
+import type { WriteTx } from "../write-tx.ts";
+
+/** Upper limit of a session's LockDelay. */
+const LOCK_DELAY_MAX_NS = 60e9;
+
+/** @returns the session's ID; null for a destroy */
+export function applySession(tx: WriteTx, request: SessionRequest): string | null {
+  switch (request.Op) {
+    case "create":
+      return createSession(tx, request);
+    case "destroy":
+      destroySession(tx, request.Session.ID);
+      return null;
+    default:
+      // A newer server can have logged an operation that the type does not have.
+      throw refused(`Invalid Session operation '${request.Op as string}'`);
+  }
+}
+
+function createSession(tx: WriteTx, { Session: session }: SessionRequest): string {
+  const { tables } = tx;
+  if (session.ID === "") throw refused("Missing session ID");
+  const behavior = session.Behavior === "" ? "release" : session.Behavior;
+  if (behavior !== "release" && behavior !== "delete") {
+    throw refused(`Invalid Session Behavior setting '${behavior}'`);
+  }
+  const node = tables.nodes.get(foldCase(session.Node));
+  if (node === undefined) throw refused("Missing node registration");
+  for (const id of checksOfSession(session)) {
+    const check = tables.checks.get(joinKey(foldCase(session.Node), foldCase(id)));
+    if (check === undefined) throw refused(`Missing check '${id}' registration`);
+    // The session itself makes a check of type `session` pass.
+    if (check.Status === "critical" && check.Type !== "session")
+      throw refused(`Check '${id}' is in critical state`);
+  }
+  tx.put(tables.sessions, {
+    ...session,
+    Behavior: behavior,
+    CreateIndex: tx.index,
+    ModifyIndex: tx.index,
+  });
+  tx.bump(indexRow.sessions);
+  tx.invalidate(
+    dependency.session(foldCase(session.ID)),
+    dependency.nodeSessions(foldCase(session.Node)),
+  );
+  tx.createdSessions.push(session.ID);
+  return session.ID;
+}
+
+function destroySession(tx: WriteTx, given: string): void {
+  const id = foldCase(given);
+  const session = tx.tables.sessions.get(id);
+  if (session === undefined) return;
+  deleteSession(tx, id);
+  deleteQueriesOfSession(tx, id);
+  const lockedKeys = tx.tables.kv.index("bySession").values(joinKey(id, ""));
+  for (const entry of lockedKeys) {
+    if (session.LockDelay > 0) {
+      tx.lockDelays.push({
+        key: entry.Key,
+        delayNs: Math.min(session.LockDelay, LOCK_DELAY_MAX_NS),
+      });
+    }
+    if (session.Behavior === "delete") deleteKey(tx, entry.Key);
+    else releaseLock(tx, entry);
+  }
+}
+
+/** Deletes a session without releasing its locks. Transactions delete sessions in this way. */
+export function deleteSession(tx: WriteTx, id: string): void {
+  const session = tx.remove(tx.tables.sessions, foldCase(id));
+  if (session === undefined) throw refused("failed deleting session: not found");
+  tx.bump(indexRow.sessions);
+  tx.invalidate(dependency.session(foldCase(id)), dependency.nodeSessions(foldCase(session.Node)));
+  tx.destroyedSessions.push(session.ID);
+}
+
+function releaseLock(tx: WriteTx, entry: DirEntry): void {
+  tx.put(tx.tables.kv, { ...entry, Session: "", ModifyIndex: tx.index });
+  tx.bump(indexRow.kv);
+  tx.invalidateKey(entry.Key);
+}
+
+export function destroySessionsOfCheck(tx: WriteTx, node: string, check: string): void {
+  const linked = tx.tables.sessions
+    .index("byCheck")
+    .values(joinKey(shortNodeKeyOf(node), foldCase(check), ""));
+  for (const session of linked) destroySession(tx, session.ID);
+}
+
+export function destroySessionsOfNode(tx: WriteTx, node: string): void {
+  const bound = tx.tables.sessions.index("byNode").values(joinKey(foldCase(node), ""));
+  for (const session of bound) destroySession(tx, session.ID);
+}

@@ -1,0 +1,46 @@
+/** Reads of the mesh's certificate authority: its configuration, its keys and the roots that services trust. */
+import { CaConfiguration, CaProviderState, CaRoot, type CaRoots } from "../../../model/index.ts";
+import { recordDecoder } from "../record-decoder.ts";
+import { CA_CONFIG_KEY, indexRow, type Tables } from "../tables.ts";
+
+const decodeRoot = recordDecoder(CaRoot);
+const decodeConfiguration = recordDecoder(CaConfiguration);
+const decodeProviderState = recordDecoder(CaProviderState);
+
+export class CaView {
+  readonly #tables: Tables;
+  readonly #addDependency: (row: string) => void;
+
+  constructor(tables: Tables, addDependency: (row: string) => void) {
+    this.#tables = tables;
+    this.#addDependency = addDependency;
+  }
+
+  /** Undefined until the first leader has created the authority. Records no dependency. */
+  configuration(): CaConfiguration | undefined {
+    const record = this.#tables.caConfig.get(CA_CONFIG_KEY);
+    return record && decodeConfiguration(record);
+  }
+
+  /** Contains private keys. Records no dependency. */
+  providerStates(): readonly CaProviderState[] {
+    return this.#tables.caProviderStates.rows.values().map(decodeProviderState);
+  }
+
+  /** Sorted by ID. */
+  roots(): readonly CaRoot[] {
+    this.#addDependency(indexRow.caRoots);
+    return this.#tables.caRoots.rows.values().map(decodeRoot);
+  }
+
+  /** The roots, without the fields that only servers may know. */
+  publicRoots(): CaRoots {
+    const clusterId = this.configuration()?.ClusterID ?? "";
+    const Roots = this.roots().map(({ SigningKey: _key, SigningCert: _cert, ...root }) => root);
+    return {
+      ActiveRootID: Roots.find(({ Active }) => Active)?.ID ?? "",
+      TrustDomain: clusterId === "" ? "" : `${clusterId.toLowerCase()}.consul`,
+      Roots,
+    };
+  }
+}

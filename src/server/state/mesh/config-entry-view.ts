@@ -1,0 +1,76 @@
+/**
+ * Reads of config entries. The state store keeps them as opaque records, which are decoded once. Before the migration of
+ * intentions, the entries of kind `service-intentions` follow from the table of Consul 1.8.
+ */
+import { derivedEntriesOf, derivedEntryOf } from "../../../connect/intentions/index.ts";
+import type {
+  ConfigEntry,
+  ConfigEntryKind,
+  ConfigEntryOf,
+  Intention,
+} from "../../../model/index.ts";
+import type { IntentionView } from "./intention-view.ts";
+import { foldCase, joinKey } from "../keys.ts";
+import { decodeStoredEntry } from "../record-decoder.ts";
+import type { Tables } from "../tables.ts";
+
+const INTENTIONS = "service-intentions";
+
+export class ConfigEntryView {
+  readonly #table: Tables["configEntries"];
+  readonly #intentions: IntentionView | undefined;
+  readonly #addDependency: () => void;
+
+  constructor(
+    table: Tables["configEntries"],
+    intentions: IntentionView | undefined,
+    addDependency: () => void,
+  ) {
+    this.#table = table;
+    this.#intentions = intentions;
+    this.#addDependency = addDependency;
+  }
+
+  /** The case of the name is ignored. */
+  find = <K extends ConfigEntryKind>(kind: K, name: string): ConfigEntryOf<K> | undefined => {
+    const table = this.#derivedFrom(kind);
+    if (table !== undefined) return derivedEntryOf(table, name) as ConfigEntryOf<K> | undefined;
+    this.#addDependency();
+    const record = this.#table.get(joinKey(kind, foldCase(name)));
+    return record && (decodeStoredEntry(record) as ConfigEntryOf<K>);
+  };
+
+  /** Sorted by name. */
+  list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[] {
+    const table = this.#derivedFrom(kind);
+    const found = table ? derivedEntriesOf(table) : this.#decodeAll(joinKey(kind, ""));
+    return found as unknown as readonly ConfigEntryOf<K>[];
+  }
+
+  /** Returns the number of stored entries. It decodes none, so an entry that this version cannot read is no error. */
+  storedCount(kind: ConfigEntryKind): number {
+    this.#addDependency();
+    return this.#table.rows.values(joinKey(kind, "")).length;
+  }
+
+  /** Returns the stored entries of all kinds that this version supports, sorted by kind and name. */
+  stored(): readonly ConfigEntry[] {
+    return this.#decodeAll("");
+  }
+
+  /** Returns the view of Consul's state machine, which derives no entries. */
+  withoutDerived(): ConfigEntryView {
+    return new ConfigEntryView(this.#table, undefined, this.#addDependency);
+  }
+
+  /** Returns the intentions from which the entries of a kind follow; undefined if these are stored. */
+  #derivedFrom(kind: string): readonly Intention[] | undefined {
+    const isDerived = kind === INTENTIONS && this.#intentions?.origin === "legacy";
+    return isDerived ? this.#intentions.all() : undefined;
+  }
+
+  #decodeAll(keyPrefix: string): readonly ConfigEntry[] {
+    this.#addDependency();
+    return this.#table.rows.values(keyPrefix).flatMap((record) => decodeStoredEntry(record) ?? []);
+  }
+}

@@ -1,0 +1,105 @@
+/** Reads of intentions: from the `service-intentions` entries, or before the migration from the table of Consul 1.8. */
+import { intentionMatcher, intentionsOf, WILDCARD } from "../../../connect/intentions/index.ts";
+import {
+  foldedNamesOf,
+  fromLegacyIntention,
+  hasLocalSource,
+  legacyIdOf,
+  toLegacyIntention,
+  type Intention,
+  type IntentionOrigin,
+  type IntentionSide,
+  type OpaqueRecord,
+  type ServiceIntentions,
+} from "../../../model/index.ts";
+import { foldCase, joinKey } from "../keys.ts";
+import { decodeIntention, decodeStoredEntry } from "../record-decoder.ts";
+import type { Tables } from "../tables.ts";
+
+const KIND = "service-intentions";
+const decodeEntry = (record: OpaqueRecord): ServiceIntentions =>
+  decodeStoredEntry(record) as ServiceIntentions;
+
+type TableName = "configEntries" | "intentions";
+
+export class IntentionView {
+  readonly #format: () => string | undefined;
+  readonly #read: (table: TableName) => Tables[TableName];
+
+  /**
+   * @param format returns the system metadata `intention-format`
+   * @param read returns a table, and adds the dependency on it
+   */
+  constructor(format: () => string | undefined, read: (table: TableName) => Tables[TableName]) {
+    this.#format = format;
+    this.#read = read;
+  }
+
+  get origin(): IntentionOrigin {
+    return this.#format() === "config-entry" ? "config" : "legacy";
+  }
+
+  /** Returns a stored entry. The case of the name is ignored. */
+  entry(destination: string): ServiceIntentions | undefined {
+    const record = this.#read("configEntries").get(joinKey(KIND, foldCase(destination)));
+    return record && decodeEntry(record);
+  }
+  entryWithId(id: string): ServiceIntentions | undefined {
+    const record = this.#read("configEntries").index("secondary").get(id);
+    return record && decodeEntry(record);
+  }
+  /** Returns the stored entries. Before the migration, these are only those of an attempt that did not finish. */
+  entries(): readonly ServiceIntentions[] {
+    return this.#read("configEntries").rows.values(joinKey(KIND, "")).map(decodeEntry);
+  }
+  /** Returns the records of the table of Consul 1.8, sorted by ID. */
+  legacyRecords(): readonly Intention[] {
+    return this.#read("intentions").rows.values().map(decodeIntention);
+  }
+
+  /** In no particular order. */
+  all(): readonly Intention[] {
+    return this.origin === "config"
+      ? this.entries().flatMap(intentionsOf)
+      : this.legacyRecords().map(fromLegacyIntention);
+  }
+
+  /** Also finds an intention without an ID by the one that agents of Consul 1.8 have received for it. */
+  find(id: string): Intention | undefined {
+    if (this.origin === "legacy") {
+      const record = this.#read("intentions").get(foldCase(id));
+      return record && fromLegacyIntention(decodeIntention(record));
+    }
+    const entry = this.entryWithId(id);
+    if (entry !== undefined) return intentionsOf(entry).find(({ ID }) => ID === id);
+    const named = this.all().find((one) => legacyIdOf(one) === id && hasLocalSource(one));
+    return named && fromLegacyIntention(toLegacyIntention(named));
+  }
+
+  /** Prefers the source whose name has the same case. */
+  findExact(
+    names: Pick<Intention, "SourcePeer" | "SourceName" | "DestinationName">,
+  ): Intention | undefined {
+    const [source, destination] = [foldCase(names.SourceName), foldCase(names.DestinationName)];
+    const found = this.match("destination", names.DestinationName).filter(
+      (one) =>
+        one.SourcePeer === names.SourcePeer &&
+        foldedNamesOf(one).source === source &&
+        foldedNamesOf(one).destination === destination,
+    );
+    return found.find(({ SourceName }) => SourceName === names.SourceName) ?? found[0];
+  }
+
+  /** Returns the intentions that can apply to a service; the one that decides comes first. */
+  match(side: IntentionSide, name: string): readonly Intention[] {
+    return this.matcher(side, [name])(name);
+  }
+  /** Returns `match` for several names, which reads the intentions once. */
+  matcher(side: IntentionSide, names: readonly string[]): (name: string) => readonly Intention[] {
+    if (this.origin === "legacy" || side === "source") {
+      return intentionMatcher(this.all(), side, names);
+    }
+    const entries = new Set([...names, WILDCARD].flatMap((name) => this.entry(name) ?? []));
+    return intentionMatcher([...entries].flatMap(intentionsOf), side, names);
+  }
+}

@@ -1,0 +1,47 @@
+/** Builds the log commands that write the intentions table of Consul 1.8. */
+import { Intention, pointer, struct, text, type Command } from "../../../model/index.ts";
+import { commandBuilder } from "../acl/acl-commands.ts";
+
+const request = commandBuilder(
+  "Intention",
+  struct("IntentionRequest", {
+    Datacenter: text(),
+    Op: text(),
+    Intention: pointer(Intention),
+    Token: text(),
+  }),
+);
+
+export const legacyIntentionCommand = (
+  Op: "create" | "update" | "delete",
+  intention: Intention,
+): Command => request({ Datacenter: "", Op, Intention: intention, Token: "" });
+
+/** Empties the table, and makes the `service-intentions` entries take effect. */
+export const finishMigrationCommand = (): Command =>
+  request({ Datacenter: "", Op: "delete-all", Intention: null, Token: "" });
+
+const withoutContent = (intention: Intention): Intention => ({
+  ...intention,
+  Description: "",
+  Meta: null,
+  Permissions: null,
+});
+
+/** Writes and removes several intentions at once. */
+export const legacyIntentionsCommand = ({
+  current,
+  removed,
+}: {
+  readonly current: readonly Intention[];
+  readonly removed: readonly Intention[];
+}): Command => ({
+  type: "Txn",
+  body: {
+    Datacenter: "",
+    Ops: [
+      ...removed.map((intention) => legacyIntentionCommand("delete", withoutContent(intention))),
+      ...current.map((intention) => legacyIntentionCommand("update", intention)),
+    ].map(({ body }) => ({ KV: null, Node: null, Service: null, Check: null, Intention: body })),
+  },
+});

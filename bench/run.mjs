@@ -1,21 +1,23 @@
 /**
- * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 30 minutes. Writes the samples to
- * bench/results.json, and generates bench/RESULTS.md, its chart, and the figures of docs/deploy/sizing.md from that file.
+ * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 30
+ * minutes. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its chart, and
+ * the figures of docs/deploy/sizing.md from that file.
  *
- *   CONSUL_1_16=/path/to/consul node bench/run.mjs [WORKLOAD...] [OPTION...]
+ * CONSUL_1_16=/path/to/consul node bench/run.mjs [WORKLOAD...] [OPTION...]
  *
- *   WORKLOAD: replaces only the samples of these workloads (bench/workloads/); default: all but `fleet`, which takes over an hour,
- *     and `small`, which needs the permission to create control groups
- *   --rounds N: default 5, and 3 for `mix`, `fleet`, `small` and `idle`; the pages call fewer rounds a trial
- *   --program PATH: the executable of Rollcall; default: dist/rollcall, which `npm run bench` builds
- *   --previous PATH: the executable of an earlier release, as one more product; so small losses cannot add up unnoticed
- *   --rows ID,ID: measures only these rows of `server` and `cluster`, for a trial with `--output`
- *   --set NAME=VALUE: changes a size, a rate or a duration of `mix`, `fleet` or `small`
- *   --without NAME: omits consul, etcd or bare
- *   --output DIRECTORY: reads and writes the results below this directory instead of the checkout
- *   --pages: only generates the pages
+ * WORKLOAD: replaces only the samples of these workloads (bench/workloads/); default: all but
+ * `fleet`, which takes over an hour, and `small`, which needs the permission to create control
+ * groups --rounds N: default 5, and 3 for `mix`, `fleet`, `small` and `idle`; the pages call fewer
+ * rounds a trial --program PATH: the executable of Rollcall; default: dist/rollcall, which `npm run
+ * bench` builds --previous PATH: the executable of an earlier release, as one more product; so
+ * small losses cannot add up unnoticed --rows ID,ID: measures only these rows of `server` and
+ * `cluster`, for a trial with `--output` --set NAME=VALUE: changes a size, a rate or a duration of
+ * `mix`, `fleet` or `small` --without NAME: omits consul, etcd or bare --output DIRECTORY: reads
+ * and writes the results below this directory instead of the checkout --pages: only generates the
+ * pages
  *
- * Needs Linux, wrk and dnsperf. The data directories are in TMPDIR, or else in /var/tmp, which must be on a disk.
+ * Needs Linux, wrk and dnsperf. The data directories are in TMPDIR, or else in /var/tmp, which must
+ * be on a disk.
  */
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -55,7 +57,10 @@ function write(path, text) {
 function writePages(results) {
   write("bench/RESULTS.md", resultsPage(results));
   write("docs/drawings/benchmark.svg", chart(results));
-  write("docs/deploy/sizing.md", sizingPage(results, readFileSync(inCheckout("docs/deploy/sizing.md"), "utf8")));
+  write(
+    "docs/deploy/sizing.md",
+    sizingPage(results, readFileSync(inCheckout("docs/deploy/sizing.md"), "utf8")),
+  );
 }
 
 function readResults() {
@@ -97,15 +102,18 @@ function findProducts() {
     });
 }
 
-/** Returns the words before a command that give it a network namespace with only loopback; none without the privilege. */
+/**
+ * Returns the words before a command that give it a network namespace with only loopback; none
+ * without the privilege.
+ */
 function findIsolation() {
   const words = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "-"];
   return spawnSync(words[0], [...words.slice(1), "true"]).status === 0 ? words : [];
 }
 
 /**
- * Returns the CPU seconds so far of all but this process and its finished descendants. Only user mode counts, since the threads of
- * the kernel also work for the benchmark.
+ * Returns the CPU seconds so far of all but this process and its finished descendants. Only user
+ * mode counts, since the threads of the kernel also work for the benchmark.
  */
 function otherCpuSeconds() {
   const numbers = (text) => text.trim().split(/\s+/).map(Number);
@@ -194,8 +202,9 @@ async function measure() {
   const rounds = Number(options.rounds ?? FULL_ROUNDS);
   const names = WORKLOADS.map(({ name }) => name);
   if (!Number.isInteger(rounds) || rounds < 1) exitWith("--rounds needs a positive number.");
-  if (selected.some((name) => !names.includes(name)))
+  if (selected.some((name) => !names.includes(name))) {
     exitWith(`The workloads are: ${names.join(", ")}.`);
+  }
   for (const tool of ["wrk", "dnsperf"]) {
     if (spawnSync(tool, ["-h"]).error) exitWith(`Install ${tool}: apt-get install wrk dnsperf`);
   }

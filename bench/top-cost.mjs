@@ -1,6 +1,6 @@
 /**
- * Measures what a recording of `rollcall top` costs: the CPU time of a server for each call, with and without it, in turns.
- * Needs a build, wrk and dnsperf, and takes about 100 seconds.
+ * Measures what a recording of `rollcall top` costs: the CPU time of a server for each call, with
+ * and without it, in turns. Needs a build, wrk and dnsperf, and takes about 100 seconds.
  *
  *     node bench/top-cost.mjs [source|token|method|subject]
  */

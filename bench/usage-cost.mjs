@@ -1,14 +1,16 @@
 /**
- * Measures which share of a server's CPU time the record of usage takes in R13. Needs a build, Linux's `perf`, and the right to use it.
+ * Measures which share of a server's CPU time the record of usage takes in R13. Needs a build,
+ * Linux's `perf`, and the right to use it.
  *
  *     node bench/usage-cost.mjs [SECONDS] [SIZE]
  *
- * The total is the CPU time of the process on all threads, in the kernel too. The share of usage is the part with one of its functions on
- * the stack, so it lacks the collection of its garbage. `perf` samples only a thread that runs. V8's own profiler samples by the wall
- * clock, and sees only the main thread.
+ * The total is the CPU time of the process on all threads, in the kernel too. The share of usage is
+ * the part with one of its functions on the stack, so it lacks the collection of its garbage.
+ * `perf` samples only a thread that runs. V8's own profiler samples by the wall clock, and sees
+ * only the main thread.
  *
- * The default of 70 seconds includes the update that each row gets once a minute. The warm-up and the default size are those of
- * `bench/run.mjs mix`.
+ * The default of 70 seconds includes the update that each row gets once a minute. The warm-up and
+ * the default size are those of `bench/run.mjs mix`.
  */
 import { execFile, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -24,7 +26,9 @@ import { DEFAULT_SETTINGS, sizesOf, startMix } from "./mix/start-mix.mjs";
 
 const USAGE_FILES = /^src\/(server\/usage\/|top\/|http\/count-response)/;
 const USAGE_FUNCTIONS = new Set(["useOf"]);
-/** The name of a function of the bundle, such as `JS:+'end /rollcall/dist/bin/server.cjs:14786:5`. */
+/**
+ * The name of a function of the bundle, such as `JS:+'end /rollcall/dist/bin/server.cjs:14786:5`.
+ */
 const FUNCTION = /(\w*) (\S+\/dist\/bin\/\S+\.cjs):(\d+)/;
 
 const mapOf = (pid) => `/tmp/perf-${pid}.map`;
@@ -33,7 +37,9 @@ const [seconds = 70, size = DEFAULT_SETTINGS.size] = process.argv.slice(2).map(N
 const directory = mkdtempSync(join(tmpdir(), "rollcall-usage-"));
 const profile = join(directory, "perf.data");
 
-/** By chunk of the bundle: the source file of each line. The bundler marks where each file begins. */
+/**
+ * By chunk of the bundle: the source file of each line. The bundler marks where each file begins.
+ */
 const sources = new Map();
 function sourceOf(chunk, lineNumber) {
   if (!sources.has(chunk)) {
@@ -48,8 +54,9 @@ function sourceOf(chunk, lineNumber) {
 }
 
 /**
- * Returns a test for the addresses of a process. V8 reuses the addresses of collected code, and `perf` would then choose any of their
- * names. So this reads V8's list itself, in which the last entry for an address is the current one.
+ * Returns a test for the addresses of a process. V8 reuses the addresses of collected code, and
+ * `perf` would then choose any of their names. So this reads V8's list itself, in which the last
+ * entry for an address is the current one.
  */
 function usageAddressesOf(pid) {
   const lines = readFileSync(mapOf(pid), "utf8").trim().split("\n");
@@ -71,7 +78,10 @@ function usageAddressesOf(pid) {
   };
 }
 
-/** Counts the samples of a process, and those of usage. `perf` prints one address per line, and an empty line after each sample. */
+/**
+ * Counts the samples of a process, and those of usage. `perf` prints one address per line, and an
+ * empty line after each sample.
+ */
 async function countSamples(pid, isOfUsage) {
   const args = ["script", "--no-inline", "-i", profile, "--pid", `${pid}`, "-F", "ip"];
   const { stdout } = spawn("perf", args, { stdio: ["ignore", "pipe", "inherit"] });

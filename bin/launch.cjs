@@ -1,9 +1,11 @@
 "use strict";
 /**
- * Runs the bundled command, also in the single executable (scripts/build/build-exe.mjs), which contains the same files.
+ * Runs the bundled command, also in the single executable (scripts/build/build-exe.mjs), which
+ * contains the same files.
  *
- * Loads the chunks with the V8 code cache that the build recorded (scripts/build/code-cache.mjs). Without it, an agent spends
- * its start and its first thousand requests on compiling. A missing cache, or one of another V8 version, is ignored.
+ * Loads the chunks with the V8 code cache that the build recorded (scripts/build/code-cache.mjs).
+ * Without it, an agent spends its start and its first thousand requests on compiling. A missing
+ * cache, or one of another V8 version, is ignored.
  */
 const { accessSync, constants, readFileSync, statSync } = require("node:fs");
 const { join } = require("node:path");
@@ -21,7 +23,8 @@ function load(name) {
   if (cached?.isComplete) return cached.exports;
   if (cached !== undefined) throw new Error(`${name} and another chunk need each other to load`);
   const path = join(DIR, name);
-  // A chunk is a function of (require, requireAtFirstUse, module, exports, __filename) in ASCII (scripts/build/bundle.mjs).
+  // A chunk is a function of (require, requireAtFirstUse, module, exports, __filename) in ASCII
+  // (scripts/build/bundle.mjs).
   const source = bytesOf(path).latin1Slice();
   const cachedData = cacheOf(name);
   const script = new Script(source, { filename: path, cachedData });
@@ -45,7 +48,10 @@ function requireFrom(id) {
 /** The results of `requireAtFirstUse`, by module. */
 const deferred = new Map();
 
-/** Returns an object that inherits the exports of a module. The module is loaded when the first of them is read. */
+/**
+ * Returns an object that inherits the exports of a module. The module is loaded when the first of
+ * them is read.
+ */
 function requireAtFirstUse(id) {
   const module = loaded.get(id.slice(2));
   const known = module?.isComplete ? module.exports : deferred.get(id);
@@ -58,8 +64,9 @@ function requireAtFirstUse(id) {
 }
 
 /**
- * The files of the single executable: their contents one after the other, and the place of each by its path below dist/bin.
- * They are one asset, since Node reads the head of each asset at startup, which would cost a page fault per file.
+ * The files of the single executable: their contents one after the other, and the place of each by
+ * its path below dist/bin. They are one asset, since Node reads the head of each asset at startup,
+ * which would cost a page fault per file.
  */
 const packed = isSea()
   ? { bytes: Buffer.from(getRawAsset("chunks")), places: JSON.parse(getAsset("places", "utf8")) }
@@ -91,8 +98,9 @@ const readFlagHash = () => new Script("").createCachedData().readUInt32LE(FLAG_H
 const initialFlagHash = readFlagHash();
 
 /**
- * V8 rejects a code cache that was recorded with other flags. An agent changes flags of the collector and of the optimizing compiler,
- * on a slow machine even before it has loaded its server. Bytecode does not depend on those flags, so the cache gets the current hash.
+ * V8 rejects a code cache that was recorded with other flags. An agent changes flags of the
+ * collector and of the optimizing compiler, on a slow machine even before it has loaded its server.
+ * Bytecode does not depend on those flags, so the cache gets the current hash.
  */
 function withCurrentFlags(cache) {
   const hash = readFlagHash();
@@ -113,8 +121,9 @@ function cacheOf(name) {
 }
 
 /**
- * Variables that change how Node runs, prints or verifies. They are set for other programs, such as the one that `lock` runs.
- * bin/rollcall has the same list. OPENSSL_CONF applies, because it enables FIPS.
+ * Variables that change how Node runs, prints or verifies. They are set for other programs, such as
+ * the one that `lock` runs. bin/rollcall has the same list. OPENSSL_CONF applies, because it
+ * enables FIPS.
  */
 const NODE_VARIABLES =
   `NODE_COMPILE_CACHE NODE_DEBUG NODE_DEBUG_NATIVE NODE_EXTRA_CA_CERTS NODE_ICU_DATA NODE_OPTIONS
@@ -123,9 +132,11 @@ const NODE_VARIABLES =
 
 /** Reports whether a variable that Node has seen at its start has no effect once it is deleted. */
 function isHarmless(name) {
-  // Each TLS context names its authorities (src/platform/node/tls.ts). Node still reads the file, and warns if it cannot.
+  // Each TLS context names its authorities (src/platform/node/tls.ts). Node still reads the file,
+  // and warns if it cannot.
   if (name === "NODE_EXTRA_CA_CERTS") return isReadableFile(process.env[name]);
-  // The executable ignores the first (scripts/build/build-exe.mjs). Node reads the second for each connection.
+  // The executable ignores the first (scripts/build/build-exe.mjs). Node reads the second for each
+  // connection.
   return name === "NODE_OPTIONS" || name === "NODE_TLS_REJECT_UNAUTHORIZED";
 }
 
@@ -139,8 +150,8 @@ function isReadableFile(path) {
 }
 
 /**
- * Renames these variables for the child processes (src/platform/node/processes.ts). Node has read some of them already, so the
- * executable starts again in the same process, except on Windows.
+ * Renames these variables for the child processes (src/platform/node/processes.ts). Node has read
+ * some of them already, so the executable starts again in the same process, except on Windows.
  */
 function hideNodeVariables() {
   const names = NODE_VARIABLES.filter((name) => name in process.env);

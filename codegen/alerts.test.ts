@@ -1,4 +1,7 @@
-/** Each alert of packaging/monitoring links to its runbook, and each runbook names only alerts that link to it. */
+/**
+ * Each alert of packaging/monitoring links to its runbook, and each runbook names only alerts that
+ * link to it.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 

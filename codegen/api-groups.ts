@@ -7,7 +7,9 @@ export interface ApiGroup {
   readonly title: string;
   /** The first paragraph of the page. */
   readonly intro: string;
-  /** The group has the routes with these tags, except those that the `paths` of another group match. */
+  /**
+   * The group has the routes with these tags, except those that the `paths` of another group match.
+   */
   readonly tags?: readonly string[];
   readonly paths?: RegExp;
 }

@@ -16,7 +16,10 @@ export interface ApiRecord {
   readonly fields: Readonly<Record<string, FieldSchema>>;
 }
 
-/** Config entries are titled by their kinds, which users know, and not by the names of their structs. */
+/**
+ * Config entries are titled by their kinds, which users know, and not by the names of their
+ * structs.
+ */
 const KINDS = new Map(
   Object.entries(ENTRY_JSON).map(([kind, schema]) => [(schema as FieldSchema)["x-struct"], kind]),
 );
@@ -46,7 +49,9 @@ const keyOf = (struct: FieldSchema): string =>
 export class ApiRecords {
   readonly #byKey = new Map<string, ApiRecord>();
 
-  /** Searches breadth first, so that a record is on the page whose endpoints use it most directly. */
+  /**
+   * Searches breadth first, so that a record is on the page whose endpoints use it most directly.
+   */
   constructor() {
     const queue = API_GROUPS.flatMap((group) =>
       ROUTES.filter((route) => groupOf(route) === group)

@@ -1,4 +1,7 @@
-/** The pages with figures of the benchmark are generated from bench/results.json. To update them: `node bench/run.mjs --pages`. */
+/**
+ * The pages with figures of the benchmark are generated from bench/results.json. To update them:
+ * `node bench/run.mjs --pages`.
+ */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,7 @@
-/** The fields inside the blocks of the configuration, such as `check` and `watches`, with their meanings. */
+/**
+ * The fields inside the blocks of the configuration, such as `check` and `watches`, with their
+ * meanings.
+ */
 import {
   HTTP_HANDLER_FIELDS,
   WATCH_FIELDS,
@@ -70,8 +73,9 @@ export function meaningInBlock(shape: StructShape, key: string): string {
   if (shape === replicationShape) return (REPLICATION_FIELDS as BlockFields)[key]?.[1] ?? "";
   const fields = API_FIELDS.get(shape);
   // The block `expose` has a port that the API lacks.
-  if (key === "port" && fields?.has("paths") === true)
+  if (key === "port" && fields?.has("paths") === true) {
     return "Has no effect, as in Consul. Each exposed path has a `listener_port` of its own.";
+  }
   return (fields?.get(key)?.description ?? "").replaceAll(/`(\w+)`/g, (code, name: string) =>
     FILE_NAMES.has(name) ? `\`${FILE_NAMES.get(name)}\`` : code,
   );
@@ -87,8 +91,9 @@ const SCALAR_TYPES: Partial<Record<FieldKind, KeyType>> = {
 function typeOf(field: FieldSchema): KeyType {
   const [kind, inner] = [fieldKind(field), fieldKind(elementOf(field))];
   if (kind === "list") return inner === "text" ? "texts" : "blocks";
-  if (kind === "map" && fieldKind(field.additionalProperties as FieldSchema) === "text")
+  if (kind === "map" && fieldKind(field.additionalProperties as FieldSchema) === "text") {
     return "map";
+  }
   return SCALAR_TYPES[kind] ?? "block";
 }
 

@@ -1,13 +1,20 @@
 /**
- * How the comparisons of the HTTP API and of the commands recognize the differences between Consul 1.16.4 and Rollcall, whose texts are in
- * src/cli/migrate/differences/api.ts. A comparison fails for any other difference, and for a pattern that matches none.
+ * How the comparisons of the HTTP API and of the commands recognize the differences between Consul
+ * 1.16.4 and Rollcall, whose texts are in src/cli/migrate/differences/api.ts. A comparison fails
+ * for any other difference, and for a pattern that matches none.
  */
 import type { API } from "../src/cli/migrate/differences/api.ts";
 
 interface Patterns {
-  /** Match the lines of interop/consul-1.16/api-comparison/: `setup request | read | part: Consul → Rollcall`. */
+  /**
+   * Match the lines of interop/consul-1.16/api-comparison/: `setup request | read | part: Consul →
+   * Rollcall`.
+   */
   readonly http?: readonly RegExp[];
-  /** Match the lines of the transcripts in src/cli/testdata that are not compared: `command => out| text`. */
+  /**
+   * Match the lines of the transcripts in src/cli/testdata that are not compared: `command => out|
+   * text`.
+   */
   readonly commands?: readonly RegExp[];
 }
 

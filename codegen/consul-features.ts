@@ -1,8 +1,10 @@
 /**
- * The endpoints, commands, flags, configuration keys and fields of Consul 1.22, community edition, and some of 2.1, by the version that
- * added them. `reference-compatibility.ts` compares them with Rollcall's own tables.
+ * The endpoints, commands, flags, configuration keys and fields of Consul 1.22, community edition,
+ * and some of 2.1, by the version that added them. `reference-compatibility.ts` compares them with
+ * Rollcall's own tables.
  *
- * Sources: Consul's documentation, changelog and command line. Versions are those of the first release with the feature.
+ * Sources: Consul's documentation, changelog and command line. Versions are those of the first
+ * release with the feature.
  */
 
 /** Names by version. */

@@ -1,4 +1,7 @@
-/** A field of a config entry has a mark for its version of Consul, and an effect. Otherwise servers would accept it and ignore it. */
+/**
+ * A field of a config entry has a mark for its version of Consul, and an effect. Otherwise servers
+ * would accept it and ignore it.
+ */
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -22,7 +25,10 @@ const FIELDS = Object.entries(CONFIG_ENTRIES).flatMap(([kind, schema]) =>
   fieldsOf(schema as FieldSchema, { path: kind, name: kind, isNewest: false, isRefused: false }),
 );
 
-/** Returns the words in the sources of a folder, without tests, validations and the list of Envoy's messages. */
+/**
+ * Returns the words in the sources of a folder, without tests, validations and the list of Envoy's
+ * messages.
+ */
 function wordsIn(folder: string): readonly string[] {
   const root = new URL(`../src/${folder}/`, import.meta.url);
   return readdirSync(root, { recursive: true, encoding: "utf8" })

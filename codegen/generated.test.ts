@@ -1,4 +1,7 @@
-/** Generated files match the code that they are generated from. To update them: `npx vitest run codegen -u`. */
+/**
+ * Generated files match the code that they are generated from. To update them: `npx vitest run
+ * codegen -u`.
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { API_GROUPS } from "./api-groups.ts";

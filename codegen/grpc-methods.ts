@@ -1,4 +1,7 @@
-/** Generates the TypeScript of a `.proto` file: the types of its messages, and the descriptions of its methods. */
+/**
+ * Generates the TypeScript of a `.proto` file: the types of its messages, and the descriptions of
+ * its methods.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import protobuf from "protobufjs";

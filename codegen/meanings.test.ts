@@ -1,4 +1,7 @@
-/** Each field, parameter, configuration key, flag, metric and limit has a meaning that says more than its name. */
+/**
+ * Each field, parameter, configuration key, flag, metric and limit has a meaning that says more
+ * than its name.
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { METRIC_DESCRIPTIONS } from "../src/agent/telemetry/metric-descriptions.ts";
@@ -14,7 +17,10 @@ import { oidc } from "../src/server/login/oidc.ts";
 import { ApiRecords } from "./api-records.ts";
 import { CONFIG_BLOCKS } from "./config-blocks.ts";
 
-/** The name includes that of the record or command, because "Name of the policy" says nothing about `Policy.Name`. */
+/**
+ * The name includes that of the record or command, because "Name of the policy" says nothing about
+ * `Policy.Name`.
+ */
 type Meaning = readonly [name: string, text: string | undefined];
 
 /** The keys that have an effect. The others have a reason in place of a meaning. */
@@ -35,7 +41,8 @@ function faultOf([name, text = ""]: Meaning): string | undefined {
   if (text.trim() === "") return "has no meaning";
   const ofName = new Set(wordsOf(name));
   if (wordsOf(text).every((word) => ofName.has(word))) return "only repeats its name";
-  // A reader who arrives from a search, or sees the text in an editor, does not see the row before it.
+  // A reader who arrives from a search, or sees the text in an editor, does not see the row before
+  // it.
   if (/^(The same|Same as|Like )/.test(text)) return "does not stand alone";
   // The site would take these for HTML and for a template.
   return /<\w|\{\{/.test(text.replaceAll(/`[^`]*`/g, "")) && !name.includes(" -")

@@ -1,4 +1,7 @@
-/** Reports at once what the slow comparisons with Consul would miss for an operation that only Rollcall has. */
+/**
+ * Reports at once what the slow comparisons with Consul would miss for an operation that only
+ * Rollcall has.
+ */
 import { expect, test } from "vitest";
 import { OWN_OPERATIONS } from "../interop/consul-1.16/api-comparison/cases.ts";
 import { EXTRA_REQUESTS, TESTED_ELSEWHERE } from "../interop/consul-1.8/extra-requests.ts";

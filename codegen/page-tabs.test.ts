@@ -1,4 +1,7 @@
-/** The tests of the pages run the HCL of an example. This test makes sure that the JSON in the tab beside it says the same. */
+/**
+ * The tests of the pages run the HCL of an example. This test makes sure that the JSON in the tab
+ * beside it says the same.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parseHcl, type Value } from "../src/hcl/index.ts";
@@ -6,7 +9,10 @@ import { parseHcl, type Value } from "../src/hcl/index.ts";
 const DOCS = new URL("../docs/", import.meta.url);
 const HCL_AND_JSON = /<!-- tabs -->\s*```hcl.*\n([^`]*)```\s*```json.*\n([^`]*)```/g;
 
-/** Returns each value with its path. The path has no positions, because HCL repeats a block where JSON has one object. */
+/**
+ * Returns each value with its path. The path has no positions, because HCL repeats a block where
+ * JSON has one object.
+ */
 function leavesOf(value: Value, path: string): string[] {
   if (value.kind === "list") return value.items.flatMap((item) => leavesOf(item, path));
   if (value.kind !== "map") return [`${path} = ${value.kind === "null" ? "null" : value.value}`];

@@ -1,4 +1,7 @@
-/** Checks all Markdown pages of the repository: links, marks of commands, and the names and versions that they mention. */
+/**
+ * Checks all Markdown pages of the repository: links, marks of commands, and the names and versions
+ * that they mention.
+ */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -109,8 +112,9 @@ test("each command is run by a test, or has a mark with the reason", () => {
       }
       const runner =
         runBy ?? (path.startsWith("docs/runbooks/") ? "interop/docs/runbooks.test.ts" : undefined);
-      if (runner === undefined)
+      if (runner === undefined) {
         return isSession && !isExamplePage(path) ? [`no test runs ${block}`] : [];
+      }
       const name = path.startsWith("docs/runbooks/") ? "docs/runbooks" : path;
       return exists(runner) && read(runner).includes(name)
         ? []
@@ -123,7 +127,10 @@ test("no command has a comment, which an interactive zsh passes on as arguments"
   expectNoFaults(({ written }) => findAll(written, /^ *\$ (.* # .*)$/gm));
 });
 
-/** The flags of each command, from the generated reference. Its first section has those that all commands share. */
+/**
+ * The flags of each command, from the generated reference. Its first section has those that all
+ * commands share.
+ */
 const [[, SHARED_FLAGS] = ["", []], ...COMMAND_FLAGS] = read("docs/reference/commands.md")
   .split(/^### /m)
   .slice(1)

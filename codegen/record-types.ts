@@ -1,6 +1,6 @@
 /**
- * Converts the schemas of the API's records to TypeScript. In responses, only fields with `omitempty` are optional. In
- * requests, all fields are optional, and durations can be text.
+ * Converts the schemas of the API's records to TypeScript. In responses, only fields with
+ * `omitempty` are optional. In requests, all fields are optional, and durations can be text.
  */
 import { withoutLinks } from "../src/http/openapi.ts";
 import { fieldKind, valuesOf, type FieldSchema, type TSchema } from "../src/model/index.ts";
@@ -91,7 +91,10 @@ export class RecordTypes {
 const INPUT_PLACEHOLDER = /input<(\w+)>/g;
 const DURATION_TYPES: Readonly<Record<string, string>> = { "": "number", string: "string" };
 
-/** Returns the line of a field's doc comment, or "" without a text. A text such as `a/*` must not end the comment. */
+/**
+ * Returns the line of a field's doc comment, or "" without a text. A text such as `a/*` must not
+ * end the comment.
+ */
 export const docComment = (text = ""): string =>
   text === "" ? "" : `  /** ${withoutLinks(text).replaceAll("*/", String.raw`*\/`)} */\n`;
 export const indented = (text: string, by = "  "): string => text.replaceAll("\n", `\n${by}`);

@@ -1,4 +1,7 @@
-/** Generates the reference of the HTTP API from its routes: a part of the overview, and a page for each group of endpoints. */
+/**
+ * Generates the reference of the HTTP API from its routes: a part of the overview, and a page for
+ * each group of endpoints.
+ */
 import { API_CHANGES } from "../src/http/legacy-api.ts";
 import { pathParameterMeaning } from "../src/http/path-parameters.ts";
 import type { Operation, Parameter, ResponseDoc, Route } from "../src/http/route.ts";

@@ -1,6 +1,7 @@
 /**
- * Generates the tables of docs/migrate/compatibility.md: the features of Consul (consul-features.ts), and whether Rollcall's
- * routes, commands, keys and records have them. Reasons for commands and keys come from their own tables.
+ * Generates the tables of docs/migrate/compatibility.md: the features of Consul
+ * (consul-features.ts), and whether Rollcall's routes, commands, keys and records have them.
+ * Reasons for commands and keys come from their own tables.
  */
 import { unsupportedFeatureOf } from "../src/connect/config-entries/index.ts";
 import { UNSUPPORTED_COMMANDS, COMMANDS as OWN_COMMANDS } from "../src/cli/registry.ts";
@@ -29,7 +30,10 @@ import {
 import { markdownTable } from "./markdown-table.ts";
 import { apiDifferences } from "./reference-differences.ts";
 
-/** Why endpoints, flags and fields are missing, by the beginning of their name. The first match counts. */
+/**
+ * Why endpoints, flags and fields are missing, by the beginning of their name. The first match
+ * counts.
+ */
 const REASONS: readonly (readonly [start: string, reason: string])[] = [
   ["/v1/operator/utilization", "Consul Enterprise"],
   ["login -aws-", "there is no auth method for AWS identities"],
@@ -89,7 +93,9 @@ function reasonFor(name: string): string {
   return REASONS.find(([start]) => name.startsWith(start))?.[1] ?? "";
 }
 
-/** Maps a route's path to its operations. A parameter at its end is omitted, as in Consul's list. */
+/**
+ * Maps a route's path to its operations. A parameter at its end is omitted, as in Consul's list.
+ */
 const routes = new Map(
   ROUTES.map(({ path, operations }) => [path.replace(/:.*/, ""), [...operations.values()]]),
 );
@@ -121,8 +127,9 @@ function fieldFault(name: string): string | undefined {
 function configEntryFault(path: string): string | undefined {
   const [kind = "", ...names] = path.split(".");
   const parts = [kind, ...names];
-  if (parts.some((name, at) => unsupportedFeatureOf(name, parts[at - 1]) !== undefined))
+  if (parts.some((name, at) => unsupportedFeatureOf(name, parts[at - 1]) !== undefined)) {
     return "the servers refuse a write with it, but keep an entry that Consul has written";
+  }
   let schema = isConfigEntryKind(kind) ? (OWN_ENTRIES[kind] as FieldSchema) : undefined;
   for (const name of names) {
     const items = schema?.items ?? (schema && valuesOf(schema));
@@ -148,7 +155,10 @@ async function flagFaults(): Promise<FaultOf> {
   return (name) => (flags.has(name) ? undefined : reasonFor(name));
 }
 
-/** Returns the later keys of the community edition, and those of Consul 1.8 that have no effect in Rollcall. */
+/**
+ * Returns the later keys of the community edition, and those of Consul 1.8 that have no effect in
+ * Rollcall.
+ */
 function keyVersions(): Versions {
   const later = Object.values(KEYS).flat();
   const older = OWN_KEYS.filter(({ effect }) => effect.kind !== "enterprise")

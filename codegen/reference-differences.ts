@@ -10,8 +10,9 @@ import { markdownTable } from "./markdown-table.ts";
 const CHECK = "`migrate check`";
 
 function detectionOf(id: string, row: Detection): string {
-  if ("noDetector" in row)
+  if ("noDetector" in row) {
     return `Not detected: ${row.noDetector.replace(/^\w/, (c) => c.toLowerCase())}`;
+  }
   return `\`${"detectedBy" in row ? row.detectedBy : id}\``;
 }
 

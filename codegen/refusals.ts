@@ -1,6 +1,7 @@
 /**
- * All input that Consul 1.16.4 accepts and Rollcall refuses. docs/migrate/refusals.md shows it. A refusal needs a harm: ignoring the input would
- * grant access, lose data, or select other records. Input without such a harm must work, or cause a warning.
+ * All input that Consul 1.16.4 accepts and Rollcall refuses. docs/migrate/refusals.md shows it. A
+ * refusal needs a harm: ignoring the input would grant access, lose data, or select other records.
+ * Input without such a harm must work, or cause a warning.
  */
 import { markdownTable } from "./markdown-table.ts";
 
@@ -9,9 +10,15 @@ export interface Refusal {
   readonly harm: "access" | "data" | "records";
   /** What would happen without the refusal. */
   readonly reason: string;
-  /** Matches the lines of interop/consul-1.16/api-comparison/ in which only Consul succeeds. Each such line needs a row. */
+  /**
+   * Matches the lines of interop/consul-1.16/api-comparison/ in which only Consul succeeds. Each
+   * such line needs a row.
+   */
   readonly http?: RegExp;
-  /** The keys of Consul that the table of keys refuses. Each needs a row, unless Consul refuses it too. */
+  /**
+   * The keys of Consul that the table of keys refuses. Each needs a row, unless Consul refuses it
+   * too.
+   */
   readonly keys?: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** Generates the type of the settings of an embedded agent: the configuration keys that have an effect. */
+/**
+ * Generates the type of the settings of an embedded agent: the configuration keys that have an
+ * effect.
+ */
 import type { Shape } from "../src/config/decode.ts";
 import { hasEffect } from "../src/config/keys/key-row.ts";
 import { CONFIG_SHAPE, keyRow, KEYS } from "../src/config/keys/table.ts";
@@ -21,7 +24,10 @@ export function settingsTypes(): string {
 /** The keys that have an effect, with their defaults. */
 const EFFECTIVE = new Map(KEYS.filter(hasEffect).map((row) => [row.key, row.default] as const));
 
-/** @param path prefix of the keys, with a trailing dot; undefined inside a value, where all fields have an effect */
+/**
+ * @param path prefix of the keys, with a trailing dot; undefined inside a value, where all fields
+ *   have an effect
+ */
 function typeOf(shape: Shape, path: string | undefined): string {
   if (typeof shape === "string") return SCALARS[shape as keyof typeof SCALARS] ?? "number";
   switch (shape.kind) {

@@ -3,7 +3,8 @@
  *
  * - A block with a file name after its language (```hcl web.hcl) shows that name.
  * - The blocks between `<!-- tabs -->` and `<!-- /tabs -->` become tabs.
- * - In a `console` block, the button copies only the commands, without their prompts and their output.
+ * - In a `console` block, the button copies only the commands, without their prompts and their
+ *   output.
  */
 import { spawnSync } from "node:child_process";
 
@@ -55,7 +56,10 @@ function parseInfo({ info }) {
 const isComment = (token, text) =>
   token.type === "html_block" && token.content.includes(`<!-- ${text} -->`);
 
-/** Stores the labels of each group of tabs in its opening comment. A tab is named after its language, or after its file if two languages are equal. */
+/**
+ * Stores the labels of each group of tabs in its opening comment. A tab is named after its
+ * language, or after its file if two languages are equal.
+ */
 function markTabs({ tokens, env }) {
   for (const [at, opening] of tokens.entries()) {
     if (!isComment(opening, "tabs")) continue;
@@ -100,7 +104,10 @@ function sessionHtml(text, markdown) {
   return `<div class="language-console vp-adaptive-theme">${button}<pre class="shiki vp-code" tabindex="0"><code>${html}</code></pre></div>`;
 }
 
-/** Whether a shell would wait for more lines of the command. `bash -n` parses a command without running it. */
+/**
+ * Whether a shell would wait for more lines of the command. `bash -n` parses a command without
+ * running it.
+ */
 function continuesOnNextLine(command) {
   if (command.endsWith("\\")) return true;
   const env = { PATH: process.env.PATH, LC_ALL: "C" };

@@ -1,8 +1,9 @@
 /**
- * The table of contents, from docs/README.md. Each heading `## ` is a section, and each list item below it a page:
- * `- [Title](file.md): description`. Pages can be outside docs/.
+ * The table of contents, from docs/README.md. Each heading `## ` is a section, and each list item
+ * below it a page: `- [Title](file.md): description`. Pages can be outside docs/.
  *
- * This file imports no packages, because codegen/pages.test.ts uses it without the packages of the site.
+ * This file imports no packages, because codegen/pages.test.ts uses it without the packages of the
+ * site.
  */
 import { posix } from "node:path";
 
@@ -38,7 +39,10 @@ export function readContents(markdown: string): readonly Section[] {
     .filter(({ pages }) => pages.length > 0);
 }
 
-/** For example, `docs/kv/locks.md` becomes `kv/locks`, and `client/README.md` becomes `project/client/index`. */
+/**
+ * For example, `docs/kv/locks.md` becomes `kv/locks`, and `client/README.md` becomes
+ * `project/client/index`.
+ */
 export function routeOf(source: string): string {
   const path = source.startsWith("docs/") ? source.slice("docs/".length) : `project/${source}`;
   return path

@@ -1,6 +1,12 @@
-/** A plugin of markdown-it with which VitePress reads a page as plain Markdown, and not as a template of Vue. */
+/**
+ * A plugin of markdown-it with which VitePress reads a page as plain Markdown, and not as a
+ * template of Vue.
+ */
 
-/** The HTML that a page may use. Any other text in angle brackets, such as `<name>`, is shown as it is written. */
+/**
+ * The HTML that a page may use. Any other text in angle brackets, such as `<name>`, is shown as it
+ * is written.
+ */
 const ALLOWED_TAG = /(<\/?(?:br|details|kbd|sub|summary|sup) ?\/?>)/;
 
 export function githubMarkdown(markdown) {
@@ -23,7 +29,10 @@ export function githubMarkdown(markdown) {
   markdown.core.ruler.push("row-ids", addRowIds);
 }
 
-/** Gives an ID to each row of a table that begins with a name in code style, so that the search can lead to that row. */
+/**
+ * Gives an ID to each row of a table that begins with a name in code style, so that the search can
+ * lead to that row.
+ */
 function addRowIds({ tokens }) {
   const counts = new Map();
   for (const [at, token] of tokens.entries()) {

@@ -1,4 +1,7 @@
-/** Turns the links between files of the repository into links of the site, and checks them in the built site. */
+/**
+ * Turns the links between files of the repository into links of the site, and checks them in the
+ * built site.
+ */
 import { cpSync, existsSync, readFileSync, statSync } from "node:fs";
 import { join, posix } from "node:path";
 
@@ -6,8 +9,9 @@ const PICTURE = /\.(png|svg)$/;
 const isExternal = (href) => /^[a-z]+:/.test(href);
 
 /**
- * A plugin of markdown-it. A link to a file that is not a page leads to a copy of that file, which browsers show as text.
- * A link to a directory becomes plain text. A link to a missing file stays, so `findBrokenLinks` reports it.
+ * A plugin of markdown-it. A link to a file that is not a page leads to a copy of that file, which
+ * browsers show as text. A link to a directory becomes plain text. A link to a missing file stays,
+ * so `findBrokenLinks` reports it.
  *
  * @param linkedFiles receives the source of each copy, by the path of that copy on the site
  */
@@ -20,8 +24,9 @@ export function repositoryLinks(markdown, { root, srcDir, pages, linkedFiles }) 
 
     function rewritePicture(token) {
       const href = token.attrGet("src");
-      if (isExternal(href))
+      if (isExternal(href)) {
         throw new Error(`${page.source}: the site loads nothing from other hosts: ${href}`);
+      }
       const source = sourceOf(href);
       cpSync(join(root, source), join(srcDir, "files", source));
       token.attrSet("src", linkTo(`files/${source}`));

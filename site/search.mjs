@@ -1,6 +1,7 @@
 /**
- * The search of the site, which runs in the browser with MiniSearch. Each section of a page is a possible result, and so is each
- * row of a reference table. Titles rank before text, the start of a page before its sections, and guides before the reference.
+ * The search of the site, which runs in the browser with MiniSearch. Each section of a page is a
+ * possible result, and so is each row of a reference table. Titles rank before text, the start of a
+ * page before its sections, and guides before the reference.
  */
 import { relative } from "node:path";
 
@@ -25,9 +26,13 @@ export function searchOptions({ srcDir, pages }) {
   };
 }
 
-// VitePress sends the source text of the next two functions to the browser, so they cannot use other names of this file.
+// VitePress sends the source text of the next two functions to the browser, so they cannot use
+// other names of this file.
 
-/** Returns the stem of a word, so that "keys" finds "key" and "upgrading" finds "upgrade"; null for a word without meaning. */
+/**
+ * Returns the stem of a word, so that "keys" finds "key" and "upgrading" finds "upgrade"; null for
+ * a word without meaning.
+ */
 function processTerm(term) {
   const word = term.toLowerCase();
   if (
@@ -41,7 +46,11 @@ function processTerm(term) {
     .replace(/(?<=.{4})(ing|ed|ion|e)$/, "");
 }
 
-/** Returns the factor for the score of a result. @param id the path and anchor of the result */
+/**
+ * Returns the factor for the score of a result.
+ *
+ * @param id the path and anchor of the result
+ */
 function boostDocument(id) {
   const isStartOfPage = !id.includes("#");
   const isGuide =

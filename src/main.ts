@@ -1,6 +1,6 @@
 /**
- * The `rollcall` program: creates the Node platform and runs the command line. Node modules that few commands need
- * are loaded on demand, to keep the start fast.
+ * The `rollcall` program: creates the Node platform and runs the command line. Node modules that
+ * few commands need are loaded on demand, to keep the start fast.
  */
 import { writeFileSync, writeSync } from "node:fs";
 import { getAsset, isSea } from "node:sea";
@@ -25,7 +25,10 @@ import {
 /** Maximum size of unread input of a child process. Further input is dropped. */
 const INPUT_MAX_BYTES = 1024 * 1024;
 
-/** Signals without an effect on a Go program. Without a listener, SIGUSR1 starts Node's debugger, and the others end the process. */
+/**
+ * Signals without an effect on a Go program. Without a listener, SIGUSR1 starts Node's debugger,
+ * and the others end the process.
+ */
 const IGNORED_SIGNALS = [
   "SIGUSR1",
   "SIGUSR2",
@@ -38,7 +41,8 @@ const IGNORED_SIGNALS = [
 ];
 for (const name of IGNORED_SIGNALS) process.on(name, () => {});
 const isAgent = process.argv[2] === "agent";
-// A request to reload can follow the start immediately, and loading the agent takes long. It reads its configuration afterwards.
+// A request to reload can follow the start immediately, and loading the agent takes long. It reads
+// its configuration afterwards.
 if (isAgent) process.on("SIGHUP", () => {});
 if (isAgent) startThreadPool();
 
@@ -90,7 +94,10 @@ const host: CliHost = {
   notifySystemd,
 };
 
-/** Whether output goes through Node's streams. They take 4 ms to load, an eighth of the time of a short command. */
+/**
+ * Whether output goes through Node's streams. They take 4 ms to load, an eighth of the time of a
+ * short command.
+ */
 let hasStreams = false;
 
 function openStreams(): void {
@@ -112,7 +119,9 @@ function print(name: "stdout" | "stderr", output: string | Uint8Array): void {
   if (hasStreams) process[name].write(rest);
 }
 
-/** The reader of the output may exit first (`rollcall kv get -recurse | head`): exits successfully. */
+/**
+ * The reader of the output may exit first (`rollcall kv get -recurse | head`): exits successfully.
+ */
 function failOutput(error: NodeJS.ErrnoException): never {
   if (error.code === "EPIPE") process.exit(0);
   throw error;
@@ -189,7 +198,10 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
   };
 }
 
-/** Node names its process "MainThread", which `pkill -HUP consul` does not find. `process.title` would replace the arguments too. */
+/**
+ * Node names its process "MainThread", which `pkill -HUP consul` does not find. `process.title`
+ * would replace the arguments too.
+ */
 function nameProcess(): void {
   try {
     writeFileSync("/proc/self/comm", host.isCalledAsConsul === true ? "consul" : "rollcall");
@@ -201,10 +213,13 @@ function nameProcess(): void {
 if (process.platform === "linux") nameProcess();
 keepAdaptingHeap();
 if (isAgent) adaptToCpuQuota();
-// After a change of flags, Node compiles its own modules without their code cache. So only commands that stream change them, and not at once.
-if (["agent", "backup", "snapshot"].includes(process.argv[2] ?? ""))
+// After a change of flags, Node compiles its own modules without their code cache. So only commands
+// that stream change them, and not at once.
+if (["agent", "backup", "snapshot"].includes(process.argv[2] ?? "")) {
   setImmediate(limitDeadBuffers).unref();
-// A small buffer keeps its whole chunk of the pool in memory, which `MemoryBudget` does not count. Node 24 has chunks of 64 KiB.
+}
+// A small buffer keeps its whole chunk of the pool in memory, which `MemoryBudget` does not count.
+// Node 24 has chunks of 64 KiB.
 Buffer.poolSize = 8192;
 
 // Streams convert text for the Windows console.

@@ -1,6 +1,7 @@
 /**
- * The differences between the client agents of the two products, as their servers see them. Intervals are means in seconds, for a
- * datacenter of `count` agents. Sources: agent/ae/ae.go and agent/local/state.go of Consul 1.16.4, and src/agent/local/.
+ * The differences between the client agents of the two products, as their servers see them.
+ * Intervals are means in seconds, for a datacenter of `count` agents. Sources: agent/ae/ae.go and
+ * agent/local/state.go of Consul 1.16.4, and src/agent/local/.
  */
 
 /** 1 up to 128 agents, and one more for each doubling. */

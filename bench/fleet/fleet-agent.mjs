@@ -1,6 +1,7 @@
 /**
- * Stands for one client agent: it has its own address, token and TLS connections, and sends the calls of an agent to the servers.
- * Connections, retries and the choice of a server are Rollcall's own code, from the build in dist/.
+ * Stands for one client agent: it has its own address, token and TLS connections, and sends the
+ * calls of an agent to the servers. Connections, retries and the choice of a server are Rollcall's
+ * own code, from the build in dist/.
  */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
@@ -45,7 +46,9 @@ const CLOCK_WITHOUT_PINGS = clockWithout(1000, 60_000);
 /** The fleet rebalances its agents evenly. Their own timers would all end in the same minute. */
 const CLOCK_WITHOUT_REBALANCING = clockWithout(100_000, Infinity);
 
-/** With thousands at once, the generator would answer none before the servers' handshake timeout. */
+/**
+ * With thousands at once, the generator would answer none before the servers' handshake timeout.
+ */
 const DIALS_MAX = 64;
 const dials = { count: 0, waiting: [] };
 
@@ -104,7 +107,8 @@ export class FleetAgent {
 
   /**
    * @param options.servers each with `name` and `address` (`host:port`)
-   * @param options.leader the address of one of them. The agent starts on the server that it would select after a few minutes
+   * @param options.leader the address of one of them. The agent starts on the server that it would
+   *   select after a few minutes
    * @param options.profile one of `CLIENT_PROFILES`
    * @param options.secureContext with the certificate of the clients
    * @param options.gossipKey as bytes
@@ -207,7 +211,11 @@ export class FleetAgent {
     for (const server of this.#servers.all) this.#pool.closeIfSilent(server);
   }
 
-  /** Writes an instance with its check. @param isNew false if only its status has changed */
+  /**
+   * Writes an instance with its check.
+   *
+   * @param isNew false if only its status has changed
+   */
   register(instance, isNew) {
     const { Service, Check } = recordsOf(instance);
     const hasService = isNew || this.#options.profile.sendsServiceWithCheck;
@@ -229,7 +237,9 @@ export class FleetAgent {
     });
   }
 
-  /** Returns the gRPC connection. As in Consul, it is a second one, which all subscriptions share. */
+  /**
+   * Returns the gRPC connection. As in Consul, it is a second one, which all subscriptions share.
+   */
   async openChannel() {
     const { server } = (this.#grpc ??= this.#connectGrpc());
     const grpc = this.#grpc;

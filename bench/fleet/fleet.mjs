@@ -14,7 +14,10 @@ const RULES = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "
 /** The key exchanges that both products offer. */
 const GROUPS = "X25519:P-256:P-384:P-521";
 const FAILURE_MS = 1000;
-/** Steps of the golden ratio cover a list evenly, so each period has the same share of changes to popular services. */
+/**
+ * Steps of the golden ratio cover a list evenly, so each period has the same share of changes to
+ * popular services.
+ */
 const GOLDEN_STEP = (Math.sqrt(5) - 1) / 2;
 
 export class Fleet {
@@ -26,7 +29,10 @@ export class Fleet {
   #profile;
   #agents;
   #services;
-  /** Each with `id`, `service`, `agent`, `status`, and `queue` for its changes. Those of one service follow each other. */
+  /**
+   * Each with `id`, `service`, `agent`, `status`, and `queue` for its changes. Those of one service
+   * follow each other.
+   */
   #instances = [];
 
   /** @param profile one of `CLIENT_PROFILES` */
@@ -111,7 +117,11 @@ export class Fleet {
     });
   }
 
-  /** Starts the periodic calls of the agents, and the failures of checks. @param changesPerSecond of all agents; can be 0 */
+  /**
+   * Starts the periodic calls of the agents, and the failures of checks.
+   *
+   * @param changesPerSecond of all agents; can be 0
+   */
   run(changesPerSecond) {
     const { length } = this.#agents;
     const { syncSeconds, pingSeconds } = this.#profile;
@@ -132,7 +142,10 @@ export class Fleet {
     });
   }
 
-  /** Lets the check of the instance at this position fail, or recover. Resolves when all watchers have the change. */
+  /**
+   * Lets the check of the instance at this position fail, or recover. Resolves when all watchers
+   * have the change.
+   */
   toggle(at) {
     return this.#enqueue(this.#instances[at], (instance) => {
       instance.status = instance.status === "passing" ? "critical" : "passing";
@@ -140,7 +153,10 @@ export class Fleet {
     });
   }
 
-  /** Replaces all instances of the largest service at a fixed rate. Each agent registers the new one, and then deregisters the old one. */
+  /**
+   * Replaces all instances of the largest service at a fixed rate. Each agent registers the new
+   * one, and then deregisters the old one.
+   */
   async deploy(perSecond) {
     const deployed = this.#instances.filter(({ service }) => service === this.#services[0]);
     const replace = async (instance) => {
@@ -157,7 +173,10 @@ export class Fleet {
     );
   }
 
-  /** Changes one instance of each popular service. Resolves when each agent has received that change, and all its watches are connected. */
+  /**
+   * Changes one instance of each popular service. Resolves when each agent has received that
+   * change, and all its watches are connected.
+   */
   async reachAllAgents() {
     const popular = this.#services.slice(0, SHAPE.popularSizes.length);
     const firstOf = (one) => this.#instances.findIndex(({ service }) => service === one);

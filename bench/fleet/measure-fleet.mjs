@@ -1,4 +1,7 @@
-/** Measures one round of R14 for one program, in a new cluster: a steady phase, a deployment, and the loss of a follower. */
+/**
+ * Measures one round of R14 for one program, in a new cluster: a steady phase, a deployment, and
+ * the loss of a follower.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { assertNotStarved, SINGLE } from "../harness/at-same-time.mjs";
 import { countWrites } from "../harness/processes.mjs";
@@ -15,8 +18,10 @@ import { Fleet } from "./fleet.mjs";
  * @param settings those of `DEFAULT_SETTINGS`, with one number as `agents`, and:
  * @param settings.directory for the data of the servers, and the logs
  * @param settings.schedule see `atSameTime`
- * @param settings.onSteady replaces the wait of the steady phase, for example to record a profile. Receives the cluster and the fleet
- * @throws if a watcher misses a change or ends with a wrong list, or if a call of the steady phase fails
+ * @param settings.onSteady replaces the wait of the steady phase, for example to record a profile.
+ *   Receives the cluster and the fleet
+ * @throws if a watcher misses a change or ends with a wrong list, or if a call of the steady phase
+ *   fails
  */
 export async function measureFleet({ name, command }, settings) {
   const config = { performance: { raft_multiplier: settings.raftMultiplier } };
@@ -84,8 +89,9 @@ async function logTime(done, action) {
 }
 
 /**
- * Runs `action`, and then verifies all lists. Returns for each server, the leader first: `cpu` in percent of a core, and `memoryMB` as
- * the resident memory at the end. `elections` counts new terms, `errors` the calls and subscriptions that failed.
+ * Runs `action`, and then verifies all lists. Returns for each server, the leader first: `cpu` in
+ * percent of a core, and `memoryMB` as the resident memory at the end. `elections` counts new
+ * terms, `errors` the calls and subscriptions that failed.
  *
  * @param lost the server that `action` stops
  */

@@ -3,7 +3,10 @@
 export const SIZES = [500, 2000, 5000];
 /** With more agents, two products together need more than two cores, so they take turns. */
 export const SAME_TIME_AGENTS_MAX = 2000;
-/** Each agent watches one popular service and some quiet ones. The deployment replaces the first popular service. */
+/**
+ * Each agent watches one popular service and some quiet ones. The deployment replaces the first
+ * popular service.
+ */
 export const SHAPE = {
   instancesPerAgent: 10,
   popularSizes: [500, 100, 100, 100, 100],
@@ -17,7 +20,10 @@ export const DEFAULT_SETTINGS = {
   agents: SIZES.join(),
   /** Changes of checks per second and 1,000 agents. R13 has as many for each instance. */
   changes: 8,
-  /** Instances that the deployment replaces per second. 0 omits the deployment and the loss of a server. */
+  /**
+   * Instances that the deployment replaces per second. 0 omits the deployment and the loss of a
+   * server.
+   */
   replacements: 10,
   warmUpSeconds: 60,
   steadySeconds: 120,

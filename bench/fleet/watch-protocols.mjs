@@ -1,10 +1,15 @@
-/** The ways in which a client agent follows the instances of a service. Each function runs until `load` stops. */
+/**
+ * The ways in which a client agent follows the instances of a service. Each function runs until
+ * `load` stops.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import protobuf from "protobufjs";
 import { applyFeedEvent, feedEventCodec } from "../../dist/rpc/feeds/feed-events.js";
 import { METHODS } from "../../dist/rpc/index.js";
 
-/** The fields of src/server/grpc/subscribe.proto that a watcher needs. The decoder skips all others. */
+/**
+ * The fields of src/server/grpc/subscribe.proto that a watcher needs. The decoder skips all others.
+ */
 const { root } = protobuf.parse(`
   syntax = "proto3";
   message Subscription { int32 Topic = 1; string Token = 3; uint64 Index = 4; string Datacenter = 5; Subject Subject = 10; }
@@ -24,13 +29,18 @@ const LIST_QUERY = { ServiceTags: [], NodeMetaFilters: {}, Status: "any" };
 const statusOf = ({ Checks }) =>
   Checks.find(({ Status }) => Status !== "passing")?.Status ?? "passing";
 
-/** As in Consul's agent/submatview: none after the first failure, then from 200 to 400 ms, which doubles. */
+/**
+ * As in Consul's agent/submatview: none after the first failure, then from 200 to 400 ms, which
+ * doubles.
+ */
 const backoffMs = (failureCount) =>
   failureCount < 2 ? 0 : Math.min(60_000, 50 * 2 ** failureCount * (1 + Math.random()));
 
 const RESULTS_MAX = 256;
 
-/** Returns the value for a key, and creates it unless the key is among those that were used last. */
+/**
+ * Returns the value for a key, and creates it unless the key is among those that were used last.
+ */
 function recentValue(values, key, create) {
   const value = values.get(key) ?? create();
   values.delete(key);
@@ -38,7 +48,10 @@ function recentValue(values, key, create) {
   return value;
 }
 
-/** By the identity of their instances. Watchers share them, which saves the generator most of its memory. */
+/**
+ * By the identity of their instances. Watchers share them, which saves the generator most of its
+ * memory.
+ */
 const lists = new Map();
 
 const listOf = (instances, instanceOf = (one) => one) =>
@@ -50,7 +63,10 @@ const listOf = (instances, instanceOf = (one) => one) =>
 
 const messages = new Map();
 
-/** Decodes equal replies and events once. Real agents decode them at the same time, each on its own machine. */
+/**
+ * Decodes equal replies and events once. Real agents decode them at the same time, each on its own
+ * machine.
+ */
 const decodeOnce = ({ buffer, byteOffset, length }, decode) =>
   recentValue(messages, Buffer.from(buffer, byteOffset, length).toString("latin1"), decode);
 
@@ -76,12 +92,16 @@ async function sendQueries(service, watcher, load) {
 }
 
 const NO_ITEMS = [];
-/** By service and index: the instances that all its watchers share. No snapshot is restored, so an index identifies them. */
+/**
+ * By service and index: the instances that all its watchers share. No snapshot is restored, so an
+ * index identifies them.
+ */
 const feedStates = new Map();
 
 /**
- * Subscribes as src/rpc/feeds/feed-delegate.ts does: after a failure or a move to another server, it resumes at the last index. That class would
- * decode and keep each list for each agent. A server without feeds gets blocking queries.
+ * Subscribes as src/rpc/feeds/feed-delegate.ts does: after a failure or a move to another server,
+ * it resumes at the last index. That class would decode and keep each list for each agent. A server
+ * without feeds gets blocking queries.
  */
 async function followFeed(service, watcher, load) {
   const { agent } = watcher;
@@ -124,7 +144,10 @@ async function followFeed(service, watcher, load) {
   }
 }
 
-/** Calls Subscribe, which sends a snapshot and then the changed instances. After a failure, it resumes at the last index. */
+/**
+ * Calls Subscribe, which sends a snapshot and then the changed instances. After a failure, it
+ * resumes at the last index.
+ */
 async function subscribe(service, watcher, load) {
   const { agent } = watcher;
   let [index, failureCount] = [0, 0];

@@ -1,4 +1,7 @@
-/** A service with its watchers. Compares their lists with the instances that the fleet has written. A list is a map from ID to status. */
+/**
+ * A service with its watchers. Compares their lists with the instances that the fleet has written.
+ * A list is a map from ID to status.
+ */
 
 export class WatchedService {
   /** The list that each watcher must end with. */
@@ -13,7 +16,9 @@ export class WatchedService {
   }
 
   /**
-   * Calls `write`, and resolves to the time in ms until the last watcher has the change; to undefined without watchers.
+   * Calls `write`, and resolves to the time in ms until the last watcher has the change; to
+   * undefined without watchers.
+   *
    * @param status undefined for an instance that is removed
    */
   async change(id, status, write) {
@@ -41,7 +46,9 @@ export class WatchedService {
     this.#compare(watcher, id);
   }
 
-  /** Describes a difference between a list and the expected one that no change in progress explains. */
+  /**
+   * Describes a difference between a list and the expected one that no change in progress explains.
+   */
   findDifference() {
     for (const { agent, list } of this.watchers) {
       for (const ids of [this.expected.keys(), list.keys()]) {

@@ -1,22 +1,32 @@
 /**
- * Measures all products at the same time. The CPU time of an operation depends on the state of the machine, such as its caches and its
- * other guests. Products that run together share that state, so their ratio varies much less than it does when they take turns.
+ * Measures all products at the same time. The CPU time of an operation depends on the state of the
+ * machine, such as its caches and its other guests. Products that run together share that state, so
+ * their ratio varies much less than it does when they take turns.
  */
 
-/** A process that lacks CPU time merges its work, and so looks cheap. A round with a higher median delay is not a measurement. */
+/**
+ * A process that lacks CPU time merges its work, and so looks cheap. A round with a higher median
+ * delay is not a measurement.
+ */
 const MEDIAN_DELAY_MAX_MS = 300;
 
-/** @throws if the median time from a change to its last watcher shows that the machine was too busy */
+/**
+ * @throws if the median time from a change to its last watcher shows that the machine was too busy
+ */
 export function assertNotStarved(p50Ms) {
-  if (p50Ms > MEDIAN_DELAY_MAX_MS)
+  if (p50Ms > MEDIAN_DELAY_MAX_MS) {
     throw new Error(`the machine is too busy: the median delay is ${Math.round(p50Ms)} ms`);
+  }
 }
 
 /**
- * Runs `measure(product, schedule)` for all products, and resolves when all have ended. The schedule has two functions:
+ * Runs `measure(product, schedule)` for all products, and resolves when all have ended. The
+ * schedule has two functions:
  *
- * - `together()` resolves when each product has called it or has ended, so that their next phases start at the same moment.
- * - `alone(action)` runs the actions of the products one after the other, for phases that can use up the machine.
+ * - `together()` resolves when each product has called it or has ended, so that their next phases
+ *   start at the same moment.
+ * - `alone(action)` runs the actions of the products one after the other, for phases that can use up
+ *   the machine.
  */
 export async function atSameTime(products, measure) {
   let runningCount = products.length;

@@ -1,9 +1,10 @@
 /**
  * The bare Node program: the minimum work for each workload. Its figures show what Node permits.
  *
- * It has keys in a Map, a log with group commit, a read index, and a fixed leader that waits for one follower. For the catalog and DNS,
- * it repeats responses that the benchmark has stored with `PUT /bare/…`. It has no elections, gossip, checksums, validation, access
- * control, ordered keys or msgpack. Messages between servers: | length: u32 | kind: u8 | id: u32 | payload |
+ * It has keys in a Map, a log with group commit, a read index, and a fixed leader that waits for
+ * one follower. For the catalog and DNS, it repeats responses that the benchmark has stored with
+ * `PUT /bare/…`. It has no elections, gossip, checksums, validation, access control, ordered keys
+ * or msgpack. Messages between servers: | length: u32 | kind: u8 | id: u32 | payload |
  */
 import { createSocket } from "node:dgram";
 import { fdatasync, mkdirSync, openSync, readFileSync, writevSync } from "node:fs";
@@ -51,7 +52,9 @@ function openLog() {
 }
 const appendToLog = openLog();
 
-/** Returns a function that sends requests on the connection, and handles those of the other side. */
+/**
+ * Returns a function that sends requests on the connection, and handles those of the other side.
+ */
 function serveMessages(socket) {
   const calls = new Map();
   let lastId = 0;
@@ -189,15 +192,15 @@ function handle(socket, head, body) {
   const [path, query = ""] = target.split("?");
   const key = path.startsWith("/v1/kv/") ? path.slice("/v1/kv/".length) : path;
   if (method === "PUT") write(key, body, respond);
-  else if (query.includes("index="))
+  else if (query.includes("index=")) {
     watchers.set(key, (watchers.get(key) ?? new Set()).add(socket));
-  else if (query === "consistent") {
+  } else if (query === "consistent") {
     waitingReads.push(() => respond(listJson(key)));
     if (!isConfirming) confirmReads();
   } else if (storedResponses.has(key)) socket.write(storedResponses.get(key).bytes);
-  else if (path === "/v1/status/leader")
+  else if (path === "/v1/status/leader") {
     respond(peers.size < followers.length ? '""' : `"${leader}:8300"`);
-  else respond(listJson(key));
+  } else respond(listJson(key));
 }
 
 function write(key, body, respond) {
@@ -205,11 +208,12 @@ function write(key, body, respond) {
   else if (key.startsWith("/bare/")) {
     const json = body.toString();
     if (key === "/bare/dns") storedResponses.set(questionOf(body), body);
-    else
+    else {
       storedResponses.set(key.slice("/bare".length), {
         json,
         bytes: Buffer.from(responseOf(json)),
       });
+    }
     respond("true");
   } else {
     const Key = key.endsWith("/register") ? healthPathOf(JSON.parse(body)) : key;

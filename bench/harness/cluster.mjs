@@ -1,4 +1,7 @@
-/** Starts clusters of each product, with the same settings for Rollcall, Consul and the bare program. */
+/**
+ * Starts clusters of each product, with the same settings for Rollcall, Consul and the bare
+ * program.
+ */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Program } from "./processes.mjs";

@@ -1,4 +1,7 @@
-/** Limits the CPU time and the memory of a program, as a container runtime does. Needs the permission to create control groups. */
+/**
+ * Limits the CPU time and the memory of a program, as a container runtime does. Needs the
+ * permission to create control groups.
+ */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
@@ -11,7 +14,8 @@ const isVersion2 = existsSync(join(ROOT, "cgroup.controllers"));
 function parentOf(controller) {
   const lines = readFileSync("/proc/self/cgroup", "utf8").trim().split("\n");
   const groups = lines.map((line) => line.split(":"));
-  // In version 2, a group that has processes cannot pass controllers to its children. So the new groups are its siblings.
+  // In version 2, a group that has processes cannot pass controllers to its children. So the new
+  // groups are its siblings.
   if (isVersion2) return join(ROOT, dirname(groups[0][2]));
   const [, , path] = groups.find(([, controllers]) => controllers.split(",").includes(controller));
   return join(ROOT, controller, path);
@@ -38,7 +42,10 @@ export class ControlGroup {
     }
   }
 
-  /** Returns a command that enters the group, and then becomes `command`. So the limits hold from the start of the program. */
+  /**
+   * Returns a command that enters the group, and then becomes `command`. So the limits hold from
+   * the start of the program.
+   */
   wrap(command) {
     const enter = [...this.#directories].map((directory) => `echo $$ > ${directory}/cgroup.procs`);
     return ["sh", "-c", `${enter.join(" && ")} && exec "$@"`, "-", ...command];

@@ -34,7 +34,10 @@ export async function loadHttp({ url, cluster }, requests, connections, seconds)
   return { value: count / result.seconds, count, cpuUs, p50Ms, p99Ms, bytes: result.bytes / count };
 }
 
-/** Repeats a question over UDP with EDNS, 64 at a time. Rejects if a response is an error, or over 1 % are lost. */
+/**
+ * Repeats a question over UDP with EDNS, 64 at a time. Rejects if a response is an error, or over 1
+ * % are lost.
+ */
 export async function loadDns({ address, cluster }, question, seconds) {
   const file = join(cluster.directory, "questions");
   writeFileSync(file, `${question}\n`);
@@ -56,9 +59,11 @@ export async function loadDns({ address, cluster }, question, seconds) {
 }
 
 /**
- * Warms each cluster up with each case, and then measures the rounds. A sample that fails is repeated once.
+ * Warms each cluster up with each case, and then measures the rounds. A sample that fails is
+ * repeated once.
  *
- * @param cases by the ID of a row: `measure(cluster, seconds)` returns a sample, and `without` names the products that lack the feature
+ * @param cases by the ID of a row: `measure(cluster, seconds)` returns a sample, and `without`
+ *   names the products that lack the feature
  */
 export async function measureInTurns({ rounds, rowIds, inOrder, record, fail }, clusters, cases) {
   for (let round = 0; round <= rounds; round++) {

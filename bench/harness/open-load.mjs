@@ -1,4 +1,7 @@
-/** Requests at a fixed rate, whether or not earlier ones have a response. wrk would slow down together with the agent. */
+/**
+ * Requests at a fixed rate, whether or not earlier ones have a response. wrk would slow down
+ * together with the agent.
+ */
 import { HttpConnection } from "../mix/http-connection.mjs";
 
 /** Below `http_max_conns_per_client` of the agents. Further requests wait for a connection. */
@@ -7,8 +10,10 @@ const TICK_MS = 5;
 
 /**
  * Sends each request on an idle connection, or else on a new one.
+ *
  * @param pathOf returns the path of the request with this number
- * @returns a function that closes the connections, and returns the counts of requests that were `due`, `served` and `failed`
+ * @returns a function that closes the connections, and returns the counts of requests that were
+ *   `due`, `served` and `failed`
  */
 export function startOpenLoad(address, perSecond, pathOf) {
   const connections = new Set();

@@ -1,9 +1,15 @@
-/** Starts programs, and reads their CPU time and memory from /proc. No program outlives the benchmark. */
+/**
+ * Starts programs, and reads their CPU time and memory from /proc. No program outlives the
+ * benchmark.
+ */
 import { execFile, spawn } from "node:child_process";
 import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { promisify } from "node:util";
 
-/** Other variables, such as GOGC, NODE_EXTRA_CA_CERTS and CONSUL_HTTP_TOKEN, would change what is measured. */
+/**
+ * Other variables, such as GOGC, NODE_EXTRA_CA_CERTS and CONSUL_HTTP_TOKEN, would change what is
+ * measured.
+ */
 const CLEAN_ENVIRONMENT = { PATH: process.env.PATH };
 
 const running = new Set();
@@ -45,7 +51,10 @@ export class Program {
     return readdirSync(threads).reduce((total, thread) => total + nanosecondsOf(thread), 0) / 1e9;
   }
 
-  /** Returns the number of system calls so far that have written to sockets and files, and their bytes. */
+  /**
+   * Returns the number of system calls so far that have written to sockets and files, and their
+   * bytes.
+   */
   written() {
     const text = readFileSync(`/proc/${this.pid}/io`, "latin1");
     return {
@@ -79,7 +88,10 @@ export class Program {
   }
 }
 
-/** Returns a function that returns what each of these programs has written since this call, for each of `count` changes. */
+/**
+ * Returns a function that returns what each of these programs has written since this call, for each
+ * of `count` changes.
+ */
 export function countWrites(programs) {
   const before = programs.map((program) => program.written());
   return (count) => {
@@ -101,7 +113,10 @@ export async function stopAll() {
   await Promise.all([...running].map((program) => program.stop()));
 }
 
-/** Runs a command to its end, and returns its output. Rejects if the command fails, or runs for over a minute. */
+/**
+ * Runs a command to its end, and returns its output. Rejects if the command fails, or runs for over
+ * a minute.
+ */
 export async function runCommand([command, ...args], env = {}) {
   const options = { env: { ...CLEAN_ENVIRONMENT, ...env }, timeout: 60_000, maxBuffer: 1 << 26 };
   return (await promisify(execFile)(command, args, options)).stdout;

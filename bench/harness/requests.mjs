@@ -26,7 +26,9 @@ export function send(
   });
 }
 
-/** Sends each request once, `connections` at a time. Returns the time of all, and of each, in ms. */
+/**
+ * Sends each request once, `connections` at a time. Returns the time of all, and of each, in ms.
+ */
 export async function sendAll(url, requests, connections = 16) {
   const agent = new http.Agent({ keepAlive: true, maxSockets: connections });
   const pending = requests.values();
@@ -45,7 +47,10 @@ export async function sendAll(url, requests, connections = 16) {
   return { ms: performance.now() - start, latencies };
 }
 
-/** Calls `condition` until it returns a truthy value, and returns that value. An error counts as false. */
+/**
+ * Calls `condition` until it returns a truthy value, and returns that value. An error counts as
+ * false.
+ */
 export async function waitFor(description, condition, { seconds = 30, intervalMs = 20 } = {}) {
   const end = performance.now() + seconds * 1000;
   for (let reason = ""; ; await sleep(intervalMs)) {

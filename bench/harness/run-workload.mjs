@@ -1,4 +1,7 @@
-/** The process of one workload, which run.mjs starts. It appends each sample to `samplesFile` at once, so that a crash loses none. */
+/**
+ * The process of one workload, which run.mjs starts. It appends each sample to `samplesFile` at
+ * once, so that a crash loses none.
+ */
 import { appendFileSync } from "node:fs";
 import { WORKLOADS } from "../workloads/index.mjs";
 import { stopAll } from "./processes.mjs";

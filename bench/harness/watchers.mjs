@@ -1,4 +1,6 @@
-/** Blocking queries on plain sockets, since Node's HTTP client needs more CPU time than the servers. */
+/**
+ * Blocking queries on plain sockets, since Node's HTTP client needs more CPU time than the servers.
+ */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -32,8 +34,8 @@ class Watcher {
 }
 
 /**
- * Sends each write while `count` blocking queries wait. Returns, for each write, the ms until the last query has its response.
- * Rejects if a query ends early, or without a higher index.
+ * Sends each write while `count` blocking queries wait. Returns, for each write, the ms until the
+ * last query has its response. Rejects if a query ends early, or without a higher index.
  */
 export async function timeWatchers({ url, address }, path, count, writes) {
   const watchers = [];
@@ -49,8 +51,9 @@ export async function timeWatchers({ url, address }, path, count, writes) {
       const index = Number((await send(url, { path })).headers["x-consul-index"]);
       for (const watcher of watchers) watcher.query(`${path}?index=${index}&wait=60s`);
       await sleep(SETTLE_MS);
-      if (watchers.some(({ receivedAt }) => receivedAt))
+      if (watchers.some(({ receivedAt }) => receivedAt)) {
         throw new Error("a query ended before the write");
+      }
       const sentAt = performance.now();
       await send(url, write);
       await waitFor("all responses", () => watchers.every(({ receivedAt }) => receivedAt), {

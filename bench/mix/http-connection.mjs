@@ -1,4 +1,7 @@
-/** An HTTP/1.1 client for the load of R13. With Node's client, the load would take a larger part of each measured latency. */
+/**
+ * An HTTP/1.1 client for the load of R13. With Node's client, the load would take a larger part of
+ * each measured latency.
+ */
 import { connect } from "node:net";
 
 const PORT = 8500;

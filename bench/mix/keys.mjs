@@ -1,4 +1,7 @@
-/** The keys and locks of R13. Each belongs to an application, whose token has access only to the prefix of its team. */
+/**
+ * The keys and locks of R13. Each belongs to an application, whose token has access only to the
+ * prefix of its team.
+ */
 import { forEachConcurrently, times } from "./load.mjs";
 import { WatchedState } from "./watched-state.mjs";
 

@@ -1,9 +1,15 @@
-/** What all parts of the load of R13 share: fixed rates, a seeded generator, and the record of latencies and failures. */
+/**
+ * What all parts of the load of R13 share: fixed rates, a seeded generator, and the record of
+ * latencies and failures.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 const RETRY_MS = 200;
 const SETUP_CONCURRENCY = 32;
-/** Operations of one kind that may be in progress. More mean that the cluster does not sustain the rate. */
+/**
+ * Operations of one kind that may be in progress. More mean that the cluster does not sustain the
+ * rate.
+ */
 const RUNNING_MAX = 500;
 
 /** Repeats `attempt` until it succeeds. After `limitMs`, throws its last error. */

@@ -1,13 +1,14 @@
 /**
- * Runs R13 on Rollcall for a long time, to find leaks. Every five minutes, the last server and the last client restart, another
- * server becomes the leader, and the certificates of the agents and the root of the service mesh are replaced.
+ * Runs R13 on Rollcall for a long time, to find leaks. Every five minutes, the last server and the
+ * last client restart, another server becomes the leader, and the certificates of the agents and
+ * the root of the service mesh are replaced.
  *
  *     node bench/mix/long-run.mjs [--minutes 60] [--out DIRECTORY] [--rate-factor 1] [--instances 5000] [--minute-seconds 60]
  *
- * Run `npm run build` first. DIRECTORY receives `samples.jsonl`, with a line for each minute, and the logs of the agents.
- * The full rates need up to one core: lower them on a busy machine.
- * Exits with 1 after a wrong or missing answer, after an incomplete result outside a restart, or if an agent grew by more than 10 %
- * after the first quarter of the run.
+ * Run `npm run build` first. DIRECTORY receives `samples.jsonl`, with a line for each minute, and
+ * the logs of the agents. The full rates need up to one core: lower them on a busy machine. Exits
+ * with 1 after a wrong or missing answer, after an incomplete result outside a restart, or if an
+ * agent grew by more than 10 % after the first quarter of the run.
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { once } from "node:events";
@@ -87,7 +88,9 @@ async function replaceAgentCertificates(cluster) {
   }
 }
 
-/** Replaces the root, and waits until the agents have certificates of the new one for some services. */
+/**
+ * Replaces the root, and waits until the agents have certificates of the new one for some services.
+ */
 async function replaceMeshRoot(cluster, applications) {
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
   const Config = { PrivateKey: privateKey.export({ type: "sec1", format: "pem" }) };
@@ -142,7 +145,10 @@ async function sampleAgents(agents) {
   return samples;
 }
 
-/** Prints a table, and returns whether no figure grew too much. Clients move between servers, so the servers also have a sum. */
+/**
+ * Prints a table, and returns whether no figure grew too much. Clients move between servers, so the
+ * servers also have a sum.
+ */
 function compare(cluster, first, last) {
   const restarted = [cluster.servers.at(-1), cluster.clients.at(-1)];
   const rows = cluster.agents.filter((a) => !restarted.includes(a)).map((a) => [a.name, [a]]);

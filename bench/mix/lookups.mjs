@@ -1,4 +1,7 @@
-/** The DNS lookups of R13. Each answer must contain only addresses of passing instances of its service. */
+/**
+ * The DNS lookups of R13. Each answer must contain only addresses of passing instances of its
+ * service.
+ */
 import { createSocket } from "node:dgram";
 
 const PORT = 8600;
@@ -50,7 +53,11 @@ function encodeQuery(id, service, type) {
   return query;
 }
 
-/** Returns the addresses of the A records in all sections (RFC 1035, 4.1.3). @param at the end of the question */
+/**
+ * Returns the addresses of the A records in all sections (RFC 1035, 4.1.3).
+ *
+ * @param at the end of the question
+ */
 function addressesOf(message, at) {
   const addresses = [];
   while (at < message.length) {

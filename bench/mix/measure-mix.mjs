@@ -1,6 +1,7 @@
 /**
- * Measures one round of R13 for one program, in a new cluster. It has a long warm-up, because a cluster in production has run for a
- * while: its caches are filled, its heaps have grown, and V8 has compiled the code.
+ * Measures one round of R13 for one program, in a new cluster. It has a long warm-up, because a
+ * cluster in production has run for a while: its caches are filled, its heaps have grown, and V8
+ * has compiled the code.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { assertNotStarved, SINGLE } from "../harness/at-same-time.mjs";
@@ -19,8 +20,9 @@ const CONFIG = { performance: { raft_multiplier: 1 } };
 const mean = (values) => sum(values) / values.length;
 
 /**
- * Returns the CPU time in percent of a core, the mean resident memory of one agent, and the time from a change to its last watcher.
- * `counts` has the writes of the leader, a follower and a client agent.
+ * Returns the CPU time in percent of a core, the mean resident memory of one agent, and the time
+ * from a change to its last watcher. `counts` has the writes of the leader, a follower and a client
+ * agent.
  *
  * @param options.command the program, and its arguments before `agent`
  * @param options.directory for the data of the servers, and the logs

@@ -1,7 +1,7 @@
 "use strict";
 /**
- * Loaded into an agent with `node --expose-gc --require`. Listens on the socket `../../PID`, and answers each
- * connection with the memory after garbage collection and the number of descriptors.
+ * Loaded into an agent with `node --expose-gc --require`. Listens on the socket `../../PID`, and
+ * answers each connection with the memory after garbage collection and the number of descriptors.
  */
 const { readdirSync } = require("node:fs");
 const { createServer } = require("node:net");

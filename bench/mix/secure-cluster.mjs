@@ -1,6 +1,7 @@
 /**
- * Three servers and some client agents, with ACLs that deny by default, mutual TLS and encrypted gossip. Applications use plain
- * HTTP to the agent on their machine. Consul and Rollcall get the same configuration.
+ * Three servers and some client agents, with ACLs that deny by default, mutual TLS and encrypted
+ * gossip. Applications use plain HTTP to the agent on their machine. Consul and Rollcall get the
+ * same configuration.
  */
 import { execFile } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
@@ -27,7 +28,10 @@ export class SecureCluster {
   servers;
   clients;
   #options;
-  /** In production each agent has its own disk. Here the servers share one, and the clients keep their files in memory. */
+  /**
+   * In production each agent has its own disk. Here the servers share one, and the clients keep
+   * their files in memory.
+   */
   #clientsDirectory = mkdtempSync("/dev/shm/mix-");
   #dnsToken = randomUUID();
   gossipKey = randomBytes(32).toString("base64");
@@ -79,7 +83,10 @@ export class SecureCluster {
     await Promise.all(this.servers.map((server) => end(server, "SIGKILL")));
   }
 
-  /** Creates the tokens of the agents, starts the client agents, and waits until all agents are alive in the catalog. */
+  /**
+   * Creates the tokens of the agents, starts the client agents, and waits until all agents are
+   * alive in the catalog.
+   */
   async completeStart() {
     await retry(START_LIMIT_MS, () => this.manage("GET", "/v1/acl/token/self"));
     await this.manage("PUT", "/v1/acl/policy", { Name: "dns", Rules: DNS_RULES });

@@ -1,8 +1,10 @@
 /**
- * The services of R13: instances with checks, failures, deployments, and blocking queries for the passing instances.
+ * The services of R13: instances with checks, failures, deployments, and blocking queries for the
+ * passing instances.
  *
- * One machine cannot run an agent for each ten instances. So every fifth instance is registered with one of the client agents,
- * which run its check and report all changes. The others are on nodes that exist only in the catalog.
+ * One machine cannot run an agent for each ten instances. So every fifth instance is registered
+ * with one of the client agents, which run its check and report all changes. The others are on
+ * nodes that exist only in the catalog.
  */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
@@ -43,7 +45,10 @@ const fieldsOf = ({ id, address }) => ({
   Meta: { version: "1.4.2" },
 });
 
-/** Returns the operations of transactions that write these instances, their checks and their nodes as agents would. */
+/**
+ * Returns the operations of transactions that write these instances, their checks and their nodes
+ * as agents would.
+ */
 function operationsOf(instances) {
   const set = (kind, fields) => ({ [kind]: { Verb: "set", ...fields } });
   const setCheck = (check) => set("Check", { Check: { Status: "passing", ...check } });
@@ -123,7 +128,10 @@ export class Services {
     await forEachConcurrently(onAgents, (instance) => this.#register(instance));
   }
 
-  /** Each watcher is another application, with its own token. A service has watchers in proportion to its size. */
+  /**
+   * Each watcher is another application, with its own token. A service has watchers in proportion
+   * to its size.
+   */
   async watch(watcherCount) {
     const instances = this.#instances;
     const watchers = new Map(this.#services.map((service) => [service, []]));
@@ -165,7 +173,10 @@ export class Services {
     return service.watched.change(stateOf(service), () => this.#report(instance));
   }
 
-  /** Replaces an instance other than the first: registers the new one, and then deregisters the old one. */
+  /**
+   * Replaces an instance other than the first: registers the new one, and then deregisters the old
+   * one.
+   */
   async #deploy(service) {
     const { instances, watched, token, passingUntil } = service;
     const old = this.#load.pick(instances.slice(1).filter(({ agent }) => agent !== undefined));

@@ -5,7 +5,9 @@ import { runLookups } from "./lookups.mjs";
 import { ON_AGENT_EVERY, planServices, Services } from "./services.mjs";
 
 export const FULL_SIZE = { clients: 5, instances: 5000, watchers: 2000 };
-/** The counts and rates below are those of the full size, and scale with the number of instances. */
+/**
+ * The counts and rates below are those of the full size, and scale with the number of instances.
+ */
 const COUNTS = { teams: 50, keys: 1000, locks: 100 };
 /** Operations per second. In addition, each check runs and each session is renewed every 10 s. */
 const RATES = {
@@ -22,7 +24,9 @@ const KEY_WATCHERS_SHARE = 0.15;
 
 /** `bench/run.mjs --set NAME=VALUE` changes them, for both products. */
 export const DEFAULT_SETTINGS = {
-  /** The share of the full size. Two products of the full size need more than two cores together. */
+  /**
+   * The share of the full size. Two products of the full size need more than two cores together.
+   */
   size: 0.2,
   warmUpSeconds: 60,
   seconds: 120,

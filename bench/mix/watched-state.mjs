@@ -1,4 +1,7 @@
-/** A service, key or lock with its blocking queries. Compares each response with the state that the load has written. */
+/**
+ * A service, key or lock with its blocking queries. Compares each response with the state that the
+ * load has written.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { HttpConnection } from "./http-connection.mjs";
 
@@ -14,14 +17,20 @@ export class WatchedState {
   #change;
   #queue = Promise.resolve();
 
-  /** @param stateOf returns the words that identify the state in the body of a response, as one text */
+  /**
+   * @param stateOf returns the words that identify the state in the body of a response, as one text
+   */
   constructor(load, path, stateOf) {
     this.#load = load;
     this.#path = path;
     this.#stateOf = stateOf;
   }
 
-  /** Starts the blocking queries, and waits until all have `state`. @param watchers each with `agent` and `token` */
+  /**
+   * Starts the blocking queries, and waits until all have `state`.
+   *
+   * @param watchers each with `agent` and `token`
+   */
   start(state, watchers) {
     this.#watchers = new Set(watchers);
     const seen = this.#expect(state);
@@ -29,7 +38,9 @@ export class WatchedState {
     return seen;
   }
 
-  /** Runs `action` after the earlier ones have ended, so that one change at a time is in progress. */
+  /**
+   * Runs `action` after the earlier ones have ended, so that one change at a time is in progress.
+   */
   enqueue(action) {
     const ended = this.#queue.then(action);
     this.#queue = ended.catch(() => {});

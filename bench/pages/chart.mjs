@@ -1,10 +1,15 @@
-/** Generates the chart of bench/RESULTS.md: for each row, a bar for the ratio to Consul, and one for the share of bare Node. */
+/**
+ * Generates the chart of bench/RESULTS.md: for each row, a bar for the ratio to Consul, and one for
+ * the share of bare Node.
+ */
 import { compare, formatRatio, formatShare, isLoss, isWin, trialWarning } from "./comparison.mjs";
 
 const WIDTH = 860;
 const TOP = 52;
 const LINE = 19;
-/** The scale of the ratios is logarithmic, so that a half is as long as twice. Longer bars are cut. */
+/**
+ * The scale of the ratios is logarithmic, so that a half is as long as twice. Longer bars are cut.
+ */
 const RATIO = {
   oneAt: 400,
   doubling: 40,

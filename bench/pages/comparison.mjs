@@ -23,7 +23,10 @@ export function markdownTable([head, ...rows]) {
   return [head, head.map((_, i) => (i === 0 ? "---" : "--:")), ...rows].map(line).join("\n");
 }
 
-/** Returns the warning for results of these workloads that are only a trial, and otherwise undefined. */
+/**
+ * Returns the warning for results of these workloads that are only a trial, and otherwise
+ * undefined.
+ */
 export function trialWarning(entries) {
   const short = entries.find(({ rounds, fullRounds = FULL_ROUNDS }) => rounds < fullRounds);
   const otherCores = Math.max(...entries.map((entry) => entry.otherCores));
@@ -54,8 +57,9 @@ function compareRow(entry, id, { title, unit, better }) {
     failures[product] = failure ?? "samples are missing";
     delete samples[product];
   }
-  if (entry !== undefined && samples.rollcall === undefined)
+  if (entry !== undefined && samples.rollcall === undefined) {
     failures.rollcall ??= entry.error ?? "no samples";
+  }
   const { rollcall, consul, bare, previous } = samples;
   const valueOf = (list) => median(list.map(({ value }) => value));
   return {
@@ -77,7 +81,10 @@ function compareRow(entry, id, { title, unit, better }) {
   };
 }
 
-/** Returns each measured workload with the figures of its rows. A product that failed in one round has no figure. */
+/**
+ * Returns each measured workload with the figures of its rows. A product that failed in one round
+ * has no figure.
+ */
 export const compare = (results) =>
   COMPARISONS.flatMap(({ name, title, description, rows, isOptional }) => {
     const entry = results[name];

@@ -88,7 +88,10 @@ function summary(rows) {
   );
 }
 
-/** Returns a list item for each failure, and for each row with elections or with responses that differ in size. */
+/**
+ * Returns a list item for each failure, and for each row with elections or with responses that
+ * differ in size.
+ */
 function problemsOf({ title: workload, rows }) {
   const failed = rows.flatMap(({ failures }) => Object.values(failures));
   const reason = failed[0]?.split("\n")[0].replaceAll("`", "'").slice(0, 150);

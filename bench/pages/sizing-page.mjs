@@ -5,7 +5,10 @@ import { markdownTable, trialWarning } from "./comparison.mjs";
 
 /** The storage quota is a quarter of 75 % of the memory. */
 const QUOTA_SHARE = 0.75 / 4;
-/** docs/reference/limits.md: 4 GB suffice for 10,000 connections of 8 KiB with two queries of 5 KiB each. A node has four queries. */
+/**
+ * docs/reference/limits.md: 4 GB suffice for 10,000 connections of 8 KiB with two queries of 5 KiB
+ * each. A node has four queries.
+ */
 const CONNECTIONS_MB_PER_NODE = (4000 * (8 + 4 * 5)) / (10_000 * (8 + 2 * 5));
 /** The CPU time, in percent of a core, that leaves a server room for bursts. */
 const CPU_MAX = 70;

@@ -90,8 +90,9 @@ export default {
     // The generator needs the build, and the pages do not.
     const { measureFleet } = await import("../fleet/measure-fleet.mjs");
     const sizes = settings.agents.split(",").map(Number);
-    if (!sizes.every((size) => SIZES.includes(size)))
+    if (!sizes.every((size) => SIZES.includes(size))) {
       throw new Error(`Set agents to some of ${SIZES.join()}.`);
+    }
     const measure = async (agents, product, schedule) => {
       const own = { ...settings, agents, schedule, directory: join(directory, product.name) };
       if (agents < Math.max(...sizes)) own.replacements = 0;
@@ -108,9 +109,9 @@ export default {
     for (const agents of sizes) {
       for (let round = 1; round <= rounds; round += 1) {
         const ordered = inOrder(round, products);
-        if (agents <= SAME_TIME_AGENTS_MAX)
+        if (agents <= SAME_TIME_AGENTS_MAX) {
           await atSameTime(ordered, (product, schedule) => measure(agents, product, schedule));
-        else for (const product of ordered) await measure(agents, product, SINGLE);
+        } else for (const product of ordered) await measure(agents, product, SINGLE);
       }
     }
   },

@@ -28,7 +28,9 @@ export default {
     "idle-follower-cpu": row("CPU of a follower"),
     "idle-client-cpu": row("CPU of a client agent"),
   },
-  /** Idle agents hardly affect each other, so those of all rounds and products run at the same time. */
+  /**
+   * Idle agents hardly affect each other, so those of all rounds and products run at the same time.
+   */
   async run({ products, rounds, directory, record }) {
     const clusters = [];
     for (const _ of range(rounds)) {
@@ -40,8 +42,9 @@ export default {
     const measure = async (cluster) =>
       measureCpu([await cluster.leader(), await cluster.follower(), cluster.agents.at(-1)]);
     for (const [i, figures] of (await Promise.all(clusters.map(measure))).entries()) {
-      for (const [j, id] of Object.keys(this.rows).entries())
+      for (const [j, id] of Object.keys(this.rows).entries()) {
         record(id, clusters[i].product.name, figures[j]);
+      }
     }
   },
 };

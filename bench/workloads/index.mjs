@@ -3,12 +3,15 @@
  *
  * - `name`, and for the page `title` and `description`
  * - `rows`: `title`, `unit` and `better` ("higher" or "lower") by the ID of a row
- * - `compares`: the products that it measures besides Rollcall and Consul; "previous" is an earlier release of Rollcall
+ * - `compares`: the products that it measures besides Rollcall and Consul; "previous" is an earlier
+ *   release of Rollcall
  * - `limitSeconds`: the time after which it counts as failed
  * - `fullRounds`: its number of rounds, if it is not 5
  * - `isOptional`: it runs only if it is named, and the page has only the rows that were measured
- * - `settings`: the defaults of the values that `--set` changes; `description` is then a function of them
- * - `run(context)`, which calls `record` once for each row, product and round; harness/run-workload.mjs has the context
+ * - `settings`: the defaults of the values that `--set` changes; `description` is then a function of
+ *   them
+ * - `run(context)`, which calls `record` once for each row, product and round;
+ *   harness/run-workload.mjs has the context
  */
 import cluster from "./cluster.mjs";
 import cold from "./cold.mjs";

@@ -15,7 +15,10 @@ const CHANGES_PER_SECOND = 20;
 /** The queues grow before the first change. */
 const LEAD_SECONDS = 2;
 const CHANGE_SECONDS = 5;
-/** The load continues until all watchers have all changes, or for this time. A change that is still missing counts with its age. */
+/**
+ * The load continues until all watchers have all changes, or for this time. A change that is still
+ * missing counts with its age.
+ */
 const DRAIN_SECONDS = 10;
 
 /** The port of an instance is its version. */
@@ -23,7 +26,10 @@ let lastPort = 10_000;
 let lastFilter = 0;
 const change = (service, port) =>
   registration(service, `watched-${service}`, `watched-${service}`, port);
-/** Has the route of the watchers. No cache has its result, and the short response costs the load generator little. */
+/**
+ * Has the route of the watchers. No cache has its result, and the short response costs the load
+ * generator little.
+ */
 const loadPath = () =>
   `/v1/health/service/web?filter=${encodeURIComponent(`"tag-${lastFilter++}" in Service.Tags`)}`;
 
@@ -59,7 +65,9 @@ class Watcher {
   }
 }
 
-/** Has a connection for each service, and writes its changes in order, so that its port only rises. */
+/**
+ * Has a connection for each service, and writes its changes in order, so that its port only rises.
+ */
 class Writer {
   latenciesMs = [];
   error;

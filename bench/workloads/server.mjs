@@ -52,8 +52,9 @@ async function prepare({ kv, product, servers: [{ url, address }] }, responses) 
   for (const [path, length] of Object.entries(LISTS)) {
     const { json, bytes } = await send(url, { path });
     assert.equal(Object.keys(json()).length, length, `${product.name}: items of ${path}`);
-    if (product.name === "rollcall")
+    if (product.name === "rollcall") {
       responses.push({ method: "PUT", path: `/bare${path.split("?")[0]}`, body: bytes });
+    }
   }
   for (const [i, question] of QUESTIONS.entries()) {
     const body = await queryDns(address, question);

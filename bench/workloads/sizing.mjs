@@ -1,4 +1,7 @@
-/** Memory and disk of a Rollcall server by the size of its datacenter, for docs/deploy/sizing.md. It runs once, and compares nothing. */
+/**
+ * Memory and disk of a Rollcall server by the size of its datacenter, for docs/deploy/sizing.md. It
+ * runs once, and compares nothing.
+ */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -32,7 +32,11 @@ async function timeFirstWrite(cluster) {
   return performance.now() - cluster.servers[0].program.startedAt;
 }
 
-/** Returns the times of the requests, the CPU time and the number of elections. @throws if a request fails */
+/**
+ * Returns the times of the requests, the CPU time and the number of elections.
+ *
+ * @throws if a request fails
+ */
 async function measureRequests(cluster, { rate, seconds }) {
   const { servers, managementToken: token } = cluster;
   const readTerm = async () => (await cluster.manage("GET", "/v1/agent/self")).Stats.raft.term;

@@ -45,8 +45,9 @@ async function measureIdle({ products, rounds, directory, record }) {
     }).start();
     await sleep(IDLE_SECONDS * 1000);
     record("idle-server", product.name, agents[0].program.residentMB());
-    if (product.name !== "etcd")
+    if (product.name !== "etcd") {
       record("idle-client", product.name, agents.at(-1).program.residentMB());
+    }
   };
   await Promise.all(
     range(rounds).map(async (round) => {

@@ -1,4 +1,7 @@
-/** The client: an object for each part of the HTTP API, and registrations, locks and elections that use them. */
+/**
+ * The client: an object for each part of the HTTP API, and registrations, locks and elections that
+ * use them.
+ */
 import type { Endpoints, ServiceDefinition } from "./endpoints.ts";
 import { registerGrpcResolver, type GrpcLibrary } from "./grpc-resolver.ts";
 import { LiveConfig, type LiveConfigOptions, type StandardSchema } from "./live-config.ts";
@@ -46,11 +49,15 @@ import { watch, type Watch, type Watchable, type WatchOptions } from "./watch.ts
 
 export interface ClientOptions {
   /**
-   * Address of the agent; in Node also `unix:///path`. Default: CONSUL_HTTP_ADDR, or `127.0.0.1:8500`. CONSUL_HTTP_SSL=true and `tls`
-   * select HTTPS, unless this option starts with `http://`.
+   * Address of the agent; in Node also `unix:///path`. Default: CONSUL_HTTP_ADDR, or
+   * `127.0.0.1:8500`. CONSUL_HTTP_SSL=true and `tls` select HTTPS, unless this option starts with
+   * `http://`.
    */
   readonly address?: string;
-  /** Certificates for HTTPS, in Node. Default: those of CONSUL_CACERT, CONSUL_CLIENT_CERT and Consul's other variables. */
+  /**
+   * Certificates for HTTPS, in Node. Default: those of CONSUL_CACERT, CONSUL_CLIENT_CERT and
+   * Consul's other variables.
+   */
   readonly tls?: TlsOptions;
   /** ACL token. Default: that in CONSUL_HTTP_TOKEN_FILE, or CONSUL_HTTP_TOKEN. */
   readonly token?: string;
@@ -163,24 +170,34 @@ export class Client {
     return runTxn(this.#transport, operations, options);
   }
 
-  /** Registers a service with a TTL check, and updates the check until the registration is disposed or the program exits. The default ID is `NAME-PORT`. */
+  /**
+   * Registers a service with a TTL check, and updates the check until the registration is disposed
+   * or the program exits. The default ID is `NAME-PORT`.
+   */
   register(service: ServiceDefinition, options: RegistrationOptions = {}): Promise<Registration> {
     return Registration.start(this.#transport.runtime, this.agent, service, options);
   }
 
-  /** Returns an instance that is not critical, selected at random by weight, or undefined if there is none. A service can fail open. */
+  /**
+   * Returns an instance that is not critical, selected at random by weight, or undefined if there
+   * is none. A service can fail open.
+   */
   resolve(service: string, options: InstanceOptions = {}): Promise<Instance | undefined> {
     return resolveService(this, () => this.#transport.runtime.random(), service, options);
   }
 
-  /** Like `resolve`, for many requests: follows a watch, and keeps the last instances while the agent is down. */
+  /**
+   * Like `resolve`, for many requests: follows a watch, and keeps the last instances while the
+   * agent is down.
+   */
   resolver(service: string, options: ResolverOptions = {}): Resolver {
     return new Resolver(this.#transport, this, service, options);
   }
 
   /**
-   * Returns a `fetch` that sends a request for `http://NAME/…` to an instance of this service. After a network error it tries another
-   * one, if the request is idempotent or was not sent. Other URLs are fetched as usual.
+   * Returns a `fetch` that sends a request for `http://NAME/…` to an instance of this service.
+   * After a network error it tries another one, if the request is idempotent or was not sent. Other
+   * URLs are fetched as usual.
    *
    *     const fetch = client.serviceFetch();
    *     await fetch("http://prices/item/1");
@@ -193,6 +210,7 @@ export class Client {
 
   /**
    * Lets the channels of `@grpc/grpc-js` use targets such as `rollcall:///prices`.
+   *
    * @param grpc the library: `import * as grpc from "@grpc/grpc-js"`
    */
   registerGrpcResolver(
@@ -203,8 +221,10 @@ export class Client {
   }
 
   /**
-   * Returns the keys below a prefix as an object that follows their changes. Folders become objects, and values are read as JSON if they
-   * are that, otherwise as text. No number is rounded. An invalid update leaves the last valid object in place.
+   * Returns the keys below a prefix as an object that follows their changes. Folders become
+   * objects, and values are read as JSON if they are that, otherwise as text. No number is rounded.
+   * An invalid update leaves the last valid object in place.
+   *
    * @throws {InvalidConfigError} if the keys are invalid at the start
    */
   liveConfig<T>(
@@ -215,14 +235,19 @@ export class Client {
     return LiveConfig.start(this.#transport, { prefix, schema }, options);
   }
 
-  /** Waits until the lock of the key is free, and acquires it. @throws {LockConflictError} if the key has other data */
+  /**
+   * Waits until the lock of the key is free, and acquires it.
+   *
+   * @throws {LockConflictError} if the key has other data
+   */
   lock(key: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this.#lockDependencies, key, options);
   }
 
   /**
-   * Takes part in an election. Each iteration is a term as leader, and `term.signal` is aborted when leadership is lost.
-   * The end of an iteration releases leadership and starts the next election; leaving the loop ends the participation.
+   * Takes part in an election. Each iteration is a term as leader, and `term.signal` is aborted
+   * when leadership is lost. The end of an iteration releases leadership and starts the next
+   * election; leaving the loop ends the participation.
    *
    *     for await (const term of client.election("jobs/leader")) await work(term.signal);
    */

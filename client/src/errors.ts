@@ -13,11 +13,17 @@ export class ApiError extends Error {
   }
 }
 
-/** There was no response: the agent is unreachable, the connection was closed, or the call timed out. */
+/**
+ * There was no response: the agent is unreachable, the connection was closed, or the call timed
+ * out.
+ */
 export class NoAnswerError extends Error {
   override readonly name = "NoAnswerError";
   readonly endpoint: string;
-  /** After `broken` (connection closed) and `late` (timeout), the agent may have executed the request. */
+  /**
+   * After `broken` (connection closed) and `late` (timeout), the agent may have executed the
+   * request.
+   */
   readonly reason: "unreachable" | "broken" | "late";
 
   constructor(
@@ -41,7 +47,10 @@ export class NoInstanceError extends Error {
   }
 }
 
-/** The key of a lock has other data, or belongs to a semaphore. The message starts with that of Consul's Go client. */
+/**
+ * The key of a lock has other data, or belongs to a semaphore. The message starts with that of
+ * Consul's Go client.
+ */
 export class LockConflictError extends Error {
   override readonly name = "LockConflictError";
   readonly key: string;
@@ -69,7 +78,10 @@ export class InvalidConfigError extends Error {
 /** A request cannot be reverted. */
 export class UndoError extends Error {
   override readonly name = "UndoError";
-  /** `changed`: a record is locked or has a later change. The option `skipChanged` reverts the others. */
+  /**
+   * `changed`: a record is locked or has a later change. The option `skipChanged` reverts the
+   * others.
+   */
   readonly reason: "changed" | "gap" | "unknown" | "unsupported" | "withheld";
 
   constructor(reason: UndoError["reason"], message: string) {

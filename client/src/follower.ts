@@ -1,4 +1,6 @@
-/** Follows a watch in the background, and keeps its last state for as long as the program needs it. */
+/**
+ * Follows a watch in the background, and keeps its last state for as long as the program needs it.
+ */
 import { pause, type Runtime } from "./runtime.ts";
 import type { Watch, WatchOptions } from "./watch.ts";
 
@@ -33,7 +35,9 @@ export class Follower<T> {
 
   /**
    * Resolves once there is a state.
-   * @throws the next error that a repetition would not cure, or the last one after the timeout; the signal's reason
+   *
+   * @throws the next error that a repetition would not cure, or the last one after the timeout; the
+   *   signal's reason
    */
   async ready(signal?: AbortSignal): Promise<void> {
     this.#signal.throwIfAborted();
@@ -84,7 +88,10 @@ export class Follower<T> {
   }
 }
 
-/** Functions that are called for each change. One that throws affects neither the others nor the caller, and is reported as uncaught. */
+/**
+ * Functions that are called for each change. One that throws affects neither the others nor the
+ * caller, and is reported as uncaught.
+ */
 export class Listeners<T> {
   readonly #all = new Set<(value: T) => void>();
 

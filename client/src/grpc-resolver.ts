@@ -1,4 +1,7 @@
-/** A resolver for `@grpc/grpc-js` 1.14 or later, for targets such as `rollcall:///prices`. The caller passes the library in. */
+/**
+ * A resolver for `@grpc/grpc-js` 1.14 or later, for targets such as `rollcall:///prices`. The
+ * caller passes the library in.
+ */
 import { NoInstanceError } from "./errors.ts";
 import { weightOf, type Instance } from "./resolve.ts";
 import type { Resolver } from "./resolver.ts";
@@ -19,7 +22,10 @@ type Listener = (
 type Target = Readonly<{ path: string }>;
 
 const UNAVAILABLE = 14;
-/** Without it, gRPC sends all calls to the first instance. It also skips those to which it has no connection. */
+/**
+ * Without it, gRPC sends all calls to the first instance. It also skips those to which it has no
+ * connection.
+ */
 const ROUND_ROBIN = {
   ok: true,
   value: { loadBalancingConfig: [{ round_robin: {} }], methodConfig: [] },
@@ -43,7 +49,10 @@ export function registerGrpcResolver(
 
     static getDefaultAuthority = ({ path }: Target): string => path;
 
-    /** gRPC calls it after each failed connection. The watch reports changes by itself, and gRPC would ask again at once. */
+    /**
+     * gRPC calls it after each failed connection. The watch reports changes by itself, and gRPC
+     * would ask again at once.
+     */
     updateResolution(): void {
       if (this.#resolver !== undefined) return;
       const resolver = (this.#resolver = createResolver(this.#service));
@@ -69,7 +78,8 @@ export function registerGrpcResolver(
         .message;
       this.#listener({ ok: true, value }, {}, ROUND_ROBIN, value.length > 0 ? "" : details);
       if (value.length > 0) return;
-      // An empty list alone would make later calls wait, and an error alone would keep the previous instances.
+      // An empty list alone would make later calls wait, and an error alone would keep the previous
+      // instances.
       const error = { code: UNAVAILABLE, details, metadata: new Metadata() };
       this.#listener({ ok: false, error }, {}, ROUND_ROBIN, details);
     }

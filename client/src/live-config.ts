@@ -1,4 +1,6 @@
-/** The keys below a prefix as an object that a schema has validated, and that follows their changes. */
+/**
+ * The keys below a prefix as an object that a schema has validated, and that follows their changes.
+ */
 import { InvalidConfigError } from "./errors.ts";
 import { Follower, Listeners } from "./follower.ts";
 import { entriesOf, type KvEntry } from "./resources/kv.ts";
@@ -7,7 +9,9 @@ import { parseStoredValue } from "./stored-value.ts";
 import type { Transport } from "./transport.ts";
 import { watch, type WatchOptions } from "./watch.ts";
 
-/** A schema of Zod, Valibot, ArkType or another library that implements https://standardschema.dev. */
+/**
+ * A schema of Zod, Valibot, ArkType or another library that implements https://standardschema.dev.
+ */
 export interface StandardSchema<T> {
   readonly "~standard": {
     readonly validate: (value: unknown) => Validation<T> | Promise<Validation<T>>;
@@ -18,7 +22,10 @@ type Validation<T> =
   | Readonly<{ issues: readonly Readonly<{ message: string; path?: Path | undefined }>[] }>;
 type Path = readonly (PropertyKey | Readonly<{ key: PropertyKey }>)[];
 
-/** `onFailure` also gets an `InvalidConfigError` for each invalid update. Default: a warning on the console for these. */
+/**
+ * `onFailure` also gets an `InvalidConfigError` for each invalid update. Default: a warning on the
+ * console for these.
+ */
 export type LiveConfigOptions = CallOptions & WatchOptions & { readonly dc?: string };
 
 export class LiveConfig<T> implements AsyncDisposable {
@@ -97,7 +104,11 @@ export class LiveConfig<T> implements AsyncDisposable {
     return this.#error;
   }
 
-  /** Calls the listener with each new valid value. @returns a function that ends this */
+  /**
+   * Calls the listener with each new valid value.
+   *
+   * @returns a function that ends this
+   */
   subscribe(listener: (value: T) => void): () => void {
     return this.#listeners.add(listener);
   }
@@ -116,7 +127,9 @@ const textOf = (path: Path): string =>
   path.map((step) => String(typeof step === "object" ? step.key : step)).join("/");
 
 /**
- * Only the schema knows whether `1.10` is a version or a number. So it gets the text first, and the number if it refuses the text.
+ * Only the schema knows whether `1.10` is a version or a number. So it gets the text first, and the
+ * number if it refuses the text.
+ *
  * @param conflicts receives the keys that cannot be part of the object
  */
 async function validate<T>(
@@ -145,7 +158,11 @@ async function validate<T>(
 /** `path` is the part of the key after the current folder */
 type Row = Readonly<{ Key: string; path: string; value: unknown }>;
 
-/** Returns an object with a field for each key and for each folder. @param conflicts receives the keys that are both */
+/**
+ * Returns an object with a field for each key and for each folder.
+ *
+ * @param conflicts receives the keys that are both
+ */
 function objectOf(rows: readonly Row[], conflicts: string[]): object {
   const values = new Map<string, Row>();
   const folders = new Map<string, Row[]>();

@@ -1,6 +1,7 @@
 /**
- * Locks on keys, and elections, which acquire a lock repeatedly (Consul: "Sessions", "Application leader elections"). They follow the
- * conventions of Consul's Go client, so that programs in both languages, `consul lock` and `rollcall lock` can share a lock.
+ * Locks on keys, and elections, which acquire a lock repeatedly (Consul: "Sessions", "Application
+ * leader elections"). They follow the conventions of Consul's Go client, so that programs in both
+ * languages, `consul lock` and `rollcall lock` can share a lock.
  */
 import { durationMs } from "./duration.ts";
 import type { SessionInput } from "./endpoints.ts";
@@ -14,7 +15,10 @@ import { isTransient } from "./transport.ts";
 export interface LockOptions {
   /** Written to the key, for example to identify the lock holder. */
   readonly value?: Value;
-  /** TTL of the session, which releases the lock after the holder has failed; 10 s to 24 h. Default `15s`. */
+  /**
+   * TTL of the session, which releases the lock after the holder has failed; 10 s to 24 h. Default
+   * `15s`.
+   */
   readonly ttl?: string;
   /** Other fields of the session, such as `Name` or `LockDelay`. */
   readonly session?: Omit<SessionInput, "TTL">;
@@ -25,8 +29,8 @@ export interface LockOptions {
 /**
  * A fencing token, which prevents delayed writes of a previous lock holder.
  *
- * `number` is higher for each later holder of the lock. Pass it with the writes to other systems, which reject a lower number
- * than the highest received so far. `Lock.put` does this for keys.
+ * `number` is higher for each later holder of the lock. Pass it with the writes to other systems,
+ * which reject a lower number than the highest received so far. `Lock.put` does this for keys.
  */
 export interface Fence {
   readonly number: number;
@@ -37,16 +41,24 @@ export interface Fence {
 const AS_LOCK = { flags: 0x2ddccbc058a50c18n };
 const DEFAULT_SESSION_NAME = "Consul API Lock";
 const DEFAULT_TTL = "15s";
-/** Duration of one request for the lock. The servers keep the session's place until the next one. */
+/**
+ * Duration of one request for the lock. The servers keep the session's place until the next one.
+ */
 const QUEUE_WAIT_MS = 60_000;
 /** Limits how long an unreachable agent delays the end of a program that holds a lock. */
 const EXIT_TIMEOUT_MS = 5000;
 /** There is no notification for the end of a lock delay, so the lock is tried again. */
 const RETRY_PAUSE_MS = 1000;
-/** The session has ended, or the node is unhealthy or not registered completely. Does not match a check set by the caller. */
+/**
+ * The session has ended, or the node is unhealthy or not registered completely. Does not match a
+ * check set by the caller.
+ */
 const TRANSIENT_ERROR =
   /invalid session "|Check '.*' is in critical state|Missing check 'serfHealth' registration/;
-/** Transient in a new cluster, until the agent has registered its node. Permanent in another datacenter. */
+/**
+ * Transient in a new cluster, until the agent has registered its node. Permanent in another
+ * datacenter.
+ */
 const UNKNOWN_NODE = /Missing node registration/;
 const UNKNOWN_NODE_MAX_MS = 60_000;
 
@@ -78,13 +90,16 @@ export class Lock implements AsyncDisposable {
     void this.#monitor();
   }
 
-  /** Aborted with a `LockLostError` as soon as another session could hold the lock, and on release. */
+  /**
+   * Aborted with a `LockLostError` as soon as another session could hold the lock, and on release.
+   */
   get signal(): AbortSignal {
     return this.#session.signal;
   }
 
   /**
    * Writes a key, unless the session no longer holds the lock. Needs a leader that runs Rollcall.
+   *
    * @returns whether the value was written
    */
   put(key: string, value: Value, options: CallOptions = {}): Promise<boolean> {
@@ -113,7 +128,10 @@ export class Lock implements AsyncDisposable {
     await this.release();
   }
 
-  /** Detects that the lock was lost before the TTL expired, because the node failed or the key was deleted. */
+  /**
+   * Detects that the lock was lost before the TTL expired, because the node failed or the key was
+   * deleted.
+   */
   async #monitor(): Promise<void> {
     const { signal } = this;
     while (!signal.aborted) {
@@ -136,7 +154,11 @@ export interface LockDependencies {
   readonly session: Sessions;
 }
 
-/** Waits until the lock is free, also during outages. @throws the signal's reason, or an error that is not transient */
+/**
+ * Waits until the lock is free, also during outages.
+ *
+ * @throws the signal's reason, or an error that is not transient
+ */
 export async function acquireLock(
   dependencies: LockDependencies,
   key: string,
@@ -213,12 +235,19 @@ async function acquireWithSession(
   }
 }
 
-/** Returns whether the key may be used as a lock, which replaces its value. An empty key without flags has nothing to lose. */
+/**
+ * Returns whether the key may be used as a lock, which replaces its value. An empty key without
+ * flags has nothing to lose.
+ */
 function isLock({ exactFlags, Value }: KvEntry): boolean {
   return exactFlags === AS_LOCK.flags || (exactFlags === 0n && Value.length === 0);
 }
 
-/** Waits until the lock is free. @returns false if it was free already, which means that its lock delay applies */
+/**
+ * Waits until the lock is free.
+ *
+ * @returns false if it was free already, which means that its lock delay applies
+ */
 async function waitForRelease(
   kv: Kv,
   key: string,
@@ -254,8 +283,9 @@ export async function* runElection(
 const DEFAULT_LOCK_DELAY_MS = 15_000;
 
 /**
- * Returns for how long a renewal excludes other holders. A failed check can end the session before its TTL; then only the lock
- * delay remains. A shorter delay than the default does not count: each election of a leader would end the lock.
+ * Returns for how long a renewal excludes other holders. A failed check can end the session before
+ * its TTL; then only the lock delay remains. A shorter delay than the default does not count: each
+ * election of a leader would end the lock.
  */
 function leaseMsOf(session: SessionInput & { readonly TTL: string }): number {
   const { TTL, LockDelay = 0, NodeChecks, Checks, ServiceChecks = [] } = session;
@@ -283,8 +313,9 @@ export class LockLostError extends Error {
 /**
  * Renews a session, and aborts `signal` when it may have ended.
  *
- * Servers give its locks away at the earliest one lease after they received the last renewal. The deadline here counts from the
- * time when that renewal was sent, so it is never later, even if the agent is unreachable.
+ * Servers give its locks away at the earliest one lease after they received the last renewal. The
+ * deadline here counts from the time when that renewal was sent, so it is never later, even if the
+ * agent is unreachable.
  */
 class RenewedSession {
   readonly id: string;
@@ -334,7 +365,10 @@ class RenewedSession {
     this.#ended.abort(new LockLostError(reason));
   }
 
-  /** Destroys the session, which releases its locks. If the agent is unreachable, the session ends with its TTL. */
+  /**
+   * Destroys the session, which releases its locks. If the agent is unreachable, the session ends
+   * with its TTL.
+   */
   async close(): Promise<void> {
     this.end("released");
     await this.#sessions.destroy(this.id, { timeoutMs: this.#leaseMs }).catch(() => {});

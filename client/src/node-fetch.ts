@@ -1,4 +1,7 @@
-/** Own certificates, Unix sockets and the files of Consul's variables, which `fetch` does not support. Only in Node. */
+/**
+ * Own certificates, Unix sockets and the files of Consul's variables, which `fetch` does not
+ * support. Only in Node.
+ */
 import { nodeModule, type Runtime } from "./runtime.ts";
 
 /** Certificates and keys are PEM texts. */
@@ -38,7 +41,11 @@ export function readTlsEnvironment(runtime: Runtime): TlsOptions | undefined {
   return Object.keys(options).length === 0 ? undefined : options;
 }
 
-/** Returns the token in CONSUL_HTTP_TOKEN_FILE, or else CONSUL_HTTP_TOKEN. @throws if the file cannot be read */
+/**
+ * Returns the token in CONSUL_HTTP_TOKEN_FILE, or else CONSUL_HTTP_TOKEN.
+ *
+ * @throws if the file cannot be read
+ */
 export function readTokenEnvironment(runtime: Runtime): string {
   const path = runtime.env("CONSUL_HTTP_TOKEN_FILE");
   const fs = nodeModule("node:fs") as FileSystem | undefined;
@@ -51,6 +58,7 @@ export const isTrue = (text = ""): boolean => /^(?:1|t|T|true|TRUE|True)$/.test(
 
 /**
  * Returns a function like `fetch` that uses the certificates. It does not follow redirects.
+ *
  * @throws {TypeError} in browsers
  */
 export function createTlsFetch(options: TlsOptions): Runtime["fetch"] {

@@ -1,4 +1,7 @@
-/** Registers a service with a TTL check, updates the check, and deregisters the service when the program exits. */
+/**
+ * Registers a service with a TTL check, updates the check, and deregisters the service when the
+ * program exits.
+ */
 import { durationMs } from "./duration.ts";
 import type { ServiceDefinition } from "./endpoints.ts";
 import { ApiError } from "./errors.ts";
@@ -9,7 +12,10 @@ import { isTransient } from "./transport.ts";
 export interface RegistrationOptions {
   /** Without an update for this time, the service becomes critical. Default `15s`. */
   readonly ttl?: string;
-  /** Called three times per TTL. If it throws, the service becomes critical with the error message as output. */
+  /**
+   * Called three times per TTL. If it throws, the service becomes critical with the error message
+   * as output.
+   */
   readonly check?: () => HealthReport | Promise<HealthReport>;
   /** Called if the check cannot be updated. The update is retried. */
   readonly onFailure?: (error: Error) => void;

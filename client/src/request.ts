@@ -5,8 +5,9 @@ import type { Endpoints } from "./endpoints.ts";
 export type Endpoint = keyof Endpoints;
 
 /**
- * Consul's consistency modes. `default`: the leader responds. `consistent`: the leader first confirms with a majority that
- * it still leads. `stale`: any server responds, even without a leader. `maxStale`, such as `10s`, limits the staleness.
+ * Consul's consistency modes. `default`: the leader responds. `consistent`: the leader first
+ * confirms with a majority that it still leads. `stale`: any server responds, even without a
+ * leader. `maxStale`, such as `10s`, limits the staleness.
  */
 export type Consistency = "default" | "consistent" | "stale" | Readonly<{ maxStale: string }>;
 
@@ -20,7 +21,10 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
-/** The query parameters of an endpoint, with the names of the HTTP API, and the options of every call. */
+/**
+ * The query parameters of an endpoint, with the names of the HTTP API, and the options of every
+ * call.
+ */
 export type Options<E extends Endpoint> = Endpoints[E]["query"] & CallOptions;
 
 export type CallRequest<E extends Endpoint> = Options<E> & {
@@ -81,7 +85,8 @@ function encodeQuery(request: AnyRequest): string {
 
 export function bodyOf({ body }: AnyRequest): RequestInit["body"] {
   if (body === undefined || typeof body === "string") return body;
-  if (body instanceof Uint8Array || body instanceof ReadableStream)
+  if (body instanceof Uint8Array || body instanceof ReadableStream) {
     return body as RequestInit["body"];
+  }
   return JSON.stringify(body);
 }

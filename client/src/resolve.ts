@@ -1,4 +1,7 @@
-/** Selects an instance of a service at random by weight, as DNS clients do with SRV records (RFC 2782). */
+/**
+ * Selects an instance of a service at random by weight, as DNS clients do with SRV records (RFC
+ * 2782).
+ */
 import type { CheckServiceNode, HealthCheck } from "./endpoints.ts";
 import type { Config } from "./resources/config.ts";
 import type { Health, InstanceOptions } from "./resources/health.ts";
@@ -50,8 +53,9 @@ export const usableInstances = (entries: readonly CheckServiceNode[]): readonly 
   instancesWithout(entries, isCritical);
 
 /**
- * Returns the instances to use if the service fails open, by the rule of DNS: those on live nodes, or else those whose only failing
- * check is `serfHealth`. Returns none while an instance is usable, and none in maintenance mode.
+ * Returns the instances to use if the service fails open, by the rule of DNS: those on live nodes,
+ * or else those whose only failing check is `serfHealth`. Returns none while an instance is usable,
+ * and none in maintenance mode.
  */
 export function failingInstances(entries: readonly CheckServiceNode[]): readonly Instance[] {
   if (entries.some(({ Checks }) => !Checks?.some(isCritical))) return [];
@@ -61,7 +65,10 @@ export function failingInstances(entries: readonly CheckServiceNode[]): readonly
   return instancesWithout(candidates, (check) => isCritical(check) && !isNodeFailure(check));
 }
 
-/** Returns whether the service of these instances has opted in. Reads nothing without instances, or for those of a peer. */
+/**
+ * Returns whether the service of these instances has opted in. Reads nothing without instances, or
+ * for those of a peer.
+ */
 export async function failsOpen(
   config: Config,
   failing: readonly Instance[],

@@ -1,4 +1,7 @@
-/** Keeps the instances of a service in memory, so that a program can select one for each request, also while the agent is down. */
+/**
+ * Keeps the instances of a service in memory, so that a program can select one for each request,
+ * also while the agent is down.
+ */
 import type { CheckServiceNode } from "./endpoints.ts";
 import { Follower, Listeners } from "./follower.ts";
 import {
@@ -16,9 +19,15 @@ import type { WatchOptions } from "./watch.ts";
 
 export type ResolverOptions = InstanceOptions & WatchOptions;
 
-/** For so long after a failure, an instance is selected only if all have failed. Its check has noticed by then. */
+/**
+ * For so long after a failure, an instance is selected only if all have failed. Its check has
+ * noticed by then.
+ */
 const AVOID_MS = 15_000;
-/** An agent that has just started may not know any instance yet. For so long after a lost connection, the last ones remain. */
+/**
+ * An agent that has just started may not know any instance yet. For so long after a lost
+ * connection, the last ones remain.
+ */
 const EMPTY_DELAY_MS = 10_000;
 /** Interval between reads of `fail-open` while no instance is healthy, and the limit for each. */
 const FAIL_OPEN_POLL_MS = 5000;
@@ -61,7 +70,9 @@ export class Resolver implements AsyncDisposable {
   }
 
   /**
-   * Returns the instances that are not critical, or failing ones if the service fails open. Waits only for the first response of the agent.
+   * Returns the instances that are not critical, or failing ones if the service fails open. Waits
+   * only for the first response of the agent.
+   *
    * @throws {ApiError | NoAnswerError} if there has been none
    */
   async instances(signal?: AbortSignal): Promise<readonly Instance[]> {
@@ -69,7 +80,10 @@ export class Resolver implements AsyncDisposable {
     return this.#instances;
   }
 
-  /** Selects one of `instances` at random by weight, and avoids those that have just failed. Returns undefined if there is none. */
+  /**
+   * Selects one of `instances` at random by weight, and avoids those that have just failed. Returns
+   * undefined if there is none.
+   */
   async pick(signal?: AbortSignal): Promise<Instance | undefined> {
     const instances = await this.instances(signal);
     const { runtime } = this.#transport;
@@ -91,7 +105,11 @@ export class Resolver implements AsyncDisposable {
     this.#failedAtMs.set(addressOf(instance), this.#transport.runtime.nowMs());
   }
 
-  /** Calls the listener after each change of the instances. @returns a function that ends this */
+  /**
+   * Calls the listener after each change of the instances.
+   *
+   * @returns a function that ends this
+   */
   subscribe(listener: (instances: readonly Instance[]) => void): () => void {
     return this.#listeners.add(listener);
   }

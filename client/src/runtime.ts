@@ -1,4 +1,7 @@
-/** Clock, random numbers, network and process. Only this file uses globals, so that tests can replace them. */
+/**
+ * Clock, random numbers, network and process. Only this file uses globals, so that tests can
+ * replace them.
+ */
 
 /** Not a `Disposable`, because some browsers do not support it. */
 export interface Timer {
@@ -18,7 +21,10 @@ export interface Runtime {
   env(name: string): string | undefined;
   /** Reports a problem for which the program has no listener. */
   warn?(message: string): void;
-  /** Calls `handler` before the program exits by itself or by SIGINT, SIGTERM or SIGHUP. Returns a function to remove it. */
+  /**
+   * Calls `handler` before the program exits by itself or by SIGINT, SIGTERM or SIGHUP. Returns a
+   * function to remove it.
+   */
   onExit(handler: () => Promise<void>): () => void;
 }
 
@@ -84,7 +90,10 @@ function onBeforeExit(): void {
   void runExitHandlers();
 }
 
-/** Without another listener, the signal would have ended the program. Then it is sent again after the handlers. */
+/**
+ * Without another listener, the signal would have ended the program. Then it is sent again after
+ * the handlers.
+ */
 function onSignal(signal: string): void {
   const isOnlyListener = process?.listenerCount(signal) === 1;
   void runExitHandlers().then(() => {
@@ -92,7 +101,10 @@ function onSignal(signal: string): void {
   });
 }
 
-/** @param mode "unref" allows the program to exit during the pause @throws the signal's reason when it aborts */
+/**
+ * @param mode "unref" allows the program to exit during the pause
+ * @throws the signal's reason when it aborts
+ */
 export function pause(
   runtime: Runtime,
   delayMs: number,

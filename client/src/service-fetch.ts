@@ -36,7 +36,10 @@ function targetOf({ hostname, port }: URL): Target | undefined {
   return service === undefined ? undefined : { service, tag, dc };
 }
 
-/** The datacenter of a name replaces that of the options, and its tag is required in addition to theirs. */
+/**
+ * The datacenter of a name replaces that of the options, and its tag is required in addition to
+ * theirs.
+ */
 const optionsFor = ({ tag, dc }: Target, options: ResolverOptions): ResolverOptions => ({
   ...options,
   ...(dc !== undefined && { dc }),
@@ -67,8 +70,9 @@ export function createServiceFetch(
   const serviceFetch = async (input: string | URL | Request, init: RequestInit = {}) => {
     const request = new Request(input, init);
     const target = targetOf(new URL(request.url));
-    if (target === undefined)
+    if (target === undefined) {
       return transport.serviceFetch(request.url, await initOf(request, init));
+    }
     const { service } = target;
     const resolver = resolverOf(target);
     const attributes = { "http.request.method": request.method, "peer.service": service };
@@ -83,7 +87,9 @@ export function createServiceFetch(
   return Object.assign(serviceFetch, { close, [Symbol.asyncDispose]: async () => close() });
 }
 
-/** Returns options that can be sent repeatedly, unless the caller has given a stream as the body. */
+/**
+ * Returns options that can be sent repeatedly, unless the caller has given a stream as the body.
+ */
 async function initOf(request: Request, given: RequestInit): Promise<RequestInit> {
   const { method, redirect, signal } = request;
   const headers = new Headers(request.headers);
@@ -109,8 +115,9 @@ async function send(
     try {
       return await transport.serviceFetch(urlAt(instance, url), init);
     } catch (error) {
-      if (!signal?.aborted || (error as Error).name === "TimeoutError")
+      if (!signal?.aborted || (error as Error).name === "TimeoutError") {
         resolver.markFailed(instance);
+      }
       if (signal?.aborted || init.body instanceof ReadableStream) throw error;
       if (!wasNotSent(error)) {
         // A request that ends the instance that gets it must not end all of them.

@@ -1,7 +1,13 @@
-/** Reads the value of a key for a schema, without changing it: `JSON.parse` rounds numbers, and `TextDecoder` replaces bytes. */
+/**
+ * Reads the value of a key for a schema, without changing it: `JSON.parse` rounds numbers, and
+ * `TextDecoder` replaces bytes.
+ */
 
 export interface StoredValue {
-  /** JSON if it is that, otherwise text. A number that JavaScript would round or print differently remains text. */
+  /**
+   * JSON if it is that, otherwise text. A number that JavaScript would round or print differently
+   * remains text.
+   */
   readonly value: unknown;
   /** For a text such as `1.10` or `1e3`: its exact value, for a schema that refuses the text. */
   readonly alternative?: number | boolean | null;

@@ -1,6 +1,7 @@
 /**
- * Spans for OpenTelemetry. All copies of `@opentelemetry/api` 1.x in a program share one global object, in which an SDK registers
- * itself. Reading that one needs no import, which bundlers would try to resolve.
+ * Spans for OpenTelemetry. All copies of `@opentelemetry/api` 1.x in a program share one global
+ * object, in which an SDK registers itself. Reading that one needs no import, which bundlers would
+ * try to resolve.
  */
 type Attributes = Readonly<Record<string, string | number>>;
 

@@ -8,15 +8,27 @@ import { inSpan } from "./tracing.ts";
 
 export interface Answer<T> {
   readonly value: T;
-  /** HTTP status. For some endpoints a status other than 200 is not an error, such as 404 for a missing key. */
+  /**
+   * HTTP status. For some endpoints a status other than 200 is not an error, such as 404 for a
+   * missing key.
+   */
   readonly status: number;
-  /** Pass it as `index` to the next call to wait for a change. Empty if the endpoint does not support this. */
+  /**
+   * Pass it as `index` to the next call to wait for a change. Empty if the endpoint does not
+   * support this.
+   */
   readonly index: string;
-  /** Whether the index is missing because the agent does not allow web pages of this origin to read it. */
+  /**
+   * Whether the index is missing because the agent does not allow web pages of this origin to read
+   * it.
+   */
   readonly isIndexHidden: boolean;
   /** Time since the responding server had contact with the leader. */
   readonly lastContactMs: number;
-  /** Whether entries are missing because the token may not read them. Agents do not say so without a token. */
+  /**
+   * Whether entries are missing because the token may not read them. Agents do not say so without a
+   * token.
+   */
   readonly isPartial: boolean;
   /** The response body. */
   readonly text: string;
@@ -132,7 +144,10 @@ export class Transport {
     });
   }
 
-  /** Returns the response body as a stream. `timeoutMs` applies until it starts, the caller's signal until it ends. */
+  /**
+   * Returns the response body as a stream. `timeoutMs` applies until it starts, the caller's signal
+   * until it ends.
+   */
   async stream(endpoint: Endpoint, request: AnyRequest): Promise<ReadableStream<Uint8Array>> {
     return this.#withTimeout(endpoint, request, async (timeout) => {
       const { signal } = request;
@@ -173,7 +188,11 @@ export class Transport {
     });
   }
 
-  /** Runs `act` with a signal for the timeout and the caller's signal. @throws the signal's reason if it aborts */
+  /**
+   * Runs `act` with a signal for the timeout and the caller's signal.
+   *
+   * @throws the signal's reason if it aborts
+   */
   async #withTimeout<T>(
     endpoint: Endpoint,
     request: AnyRequest,
@@ -236,7 +255,10 @@ async function decodeResponse<T>(response: Response, endpoint: Endpoint): Promis
   };
 }
 
-/** Adds the text `ExactFlags` to each key whose flags a number cannot hold. Quotes inside of strings are escaped, and do not match. */
+/**
+ * Adds the text `ExactFlags` to each key whose flags a number cannot hold. Quotes inside of strings
+ * are escaped, and do not match.
+ */
 function parseJson(text: string, endpoint: Endpoint): unknown {
   if (!/\/v1\/(kv|txn|history)/.test(endpoint)) return JSON.parse(text);
   return JSON.parse(text.replace(/"Flags": ?(\d{16,})/g, '$&,"ExactFlags":"$1"'));

@@ -1,4 +1,7 @@
-/** The parts of an undo that only policies, roles and binding rules need. Their IDs identify them, because their names can change. */
+/**
+ * The parts of an undo that only policies, roles and binding rules need. Their IDs identify them,
+ * because their names can change.
+ */
 import type { StateChange } from "./endpoints.ts";
 import { UndoError, unlessMissing } from "./errors.ts";
 import type { CallOptions } from "./request.ts";
@@ -14,7 +17,10 @@ interface AclRecord {
   readonly Roles?: Links;
 }
 
-/** By the start of the name in the history: the endpoint that reads the record, and its field in a restore. */
+/**
+ * By the start of the name in the history: the endpoint that reads the record, and its field in a
+ * restore.
+ */
 const TYPES = {
   policy: ["GET /v1/acl/policy/:policy", "Policy"],
   role: ["GET /v1/acl/role/:role", "Role"],
@@ -22,7 +28,10 @@ const TYPES = {
 } as const;
 const READ = { consistency: "consistent" } as const;
 
-/** @param name such as `policy/web` @throws {UndoError} for a token or an auth method */
+/**
+ * @param name such as `policy/web`
+ * @throws {UndoError} for a token or an auth method
+ */
 function typeOf(name: string) {
   const [type = ""] = name.split("/");
   if (type in TYPES) return TYPES[type as keyof typeof TYPES];
@@ -30,7 +39,9 @@ function typeOf(name: string) {
   throw new UndoError("unsupported", text);
 }
 
-/** @throws {UndoError} unless the change is that of a policy, role or binding rule, and has its ID */
+/**
+ * @throws {UndoError} unless the change is that of a policy, role or binding rule, and has its ID
+ */
 export function requireAclUndo({ Name, ID }: StateChange): void {
   typeOf(Name);
   if (ID) return;
@@ -39,8 +50,9 @@ export function requireAclUndo({ Name, ID }: StateChange): void {
 }
 
 /**
- * Returns the current record and the restored one for display, the index of the current one, and the names of the deleted policies
- * that a restored role has.
+ * Returns the current record and the restored one for display, the index of the current one, and
+ * the names of the deleted policies that a restored role has.
+ *
  * @param previous JSON; undefined if the undo deletes the record
  */
 export async function readAclVersions(
@@ -67,7 +79,10 @@ export async function readAclVersions(
   return { current: format(current), restored: format(restored), modifyIndex, deletedPolicies };
 }
 
-/** Returns indented JSON without the fields that servers set. The rules follow it, so that a difference shows their lines. */
+/**
+ * Returns indented JSON without the fields that servers set. The rules follow it, so that a
+ * difference shows their lines.
+ */
 function format(record: AclRecord | undefined): Uint8Array | undefined {
   if (record === undefined) return undefined;
   const fields = Object.entries(record).filter(
@@ -78,7 +93,11 @@ function format(record: AclRecord | undefined): Uint8Array | undefined {
   return new TextEncoder().encode(record.Rules ? `${json}\n${record.Rules}` : json);
 }
 
-/** Writes `body`, or without one deletes the record. @returns false if the record has another index */
+/**
+ * Writes `body`, or without one deletes the record.
+ *
+ * @returns false if the record has another index
+ */
 export async function restoreAcl(
   transport: Transport,
   step: Readonly<{ name: string; id: string; modifyIndex: number; body?: string | undefined }>,
@@ -91,8 +110,10 @@ export async function restoreAcl(
 }
 
 /**
- * Returns a warning for each token and role that had the deleted record, and was updated since. Each update removes the links to deleted
- * records. The undo does not add them again, because the author of the update may have replaced them on purpose.
+ * Returns a warning for each token and role that had the deleted record, and was updated since.
+ * Each update removes the links to deleted records. The undo does not add them again, because the
+ * author of the update may have replaced them on purpose.
+ *
  * @param later the changes after the deletion, newest first
  */
 export function describeLostLinks(
@@ -110,8 +131,9 @@ export function describeLostLinks(
     if (row.Action === "deleted") warnings.delete(key);
     if (row.Action !== "changed") continue;
     const { Policies, Roles } = row.Previous ? (JSON.parse(textOf(row)) as AclRecord) : UNKNOWN;
-    if (row.Previous && !(type === "role" ? Roles : Policies)?.some(({ ID }) => ID === id))
+    if (row.Previous && !(type === "role" ? Roles : Policies)?.some(({ ID }) => ID === id)) {
       continue;
+    }
     if (!row.Previous && warnings.has(key)) continue;
     const command =
       owner === "token"

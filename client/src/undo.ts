@@ -1,8 +1,9 @@
 /**
  * Reverts one request. The web UI and the command line use this code too.
  *
- * A record whose `ModifyIndex` is that of the request has not changed since, and check-and-set keeps it so. A deleted record has no
- * index: only the history shows that it was created and deleted again, so that is read before each write.
+ * A record whose `ModifyIndex` is that of the request has not changed since, and check-and-set
+ * keeps it so. A deleted record has no index: only the history shows that it was created and
+ * deleted again, so that is read before each write.
  */
 import type { HistoryPage, StateChange } from "./endpoints.ts";
 import { ApiError, UndoError, unlessMissing } from "./errors.ts";
@@ -19,12 +20,17 @@ export interface UndoOptions extends Omit<CallOptions, "consistency"> {
   readonly prefix?: string;
   /** Leaves out records that are locked or have changed since the request, instead of refusing. */
   readonly skipChanged?: boolean;
-  /** Restores deleted records although the history has a later gap, in which others may have created and deleted them again. */
+  /**
+   * Restores deleted records although the history has a later gap, in which others may have created
+   * and deleted them again.
+   */
   readonly ignoreGaps?: boolean;
 }
 export interface UndoStep {
   readonly kind: "key" | "config-entry" | "intention" | "acl";
-  /** The key, `KIND/NAME` of a config entry or an ACL object, or the destination of the intentions. */
+  /**
+   * The key, `KIND/NAME` of a config entry or an ACL object, or the destination of the intentions.
+   */
   readonly name: string;
   /** undefined if the record does not exist. Records other than keys are text for display. */
   readonly current: Uint8Array | undefined;
@@ -109,7 +115,8 @@ export async function planUndo(api: Api, index: number, options: UndoOptions): P
     throw new UndoError("changed", `${kind} ${name} ${obstacle}${more}`);
   }
   const aclSteps = steps.filter(({ kind }) => kind === "acl");
-  // The leader knows the other obstacles: a missing permission, a name that is taken, a secondary datacenter.
+  // The leader knows the other obstacles: a missing permission, a name that is taken, a secondary
+  // datacenter.
   for (const step of aclSteps) await restoreAcl(api.transport, step, { ...call, DryRun: true });
   const writes = [
     ...inTransactions(steps.filter(isKey), opsMax, (one) => sizeOf(one.name, one.restored)),
@@ -154,7 +161,11 @@ export async function applyUndo(api: Api, plan: UndoPlan): Promise<void> {
   }
 }
 
-/** Returns the rows of a request. @throws {UndoError} unless each can be reverted */
+/**
+ * Returns the rows of a request.
+ *
+ * @throws {UndoError} unless each can be reverted
+ */
 async function readRequest(
   { history }: Api,
   index: number,
@@ -207,8 +218,8 @@ function describeGap(
 }
 
 /**
- * Returns the IDs of records with a change after an index, at least those of `steps`, the index of the last one, an ignored gap,
- * and the changes of ACL objects.
+ * Returns the IDs of records with a change after an index, at least those of `steps`, the index of
+ * the last one, an ignored gap, and the changes of ACL objects.
  */
 async function readLaterChanges(
   { history }: Api,
@@ -296,7 +307,8 @@ async function entryStep({ transport }: Api, row: StateChange, call: Call): Prom
   }
   const values = { current: formatEntry(answer?.text), restored: formatEntry(body) };
   const modifyIndex = entry?.ModifyIndex ?? 0;
-  // The leader writes the status of gateways and routes after each change, so their index proves nothing.
+  // The leader writes the status of gateways and routes after each change, so their index proves
+  // nothing.
   const hasIndex = modifyIndex === row.Index || entry?.Status !== undefined;
   const obstacle = (row.Action === "deleted" ? entry === undefined : hasIndex)
     ? undefined
@@ -313,7 +325,10 @@ async function aclStep({ transport }: Api, row: StateChange, call: Call): Promis
   return { ...step, ...versions, currentFlags: 0n, restoredFlags: 0n, obstacle };
 }
 
-/** Indents an entry, without the fields that servers set. The keys of `Meta` and `Config` are the user's. */
+/**
+ * Indents an entry, without the fields that servers set. The keys of `Meta` and `Config` are the
+ * user's.
+ */
 function formatEntry(json: string | undefined): Uint8Array | undefined {
   if (json === undefined) return undefined;
   const withoutGenerated = (record: object): object =>
@@ -323,7 +338,11 @@ function formatEntry(json: string | undefined): Uint8Array | undefined {
   return new TextEncoder().encode(JSON.stringify(shown, undefined, 2));
 }
 
-/** Makes steps at once. @returns one whose record has changed: then none was made */
+/**
+ * Makes steps at once.
+ *
+ * @returns one whose record has changed: then none was made
+ */
 async function write(
   { transport }: Api,
   steps: readonly Write[],
@@ -331,8 +350,9 @@ async function write(
 ): Promise<Write | undefined> {
   const [first] = steps as [Write];
   const { name, body, restored, modifyIndex: cas } = first;
-  if (first.kind === "acl")
+  if (first.kind === "acl") {
     return (await restoreAcl(transport, first, { ...call, DryRun: false })) ? undefined : first;
+  }
   if (!isKey(first)) {
     const { value } = await (body === undefined
       ? transport.call("DELETE /v1/config/:kindAndName", { ...call, cas, path: pathOf(first) })

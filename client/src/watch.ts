@@ -1,8 +1,9 @@
 /**
  * A watch: an async iterator that repeats a blocking query, and yields each new state.
  *
- * Intermediate states can be skipped, but not the last one. After an error the next query does not block, because the
- * agent may have a lower index after a restart, and would then wait for minutes.
+ * Intermediate states can be skipped, but not the last one. After an error the next query does not
+ * block, because the agent may have a lower index after a restart, and would then wait for
+ * minutes.
  */
 import type { Endpoints } from "./endpoints.ts";
 import { NoAnswerError } from "./errors.ts";
@@ -27,7 +28,9 @@ export type Watchable = {
 /** Limits the time to detect an unreachable agent. Consul's default is 5 minutes. */
 const WAIT = "55s";
 const FIRST_RETRY_PAUSE_MS = 50;
-/** A query that returns the same state within this time did not block. The next ones are delayed. */
+/**
+ * A query that returns the same state within this time did not block. The next ones are delayed.
+ */
 const IMMEDIATE_MS = 20;
 const IMMEDIATE_PAUSE_MAX_MS = 1000;
 const RETRY_PAUSE_MAX_MS = 5000;
@@ -59,8 +62,8 @@ export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
   }
 
   /**
-   * Maximum age of the last state in milliseconds. 0 while a query is waiting for changes, otherwise the time since the last
-   * successful query. `Infinity` before the first state.
+   * Maximum age of the last state in milliseconds. 0 while a query is waiting for changes,
+   * otherwise the time since the last successful query. `Infinity` before the first state.
    */
   get staleMs(): number {
     if (this.#confirmedMs === undefined) return Infinity;

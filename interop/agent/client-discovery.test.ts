@@ -1,4 +1,7 @@
-/** The resolver of @rollcall/client and what builds on it, and live configurations, with Rollcall and with Consul 1.8.7. */
+/**
+ * The resolver of @rollcall/client and what builds on it, and live configurations, with Rollcall
+ * and with Consul 1.8.7.
+ */
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import { promisify } from "node:util";
@@ -24,11 +27,14 @@ import {
 } from "../harness/index.ts";
 
 const CALLS = IS_FULL_SIZE ? 10_000 : 2000;
-/** The address of all service instances. No port is used twice, so that nothing else responds for a killed instance. */
+/**
+ * The address of all service instances. No port is used twice, so that nothing else responds for a
+ * killed instance.
+ */
 const INSTANCES = nextAddress();
 let lastPort = 9000;
 
-for (const implementation of ["rollcall", "consul-1.8"] as const)
+for (const implementation of ["rollcall", "consul-1.8"] as const) {
   describe(`with ${implementation}`, { tags: tagsOf(implementation) }, () => {
     const address = nextAddress();
     const client = new Client(`${address}:8500`);
@@ -378,6 +384,7 @@ for (const implementation of ["rollcall", "consul-1.8"] as const)
       ]);
     });
   });
+}
 
 test.each([2 ** 31, Infinity])(
   "a timeout of %d ms does not end a call at once",

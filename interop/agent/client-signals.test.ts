@@ -13,8 +13,9 @@ beforeEach(() => {
   completeDeregistration.clear();
   vi.stubGlobal("fetch", async (url: string) => {
     const [, id] = /\/deregister\/(\w+)/.exec(url) ?? [];
-    if (id !== undefined)
+    if (id !== undefined) {
       await new Promise<void>((resolve) => completeDeregistration.set(id, resolve));
+    }
     return new Response();
   });
 });

@@ -10,7 +10,7 @@ async function next<T>(watch: Watch<T>): Promise<T> {
   return value;
 }
 
-for (const implementation of ["rollcall", "consul-1.8"] as const)
+for (const implementation of ["rollcall", "consul-1.8"] as const) {
   describe(`with ${implementation}`, { tags: tagsOf(implementation) }, () => {
     const host = nextAddress();
     const client = new Client({ address: `http://${host}:8500` });
@@ -172,7 +172,8 @@ for (const implementation of ["rollcall", "consul-1.8"] as const)
       expect(await client.agent.members()).toMatchObject([{ Addr: host }]);
       expect(await client.agent.members("wan")).toMatchObject([{ Addr: host }]);
       expect(await client.agent.self()).toHaveProperty("Config.Datacenter", "dc1");
-      // Consul returns the metrics of the last complete 10-second interval, which can be empty just after the start.
+      // Consul returns the metrics of the last complete 10-second interval, which can be empty just
+      // after the start.
       await eventually(
         "the agent returns gauges",
         () => client.agent.metrics(),
@@ -293,6 +294,7 @@ for (const implementation of ["rollcall", "consul-1.8"] as const)
       expect((await client.kv.get("kept"))?.text()).toBe("before");
     });
   });
+}
 
 test("reports an unreachable agent", async () => {
   const address = `${nextAddress()}:8500`;

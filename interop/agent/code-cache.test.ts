@@ -1,12 +1,16 @@
-/** The V8 code cache that the build creates for the bundle (scripts/build/code-cache.mjs, bin/launch.cjs). */
+/**
+ * The V8 code cache that the build creates for the bundle (scripts/build/code-cache.mjs,
+ * bin/launch.cjs).
+ */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { beforeAll, expect, test } from "vitest";
 import { AGENT_NODE } from "../harness/index.ts";
 
 /**
- * Runs `agent -help` as bin/rollcall does, then changes a flag of V8 as a busy agent does, and loads all other chunks. Prints as the
- * last line for each chunk whether V8 rejected its code cache.
+ * Runs `agent -help` as bin/rollcall does, then changes a flag of V8 as a busy agent does, and
+ * loads all other chunks. Prints as the last line for each chunk whether V8 rejected its code
+ * cache.
  */
 const REPORT = `
   const { DIR, load, loaded } = require(process.argv[1]);

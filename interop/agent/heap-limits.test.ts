@@ -1,5 +1,7 @@
 /**
- * The limits of the heap that `adaptHeapToLoad` sets, in the version of Node that the executable contains.
+ * The limits of the heap that `adaptHeapToLoad` sets, in the version of Node that the executable
+ * contains.
+ *
  * @module-tag executable-node
  */
 import { fileURLToPath } from "node:url";
@@ -8,7 +10,10 @@ import { AGENT_NODE, run } from "../harness/index.ts";
 
 const MODULE = fileURLToPath(new URL("../../src/platform/node/heap-growth.ts", import.meta.url));
 
-/** Fills the heap while it is busy, becomes idle, and allocates a little more. The buffers are not written, so they use no memory. */
+/**
+ * Fills the heap while it is busy, becomes idle, and allocates a little more. The buffers are not
+ * written, so they use no memory.
+ */
 const PROGRAM = `
   const { adaptHeapToLoad } = require(process.argv[1]);
   const endInterval = (cpuMs) => {

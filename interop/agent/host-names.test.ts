@@ -1,5 +1,7 @@
 /**
- * Lookups of host names, in private namespaces with their own /etc/hosts, /etc/resolv.conf and name server.
+ * Lookups of host names, in private namespaces with their own /etc/hosts, /etc/resolv.conf and name
+ * server.
+ *
  * @module-tag user-namespaces
  * @module-tag ip
  */

@@ -1,4 +1,7 @@
-/** Tests gRPC and HTTP/2 checks with the built program, which loads Node's HTTP/2 module only for the first of them. */
+/**
+ * Tests gRPC and HTTP/2 checks with the built program, which loads Node's HTTP/2 module only for
+ * the first of them.
+ */
 import { createSecureServer, createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -1,5 +1,6 @@
 /**
  * The call that opens a FIFO without a writer never returns, like one to a hung disk.
+ *
  * @module-tag linux
  */
 import { rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * Large honest users get complete results without a refusal, from a server and through a client agent.
- * `FULL_SIZE=1` selects the full size, which takes minutes and several gigabytes of memory.
+ * Large honest users get complete results without a refusal, from a server and through a client
+ * agent. `FULL_SIZE=1` selects the full size, which takes minutes and several gigabytes of memory.
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {

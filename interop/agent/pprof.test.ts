@@ -1,5 +1,6 @@
 /**
  * Profiles of an agent, read by Go's pprof tool and by the real `consul debug`.
+ *
  * @module-tag go
  * @module-tag long
  */

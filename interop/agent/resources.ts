@@ -10,7 +10,10 @@ function countResources(): Counts {
   return counts;
 }
 
-/** Waits until only pipes and timers are left: Node removes closed handles in a later iteration of the event loop. */
+/**
+ * Waits until only pipes and timers are left: Node removes closed handles in a later iteration of
+ * the event loop.
+ */
 export const waitForBaseline = (): Promise<Counts> =>
   eventually(
     "only pipes and timers are left",

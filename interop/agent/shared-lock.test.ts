@@ -39,7 +39,8 @@ for (const [program, implementation] of [
       appendFileSync(log, "node starts\n");
       return lock;
     };
-    // In each round, the command waits while this program holds the lock, and then the other way around.
+    // In each round, the command waits while this program holds the lock, and then the other way
+    // around.
     let lock = await acquire();
     for (let round = 0; round < ROUNDS; round += 1) {
       const end = `${directory}/${round}`;

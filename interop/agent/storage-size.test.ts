@@ -1,5 +1,7 @@
 /**
- * The storage quota counts an estimate. This compares it with the memory that the records really need.
+ * The storage quota counts an estimate. This compares it with the memory that the records really
+ * need.
+ *
  * @module-tag long
  */
 import { setFlagsFromString } from "node:v8";

@@ -1,5 +1,7 @@
 /**
- * Units with `Type=notify`: systemd accepts READY=1 only from the main process, and learns the sender from the kernel.
+ * Units with `Type=notify`: systemd accepts READY=1 only from the main process, and learns the
+ * sender from the kernel.
+ *
  * @module-tag python3
  */
 import { symlinkSync } from "node:fs";

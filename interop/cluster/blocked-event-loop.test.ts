@@ -1,6 +1,8 @@
 /**
- * Blocks the event loop of an agent for five seconds, in one LAN pool with a Consul agent and another Rollcall agent.
- * The blocked agent must mark no member as failed, nor may the others mark it as failed again after its refutation.
+ * Blocks the event loop of an agent for five seconds, in one LAN pool with a Consul agent and
+ * another Rollcall agent. The blocked agent must mark no member as failed, nor may the others mark
+ * it as failed again after its refutation.
+ *
  * @module-tag consul-1_8
  * @module-tag long
  */
@@ -33,13 +35,15 @@ test("marks no member as failed after its event loop was blocked for five second
     `-data-dir=${createDirectory()}`,
     `-retry-join=${cluster.agent("s1").address}`,
     "-retry-interval=1s",
-    // A slow member still responds in time, and a probe still expires while the event loop is blocked.
+    // A slow member still responds in time, and a probe still expires while the event loop is
+    // blocked.
     '-hcl=gossip_lan { probe_interval = "4s" probe_timeout = "3s" }',
   ];
   await using _blocked = await startAgentWithFlags(flags, { platform, logger });
   const waitUntilAllAlive = async (): Promise<void> => {
-    for (const agent of [...cluster.agents, { request: (path: string) => http(address, path) }])
+    for (const agent of [...cluster.agents, { request: (path: string) => http(address, path) }]) {
       await expect.poll(() => fetchAliveMembers(agent)).toEqual(["blocked", "c1", "s1"]);
+    }
   };
   await waitUntilAllAlive();
 
@@ -51,7 +55,8 @@ test("marks no member as failed after its event loop was blocked for five second
 
   expect(lines.filter((line) => /Suspect .* has failed|as failed/.test(line))).toEqual([]);
   for (const { output } of cluster.agents) {
-    // The suspicion timeout in a pool of three is below four seconds, so it may expire while the agent is blocked.
+    // The suspicion timeout in a pool of three is below four seconds, so it may expire while the
+    // agent is blocked.
     const failed = output.match(/(?<=EventMemberFailed: )\S+/g) ?? [];
     expect(failed, output).toBeOneOf([[], ["blocked"]]);
   }

@@ -1,4 +1,6 @@
-/** Servers find each other through stand-ins of the EC2 and Kubernetes APIs, and with multicast DNS. */
+/**
+ * Servers find each other through stand-ins of the EC2 and Kubernetes APIs, and with multicast DNS.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
@@ -31,7 +33,10 @@ async function listen(server: Server): Promise<string> {
   return `${API_ADDRESS}:${(server.address() as AddressInfo).port}`;
 }
 
-/** Starts three servers that know only this entry of `retry_join`, and waits until they are one cluster. */
+/**
+ * Starts three servers that know only this entry of `retry_join`, and waits until they are one
+ * cluster.
+ */
 async function formCluster(
   addresses: readonly string[],
   entry: string,

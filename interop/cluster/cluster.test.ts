@@ -1,6 +1,6 @@
 /**
- * A cluster of three server processes: elections, consistent reads, and no lost writes while the leader is killed under
- * load. `KILLS=200` kills more leaders.
+ * A cluster of three server processes: elections, consistent reads, and no lost writes while the
+ * leader is killed under load. `KILLS=200` kills more leaders.
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {
@@ -93,8 +93,9 @@ test.concurrent(
     }
     await writers.stop();
     await waitUntilHealthy(cluster);
-    for (const { address } of cluster.servers)
+    for (const { address } of cluster.servers) {
       expect(await writers.findLostKeys(address)).toEqual([]);
+    }
   },
 );
 

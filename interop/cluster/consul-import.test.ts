@@ -1,4 +1,7 @@
-/** The import of Consul's data directory, with real files, locks and programs. src/server/import/ has the tests of formats and crashes. */
+/**
+ * The import of Consul's data directory, with real files, locks and programs. src/server/import/
+ * has the tests of formats and crashes.
+ */
 import { closeSync, ftruncateSync, mkdirSync, openSync, readdirSync } from "node:fs";
 import { readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";

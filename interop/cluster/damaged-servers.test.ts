@@ -1,4 +1,7 @@
-/** One of three servers has a damaged file in `raft/`. No client gets a wrong answer, and the server is repaired without a command. */
+/**
+ * One of three servers has a damaged file in `raft/`. No client gets a wrong answer, and the server
+ * is repaired without a command.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -143,8 +146,9 @@ describe("under a Consul leader", { tags: ["consul-1_16"] }, () => {
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   const damageSnapshots = (server: AgentProcess): void => {
-    for (const directory of snapshotsOf(server))
+    for (const directory of snapshotsOf(server)) {
       DAMAGES["a flipped bit"]({ path: join(directory, "state.bin"), offset: 100 });
+    }
   };
   test.for([
     ["a truncated log", (server) => DAMAGES["a truncation"](RAFT_FILES.segment(server))],

@@ -1,4 +1,7 @@
-/** A single server with a damaged file in `raft/` starts with all its data, or refuses to start with advice that works. */
+/**
+ * A single server with a damaged file in `raft/` starts with all its data, or refuses to start with
+ * advice that works.
+ */
 import { cpSync, readdirSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
@@ -38,7 +41,11 @@ beforeAll(async () => {
   original = server.dataDirectory;
 });
 
-/** Starts the server on a damaged copy of its directory. @returns whether it runs */
+/**
+ * Starts the server on a damaged copy of its directory.
+ *
+ * @returns whether it runs
+ */
 async function startWith(damage: Damage, file: RaftFile): Promise<boolean> {
   await server.kill("SIGKILL");
   const dataDirectory = createDirectory();
@@ -90,11 +97,12 @@ test.for(ALL_DAMAGES)(
 test("refuses a truncated log also after a cleanup tool has deleted all temporary files", async () => {
   await using other = new AgentProcess("server", {}, ["-bootstrap"]);
   await eventually("a leader", () => other.fetchLeader(), Boolean);
-  for (let at = 0; at < 100; at += 1)
+  for (let at = 0; at < 100; at += 1) {
     await fetch(`http://${other.address}:8500/v1/kv/${at}`, {
       method: "PUT",
       body: "x".repeat(500),
     });
+  }
   await other.kill("SIGKILL");
   const wal = join(other.dataDirectory, "raft/wal");
   for (const name of readdirSync(wal)) {

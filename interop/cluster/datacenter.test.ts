@@ -1,6 +1,7 @@
 /**
- * A datacenter of three server and five client processes with default ports. All agents must return a service that is
- * registered with one of them, until its agent fails.
+ * A datacenter of three server and five client processes with default ports. All agents must return
+ * a service that is registered with one of them, until its agent fails.
+ *
  * @module-tag dig
  */
 import { beforeAll, expect, test } from "vitest";
@@ -23,7 +24,11 @@ interface Instance {
   readonly Node: { readonly Node: string; readonly Address: string };
 }
 
-/** Waits until each agent returns exactly this address for `web`, over HTTP and DNS. @param expected "" for none */
+/**
+ * Waits until each agent returns exactly this address for `web`, over HTTP and DNS.
+ *
+ * @param expected "" for none
+ */
 async function waitForWeb(expected: string, agents = cluster.agents): Promise<void> {
   for (const agent of agents) {
     const readByHttp = async (): Promise<string> => {

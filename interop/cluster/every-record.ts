@@ -1,4 +1,7 @@
-/** Writes records of every kind to a server of Consul or Rollcall with ACLs, and reads all lists that show them. */
+/**
+ * Writes records of every kind to a server of Consul or Rollcall with ACLs, and reads all lists
+ * that show them.
+ */
 import { VERSION } from "../../src/model/index.ts";
 import { AUTH_METHOD, BINDING_RULE } from "../consul-1.16/api-comparison/records.ts";
 import { request, send } from "../consul-1.16/move-workload.ts";
@@ -10,7 +13,10 @@ import { readRoot, ReleaseRecords } from "./release-records.ts";
 /** The settings that the writes need. The default token of the agent must be a management token. */
 export const RECORD_SETTINGS = "connect { enabled = true } limits { kv_max_value_size = 4000000 }";
 
-/** Writes one round of records, takes a Raft snapshot, and writes another round, which is then only in the log. */
+/**
+ * Writes one round of records, takes a Raft snapshot, and writes another round, which is then only
+ * in the log.
+ */
 export async function writeEveryRecord({ address, implementation }: AgentProcess): Promise<void> {
   const put = (path: string, body?: unknown) => send(address, "PUT", `/v1/${path}`, body);
   await readRoot(address);
@@ -43,8 +49,9 @@ export async function writeEveryRecord({ address, implementation }: AgentProcess
     `catalog/nodes?filter=${encodeURIComponent('Node matches "^s"')}`,
     (text) => !text.includes('"TaggedAddresses":null'),
   );
-  if (!implementation.endsWith("1.8"))
+  if (!implementation.endsWith("1.8")) {
     await waitFor("config/api-gateway", (text) => text.match(/"Type":"Accepted"/g)?.length === 2);
+  }
 }
 
 const words = (text: string): string[] => text.split(/\s+/);
@@ -79,11 +86,13 @@ export async function readEveryList({ address, implementation }: AgentProcess): 
   const isLegacy = implementation.endsWith("1.8");
   for (const path of isLegacy ? PATHS : [...PATHS, ...LATER_PATHS]) await read(path);
   for (const name of Object.keys(lists["catalog/services"] as object)) {
-    for (const path of ["catalog/service", "health/service", "health/checks"])
+    for (const path of ["catalog/service", "health/service", "health/checks"]) {
       await read(`${path}/${name}`);
+    }
   }
-  for (const { Node } of lists["catalog/nodes"] as { Node: string }[])
+  for (const { Node } of lists["catalog/nodes"] as { Node: string }[]) {
     await read(`catalog/node/${Node}`);
+  }
   for (const round of ["early", "late"]) {
     for (const gateway of ["in", "out"]) await read(`catalog/gateway-services/${gateway}-${round}`);
   }
@@ -94,16 +103,19 @@ export async function readEveryList({ address, implementation }: AgentProcess): 
   // Agents measure their own coordinates all the time.
   filter("coordinate/nodes", ({ Node = "" }) => Node.startsWith("outside-"));
   // Consul collects these in maps, whose order is random.
-  for (const tags of Object.values(lists["catalog/services"] as Record<string, string[]>))
+  for (const tags of Object.values(lists["catalog/services"] as Record<string, string[]>)) {
     tags.sort();
+  }
   (lists["operator/keyring"] as { WAN: boolean }[]).sort((a, b) => Number(a.WAN) - Number(b.WAN));
   (lists["status/peers"] as string[]).sort();
   // Consul sorts the conditions in its memory when it compares them. Its log has another order.
   type Gateway = { Status: { Conditions: { Type: string }[] } };
-  for (const { Status } of (lists["config/api-gateway"] ?? []) as Gateway[])
+  for (const { Status } of (lists["config/api-gateway"] ?? []) as Gateway[]) {
     Status.Conditions.sort((a, b) => a.Type.localeCompare(b.Type));
+  }
   // Consul 1.8 sorts these by ID, and later versions by name.
-  for (const path of isLegacy ? ["acl/policies", "acl/roles"] : [])
+  for (const path of isLegacy ? ["acl/policies", "acl/roles"] : []) {
     (lists[path] as { Name: string }[]).sort((a, b) => a.Name.localeCompare(b.Name));
+  }
   return lists;
 }

@@ -1,4 +1,7 @@
-/** DNS, HTTP and the Node client give equal answers for services that fail open, with the servers of Rollcall and of Consul. */
+/**
+ * DNS, HTTP and the Node client give equal answers for services that fail open, with the servers of
+ * Rollcall and of Consul.
+ */
 import { Resolver } from "node:dns/promises";
 import { Client } from "@rollcall/client";
 import { test } from "vitest";
@@ -11,8 +14,9 @@ const acl = (tokens: string): string =>
 const READER_RULES = `service_prefix "" { policy = "read" } node_prefix "" { policy = "read" } node "hidden" { policy = "deny" }`;
 
 /**
- * An instance is its node, and then its properties. The agent of the node `dead` has failed, and the token may not read `hidden`.
- * The result has the positions of the instances. A lookup asks for the tag `v1` if an instance has it.
+ * An instance is its node, and then its properties. The agent of the node `dead` has failed, and
+ * the token may not read `hidden`. The result has the positions of the instances. A lookup asks for
+ * the tag `v1` if an instance has it.
  */
 const CASES: Readonly<Record<string, readonly [instances: string, result: readonly number[]]>> = {
   healthy: ["a passing, b critical, dead passing", [0]],
@@ -81,8 +85,9 @@ for (const implementation of ["rollcall", "consul-1.8", "consul-1.16"] as const)
       const positions = (ports: readonly number[]) =>
         ports.map((port) => port - 1000).toSorted((a, b) => a - b);
       for (const [Name, [instances, expected]] of Object.entries(CASES)) {
-        for (const [at, one] of instances.split(", ").entries())
+        for (const [at, one] of instances.split(", ").entries()) {
           await register(admin, Name, one, at);
+        }
         const Meta = { "fail-open": String(Name !== "not-opted-in") };
         await admin.config.set({ Kind: "service-defaults", Name, Meta });
         const tag = instances.includes("v1") ? ["v1"] : [];

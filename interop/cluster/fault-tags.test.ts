@@ -1,5 +1,7 @@
 /**
- * The gossip tags of faults beside Consul's servers and clients, with real packet loss between network namespaces.
+ * The gossip tags of faults beside Consul's servers and clients, with real packet loss between
+ * network namespaces.
+ *
  * @module-tag root-namespaces
  * @module-tag iptables
  * @module-tag long

@@ -1,6 +1,8 @@
 /**
- * Faults of machines and networks, simulated with network namespaces (`machines.ts`). After each fault, the catalog must
- * agree with every agent again, without lost registrations or duplicate nodes.
+ * Faults of machines and networks, simulated with network namespaces (`machines.ts`). After each
+ * fault, the catalog must agree with every agent again, without lost registrations or duplicate
+ * nodes.
+ *
  * @module-tag root-namespaces
  */
 import { beforeAll, describe, expect, test } from "vitest";
@@ -100,8 +102,9 @@ describe("a datacenter of five machines recovers", () => {
       () => Promise.all(SERVERS.map(async (name) => agents.get(name)?.fetchLeader())),
       ([first, ...others]) => first !== "" && others.every((leader) => leader === first),
     );
-    for (const name of CLIENTS)
+    for (const name of CLIENTS) {
       await eventually(`${name} responds`, () => http(at(name), "/v1/agent/self"), Boolean);
+    }
   }
 
   beforeAll(async () => {

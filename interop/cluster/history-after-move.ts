@@ -1,4 +1,7 @@
-/** Values that were deleted or replaced before a move must not become readable through Rollcall's history. */
+/**
+ * Values that were deleted or replaced before a move must not become readable through Rollcall's
+ * history.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
@@ -11,14 +14,19 @@ const KEYS = ["secret/deleted", "secret/replaced"] as const;
 /** The API has values in base64, after the quote that `send` adds. */
 const encoded = (value: string): string => btoa(JSON.stringify(value));
 
-/** Call it last before the move: a Raft snapshot would remove the commands from the log that Rollcall applies. */
+/**
+ * Call it last before the move: a Raft snapshot would remove the commands from the log that
+ * Rollcall applies.
+ */
 export async function deleteSecrets({ address }: AgentProcess): Promise<void> {
   for (const key of KEYS) await send(address, "PUT", `/v1/kv/${key}`, SECRET);
   await send(address, "DELETE", `/v1/kv/${KEYS[0]}`);
   await send(address, "PUT", `/v1/kv/${KEYS[1]}`, "current");
 }
 
-/** Asks a leader that runs Rollcall with a management token, and searches its files except Raft's. */
+/**
+ * Asks a leader that runs Rollcall with a management token, and searches its files except Raft's.
+ */
 export async function expectNoSecrets({ address, dataDirectory }: AgentProcess): Promise<void> {
   await readWhenAvailable(address, "/v1/kv/secret/?keys");
   // A value that is replaced after the move shows that the search can find one.

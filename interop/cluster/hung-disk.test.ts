@@ -1,5 +1,6 @@
 /**
  * `strace` delays each write and sync of one agent for longer than the test runs.
+ *
  * @module-tag strace
  * @module-tag long
  */
@@ -25,7 +26,10 @@ async function hangDisk({ program: { child } }: AgentProcess): Promise<Program> 
   return strace;
 }
 
-/** Sends SIGTERM, and waits until the main thread has ended. `strace` keeps the delayed threads until it ends itself. */
+/**
+ * Sends SIGTERM, and waits until the main thread has ended. `strace` keeps the delayed threads
+ * until it ends itself.
+ */
 async function terminate({ program }: AgentProcess): Promise<void> {
   program.child.kill("SIGTERM");
   const hasEnded = (): boolean =>

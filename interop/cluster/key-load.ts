@@ -11,8 +11,8 @@ const READ_PAUSE_MS = 100;
 const PROGRESS_COUNT = 5;
 
 /**
- * Writes keys through every agent, and reads the last acknowledged one through every agent. Requests may fail while an agent restarts;
- * `violations` collects wrong responses.
+ * Writes keys through every agent, and reads the last acknowledged one through every agent.
+ * Requests may fail while an agent restarts; `violations` collects wrong responses.
  */
 export class KeyLoad implements AsyncDisposable {
   readonly acknowledged: string[] = [];

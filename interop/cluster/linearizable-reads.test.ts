@@ -1,6 +1,8 @@
 /**
- * Real processes under partitions and pauses: writes, and the default and consistent reads of followers and read replicas, are
- * linearizable. Three voters and two replicas have a machine each. `FULL_SIZE=1` has each fault for each role, twice.
+ * Real processes under partitions and pauses: writes, and the default and consistent reads of
+ * followers and read replicas, are linearizable. Three voters and two replicas have a machine each.
+ * `FULL_SIZE=1` has each fault for each role, twice.
+ *
  * @module-tag root-namespaces
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -29,10 +31,15 @@ interface Call extends Operation<RegisterCall, RegisterResult> {
   readonly mode: (typeof MODES)[number];
 }
 
-/** At each agent, one client writes a key of its own, and one for each mode reads all keys in turn. */
+/**
+ * At each agent, one client writes a key of its own, and one for each mode reads all keys in turn.
+ */
 class RegisterClients implements AsyncDisposable {
   readonly calls: Call[] = [];
-  /** A leader that was replaced without its knowledge may answer default reads with old data, as in Consul. */
+  /**
+   * A leader that was replaced without its knowledge may answer default reads with old data, as in
+   * Consul.
+   */
   replacedLeader = "";
   readonly #running: readonly Promise<void>[];
   #isStopped = false;
@@ -44,7 +51,10 @@ class RegisterClients implements AsyncDisposable {
     });
   }
 
-  /** Resolves when each of these agents has answered new calls in each mode: enough to have read every key. */
+  /**
+   * Resolves when each of these agents has answered new calls in each mode: enough to have read
+   * every key.
+   */
   async waitForAnswers(
     agents: readonly string[],
     modes: readonly Call["mode"][] = MODES,
@@ -80,9 +90,9 @@ class RegisterClients implements AsyncDisposable {
         : send(`${url}/${key}?raw${mode === "default" ? "" : `&${mode}`}`, {}));
       const returnedAt = body === undefined ? Infinity : performance.now();
       const call = { key, agent, mode, calledAt, returnedAt };
-      if (mode === "write")
+      if (mode === "write") {
         this.calls.push({ ...call, call: { kind: "set", value }, result: true });
-      else if (body !== undefined && !mayBeOld) {
+      } else if (body !== undefined && !mayBeOld) {
         this.calls.push({ ...call, call: { kind: "get" }, result: body });
       }
     }
@@ -100,7 +110,10 @@ async function send(url: string, init: RequestInit): Promise<string | undefined>
   }
 }
 
-/** Omits writes without a response whose value no read has returned: they only make the search longer. */
+/**
+ * Omits writes without a response whose value no read has returned: they only make the search
+ * longer.
+ */
 function check(calls: readonly Call[]) {
   const seen = new Set(calls.map(({ result }) => result));
   const needed = calls.filter(

@@ -17,7 +17,8 @@ const socket = createSocket({ type: "udp4", reuseAddr: true });
 socket.on("message", (bytes, { address: from, port }) => {
   const { id, type, questions } = packet.decode(bytes);
   if (type !== "query" || !questions.some(({ name }) => name === SERVICE)) return;
-  // A query from another port than 5353 gets a response to its sender, with its ID and question (RFC 6762 §6.7).
+  // A query from another port than 5353 gets a response to its sender, with its ID and question
+  // (RFC 6762 §6.7).
   const response = packet.encode({
     type: "response",
     id,

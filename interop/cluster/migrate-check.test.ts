@@ -1,4 +1,7 @@
-/** `migrate check` against a real Consul that has only HTTPS and denies by default, with the least token of the guide. */
+/**
+ * `migrate check` against a real Consul that has only HTTPS and denies by default, with the least
+ * token of the guide.
+ */
 import { expect, test } from "vitest";
 import type { Report } from "../../src/cli/migrate/report.ts";
 import {

@@ -1,5 +1,7 @@
 /**
- * Tests a Consul client agent with Rollcall servers, and a Rollcall client agent with Consul servers.
+ * Tests a Consul client agent with Rollcall servers, and a Rollcall client agent with Consul
+ * servers.
+ *
  * @module-tag consul-1_8
  * @module-tag long
  */
@@ -35,7 +37,10 @@ async function fetchStatus(at: AgentProcess, service: string): Promise<string> {
 describe.each(DATACENTERS)(
   "a %s client of %s servers",
   (clientImplementation, serverImplementation) => {
-    /** Only in this mode must the client return the same responses as the servers. The other tests use the default mode. */
+    /**
+     * Only in this mode must the client return the same responses as the servers. The other tests
+     * use the default mode.
+     */
     const isLikeConsul = [clientImplementation, serverImplementation].includes("rollcall-1.8");
     let cluster: Cluster;
     let client: AgentProcess;

@@ -1,7 +1,7 @@
 /**
- * Tests clusters of Consul and Rollcall servers. Each server leads once, and is then killed. Under each leader, writes and
- * reads of every kind work through every server, all servers have the same records, and no acknowledged write is lost.
- * `KILLS=20` kills more leaders.
+ * Tests clusters of Consul and Rollcall servers. Each server leads once, and is then killed. Under
+ * each leader, writes and reads of every kind work through every server, all servers have the same
+ * records, and no acknowledged write is lost. `KILLS=20` kills more leaders.
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {
@@ -31,7 +31,10 @@ const MIXTURES = [
   ["one Rollcall and two Consul servers", ["consul-1.8", "consul-1.8", "rollcall-1.8"]],
   ["two Rollcall servers and one Consul server", ["consul-1.8", "rollcall-1.8", "rollcall-1.8"]],
 ] as const;
-/** Tables that `writeEverything` fills. Without coordinates: a killed leader loses those of its last 5 s. */
+/**
+ * Tables that `writeEverything` fills. Without coordinates: a killed leader loses those of its last
+ * 5 s.
+ */
 const FILLED_TABLES = [
   "nodes",
   "services",
@@ -100,8 +103,9 @@ describe.each(TESTED_MIXTURES)("%s", { tags: ["consul-1_8"] }, (_, servers) => {
   );
 
   /**
-   * Transfers the leadership to one of the candidates, since elections could take many rounds to choose it.
-   * Returns the leader after that. Consul 1.8.7 cannot transfer leadership, so a Consul leader stays the leader.
+   * Transfers the leadership to one of the candidates, since elections could take many rounds to
+   * choose it. Returns the leader after that. Consul 1.8.7 cannot transfer leadership, so a Consul
+   * leader stays the leader.
    */
   async function chooseLeader(candidates: ReadonlySet<AgentProcess>): Promise<AgentProcess> {
     const leader = await cluster.waitForLeader();
@@ -113,7 +117,10 @@ describe.each(TESTED_MIXTURES)("%s", { tags: ["consul-1_8"] }, (_, servers) => {
     return waitUntilHealthy(cluster);
   }
 
-  /** Checks that the error texts do not depend on the leader, except for the prefix of a forwarded request. */
+  /**
+   * Checks that the error texts do not depend on the leader, except for the prefix of a forwarded
+   * request.
+   */
   async function expectSameRejections(leader: AgentProcess, server: AgentProcess): Promise<void> {
     const rejections = [...(await sendRejectedRequests(server.address))].map(
       ([request, { text, forwardCount }]) => {

@@ -1,4 +1,6 @@
-/** A client agent changes between Consul and Rollcall, with the same arguments and data directory. */
+/**
+ * A client agent changes between Consul and Rollcall, with the same arguments and data directory.
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { send, TOKEN } from "../consul-1.16/move-workload.ts";
@@ -61,7 +63,8 @@ for (const [consul, rollcall, Checks] of [
       const join = () => send(server.address, "PUT", `/v1/agent/join/${address}`);
       await eventually("the client has joined", join, () => true);
       await readWhenAvailable(address, "/v1/acl/token/self");
-      // The agent's token cannot write the checks of services, which need the tokens of their files.
+      // The agent's token cannot write the checks of services, which need the tokens of their
+      // files.
       const Token = await createToken("node", 'node_prefix "" { policy = "write" }');
       await put("agent/token/agent", { Token });
       await put("agent/token/default", { Token });

@@ -1,6 +1,8 @@
 /**
- * Servers of Consul stop under writes, and Rollcall starts with the same arguments on the same data directories. Then they go
- * back as docs/migrate/back-to-consul.md says. All have ACLs, TLS and a gossip key.
+ * Servers of Consul stop under writes, and Rollcall starts with the same arguments on the same data
+ * directories. Then they go back as docs/migrate/back-to-consul.md says. All have ACLs, TLS and a
+ * gossip key.
+ *
  * @module-tag consul-1_8
  */
 import { renameSync } from "node:fs";
@@ -37,7 +39,10 @@ interface Source {
   readonly leaves?: true;
 }
 
-/** Consul computes the hashes of config entries again when it restores a snapshot, with other results. */
+/**
+ * Consul computes the hashes of config entries again when it restores a snapshot, with other
+ * results.
+ */
 const withoutEntryHashes = (lists: Lists): unknown =>
   JSON.parse(JSON.stringify(lists).replaceAll(/"Hash":\d+/g, '"Hash":0'));
 
@@ -60,12 +65,16 @@ class InPlaceCluster extends Cluster {
     this.#source = source;
   }
 
-  /** Only acl-tokens.json has the tokens of the servers, which all later requests of the harness need. */
+  /**
+   * Only acl-tokens.json has the tokens of the servers, which all later requests of the harness
+   * need.
+   */
   async fill(): Promise<void> {
     for (const { address } of this.servers) {
       await readWhenAvailable(address, "/v1/acl/token/self");
-      for (const slot of ["default", "agent"])
+      for (const slot of ["default", "agent"]) {
         await send(address, "PUT", `/v1/agent/token/${slot}`, { Token: TOKEN });
+      }
     }
     const leader = await waitUntilHealthy(this);
     await writeEveryRecord(leader);
@@ -79,13 +88,17 @@ class InPlaceCluster extends Cluster {
     await Promise.all(servers.map((server) => server.kill(this.#source.signal)));
     clearTimeout(timer);
     const isLegacy = this.#source.consul === "consul-1.8";
-    for (const server of servers)
+    for (const server of servers) {
       server.start({ implementation: isLegacy ? "rollcall-1.8" : "rollcall" });
-    for (const server of servers)
+    }
+    for (const server of servers) {
       await expect.poll(() => server.output).toContain("imported the data of Consul");
+    }
   }
 
-  /** Checks the lists, the acknowledged keys, the key of the mesh's CA, and that ACLs still deny. */
+  /**
+   * Checks the lists, the acknowledged keys, the key of the mesh's CA, and that ACLs still deny.
+   */
   async expectAllData(load: KeyLoad): Promise<void> {
     await waitUntilHealthy(this);
     for (const server of this.servers) {

@@ -1,6 +1,7 @@
 /**
- * Tests the tasks of an operator on a cluster of two Rollcall servers and a Consul server: backup, restore, leadership
- * transfer, removal of a server, and recovery after the loss of the quorum.
+ * Tests the tasks of an operator on a cluster of two Rollcall servers and a Consul server: backup,
+ * restore, leadership transfer, removal of a server, and recovery after the loss of the quorum.
+ *
  * @module-tag consul-1_8
  */
 import { existsSync, writeFileSync } from "node:fs";
@@ -118,8 +119,9 @@ test("transfers leadership to a given server or, over HTTP without an ID, to any
 test("saves and restores the leader's snapshot through a follower", async () => {
   await makeLeader(s1);
   const file = join(createDirectory(), "backup.snap");
-  for (const server of cluster.servers)
+  for (const server of cluster.servers) {
     expect(await write(server, `k/${server.name}`)).toBe("true");
+  }
   for (const [server, program] of [
     [s2, ROLLCALL],
     [consul, "consul"],
@@ -147,8 +149,9 @@ test("removes a failed server by its ID", async () => {
   const id = await idOf(consul);
   await consul.kill("SIGKILL");
   // The leader would add it again while its member state is alive.
-  for (const server of [s1, s2])
+  for (const server of [s1, s2]) {
     await expect.poll(() => fetchAliveMembers(server)).toEqual(["s1", "s2"]);
+  }
   await cluster.waitForLeader();
   const removed = await run([
     ROLLCALL,

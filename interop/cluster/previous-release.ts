@@ -1,4 +1,7 @@
-/** Builds the previous release from the git history, with the packages that are installed now. It needs no network. */
+/**
+ * Builds the previous release from the git history, with the packages that are installed now. It
+ * needs no network.
+ */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -38,8 +41,9 @@ export async function buildPreviousRelease(): Promise<string> {
     await runOrThrow(["git", "-C", ROOT, "archive", `--output=${archive}`, commit, ...SOURCES]);
     await runOrThrow(["tar", "-xf", archive, "-C", build]);
     rmSync(archive);
-    for (const [name, text] of Object.entries(SKIPPED_STEPS))
+    for (const [name, text] of Object.entries(SKIPPED_STEPS)) {
       writeFileSync(join(build, "scripts/build", name), text);
+    }
     await runOrThrow([AGENT_NODE, join(build, "scripts/build/bundle.mjs")]);
     // Another test file may have built it in the meantime.
     if (!existsSync(command)) renameSync(build, join(BUILDS, commit));
@@ -49,7 +53,11 @@ export async function buildPreviousRelease(): Promise<string> {
   return command;
 }
 
-/** Returns the standard output. @throws {Error} with the output, unless the exit code is 0 */
+/**
+ * Returns the standard output.
+ *
+ * @throws {Error} with the output, unless the exit code is 0
+ */
 export async function runOrThrow(argv: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await run(argv);
   if (code !== 0) throw new Error(`${argv.join(" ")}: exit code ${code}\n${stdout}${stderr}`);

@@ -17,7 +17,9 @@ import { addressesOf, put } from "./stable-cluster.ts";
 export const FREQUENT_SNAPSHOTS = '-hcl=raft_snapshot_threshold = 20 raft_snapshot_interval = "1s"';
 const SNAPSHOT_THRESHOLD = 20;
 const BLOCK_BYTES = 4096;
-/** The damage of a segment precedes this many writes: that of the last write can look like a crash. */
+/**
+ * The damage of a segment precedes this many writes: that of the last write can look like a crash.
+ */
 const LATER_WRITE_COUNT = 10;
 
 interface Place {
@@ -98,8 +100,9 @@ export async function putKeys(
   count: number,
 ): Promise<string[]> {
   const keys = Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
-  for (const key of keys)
+  for (const key of keys) {
     expect((await put(server, `/v1/kv/${key}`, "0".repeat(100))).body).toBe("true");
+  }
   return keys;
 }
 
@@ -120,7 +123,9 @@ export async function waitForSnapshot(server: AgentProcess): Promise<void> {
 }
 
 /**
- * Waits until each server is healthy, and has the same records. A damaged server forwards reads, so its mark must be gone too.
+ * Waits until each server is healthy, and has the same records. A damaged server forwards reads, so
+ * its mark must be gone too.
+ *
  * @param tables default: all
  */
 export async function expectRepaired(cluster: Cluster, tables?: readonly string[]): Promise<void> {

@@ -1,7 +1,8 @@
 /**
- * A Raft server as a separate process, for raft-processes.test.ts to kill. It accepts Raft connections on one port, and
- * requests of clients on another: one JSON object a line. Its state machine records which numbers were written, the newest
- * values, and a hash of all applied entries in order.
+ * A Raft server as a separate process, for raft-processes.test.ts to kill. It accepts Raft
+ * connections on one port, and requests of clients on another: one JSON object a line. Its state
+ * machine records which numbers were written, the newest values, and a hash of all applied entries
+ * in order.
  */
 import { createHash } from "node:crypto";
 import process from "node:process";
@@ -131,7 +132,9 @@ raft.subscribe((event) => {
   process.exit(1);
 });
 
-/** Returns a hash of the index, term and bytes of every log entry from index `from` to index `to`. */
+/**
+ * Returns a hash of the index, term and bytes of every log entry from index `from` to index `to`.
+ */
 async function hashLog(from, to) {
   const hash = createHash("sha1");
   for (let next = from; next <= to;) {

@@ -1,7 +1,8 @@
 /**
- * Kills the leader of three Raft servers, which are separate processes, again and again while clients write. Checks that no
- * acknowledged write is lost, no write is applied twice, the logs are equal, and writes succeed after each kill. The
- * servers take and install snapshots meanwhile. `KILLS=100` kills more leaders.
+ * Kills the leader of three Raft servers, which are separate processes, again and again while
+ * clients write. Checks that no acknowledged write is lost, no write is applied twice, the logs are
+ * equal, and writes succeed after each kill. The servers take and install snapshots meanwhile.
+ * `KILLS=100` kills more leaders.
  */
 import { createConnection, type Socket } from "node:net";
 import { createInterface } from "node:readline";
@@ -85,7 +86,10 @@ class Node {
     this.#program = undefined;
   }
 
-  /** Sends a request. If the connection is lost, the response is an error, and a write may or may not have been applied. */
+  /**
+   * Sends a request. If the connection is lost, the response is an error, and a write may or may
+   * not have been applied.
+   */
   async request(kind: string, body: object = {}): Promise<Response> {
     const stream = this.#connection();
     this.#lastRequestId += 1;
@@ -184,7 +188,10 @@ class Cluster implements AsyncDisposable {
   }
 }
 
-/** Clients that write increasing numbers to the server that they know as leader, each number only once. */
+/**
+ * Clients that write increasing numbers to the server that they know as leader, each number only
+ * once.
+ */
 class Clients {
   readonly acknowledged = new Set<number>();
   readonly #cluster: Cluster;
@@ -200,7 +207,10 @@ class Clients {
     this.#running = Array.from({ length: CLIENTS }, () => this.#write());
   }
 
-  /** Waits for the acknowledgement of a write that starts after this call, and after `skipCount` others. */
+  /**
+   * Waits for the acknowledgement of a write that starts after this call, and after `skipCount`
+   * others.
+   */
   async waitForNewWrite(skipCount = 0): Promise<void> {
     const from = this.#next + skipCount;
     await eventually(
@@ -267,12 +277,15 @@ test(
     await expectAllWrites(cluster, clients.acknowledged);
 
     await Promise.all(cluster.nodes.map((node) => node.kill()));
-    for (const line of ["snapshot taken", "snapshot installed"])
+    for (const line of ["snapshot taken", "snapshot installed"]) {
       expect(cluster.output).toContain(line);
+    }
   },
 );
 
-/** Checks that every server has each acknowledged write once, and that states and logs are equal. */
+/**
+ * Checks that every server has each acknowledged write once, and that states and logs are equal.
+ */
 async function expectAllWrites(cluster: Cluster, acknowledged: ReadonlySet<number>): Promise<void> {
   const [{ lastIndex: to }] = (await cluster.waitUntilApplied()) as [Status];
   const requestAll = (kind: string, body?: object): Promise<unknown[]> =>

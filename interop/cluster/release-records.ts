@@ -1,4 +1,7 @@
-/** One record of each kind that a cluster must keep across releases: how to write it, and what reading it returns. */
+/**
+ * One record of each kind that a cluster must keep across releases: how to write it, and what
+ * reading it returns.
+ */
 import { X509Certificate } from "node:crypto";
 import { expect } from "vitest";
 import { isAtLeast } from "../../src/model/index.ts";
@@ -112,8 +115,9 @@ export class ReleaseRecords {
   }
 
   async write(address: string): Promise<void> {
-    for (const { write } of this.#records)
+    for (const { write } of this.#records) {
       await send(address, write[0], `/v1/${write[1]}`, write[2]);
+    }
   }
 
   async expectAt(address: string): Promise<void> {

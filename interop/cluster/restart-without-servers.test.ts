@@ -1,4 +1,7 @@
-/** A client agent with `cache.persist`, ACLs and `auto_encrypt` starts after all servers and the agent itself were killed. */
+/**
+ * A client agent with `cache.persist`, ACLs and `auto_encrypt` starts after all servers and the
+ * agent itself were killed.
+ */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { expect, test } from "vitest";
 import { Certificates, eventually, startCluster, tagsOf } from "../harness/index.ts";

@@ -1,6 +1,8 @@
 /**
- * Replaces the servers of a running Consul cluster by Rollcall servers, one after the other, and then the other way round.
- * Clients write and read all the time: no acknowledged write is lost, and no read fails.
+ * Replaces the servers of a running Consul cluster by Rollcall servers, one after the other, and
+ * then the other way round. Clients write and read all the time: no acknowledged write is lost, and
+ * no read fails.
+ *
  * @module-tag consul-1_8
  * @module-tag long
  */
@@ -47,8 +49,8 @@ async function startServer(options: AgentOptions): Promise<void> {
 }
 
 /**
- * Replaces the first server by one with the same name and address, the second by one with a new name, and the third by one
- * with a new name and address.
+ * Replaces the first server by one with the same name and address, the second by one with a new
+ * name, and the third by one with a new name and address.
  */
 async function replaceAll(implementation: Implementation): Promise<void> {
   const [first, second, third] = cluster.runningServers as [
@@ -67,7 +69,10 @@ async function replaceAll(implementation: Implementation): Promise<void> {
 
 const CONSISTENCIES = ["", "&consistent", "&stale"] as const;
 
-/** Concurrent clients that read one key from the servers in turn, one client for each consistency mode. */
+/**
+ * Concurrent clients that read one key from the servers in turn, one client for each consistency
+ * mode.
+ */
 class BackgroundReaders {
   readonly failures: string[] = [];
   readonly #addresses: () => readonly string[];

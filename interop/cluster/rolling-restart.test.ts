@@ -1,4 +1,7 @@
-/** Routine maintenance with real processes: programs notice neither the restart of all client agents, nor the reboot of all servers. */
+/**
+ * Routine maintenance with real processes: programs notice neither the restart of all client
+ * agents, nor the reboot of all servers.
+ */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -46,7 +49,10 @@ async function startTargets(failing: ReadonlySet<string>) {
   };
 }
 
-/** Follows the healthy instances of a service with blocking queries, and records their number after each change. */
+/**
+ * Follows the healthy instances of a service with blocking queries, and records their number after
+ * each change.
+ */
 function watchHealthy(server: AgentProcess, service: string) {
   const counts: number[] = [];
   const stopped = new AbortController();
@@ -95,8 +101,9 @@ test("a watcher misses no healthy instance while all client agents restart", LON
     remote: { AliasNode: "s1" },
   };
   for (const client of cluster.clients) {
-    for (const [ID, Check] of Object.entries(checks))
+    for (const [ID, Check] of Object.entries(checks)) {
       await put(client, "agent/service/register", { Name: "web", ID, Check });
+    }
     await put(client, "agent/check/pass/service:ttl");
     const Check = { HTTP: `http://${targets.web}/${client.name}`, Interval };
     await put(client, "agent/service/register", { Name: "db", Check });

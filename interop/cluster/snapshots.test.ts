@@ -1,5 +1,7 @@
 /**
- * Restores snapshots of Consul in Rollcall and the other way round, by command and over HTTP, and compares all records.
+ * Restores snapshots of Consul in Rollcall and the other way round, by command and over HTTP, and
+ * compares all records.
+ *
  * @module-tag consul-1_8
  */
 import { readFileSync } from "node:fs";
@@ -57,7 +59,10 @@ const OPAQUE_TABLES = [
   "federationStates",
 ] as const;
 
-/** Returns the records of a snapshot, except for those that each leader writes about its own cluster. */
+/**
+ * Returns the records of a snapshot, except for those that each leader writes about its own
+ * cluster.
+ */
 function recordsOf(tables: Tables): Record<string, unknown[]> {
   const isExternal = (key: string): boolean => key.includes("external");
   const all = (rows: { entries(): Iterable<readonly [string, unknown]> }): unknown[] =>

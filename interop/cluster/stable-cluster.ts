@@ -9,10 +9,16 @@ import {
   type HttpResponse,
 } from "../harness/index.ts";
 
-/** The default settings miss one of eight members in about 1 of 20 broadcasts. These send each broadcast to all members. */
+/**
+ * The default settings miss one of eight members in about 1 of 20 broadcasts. These send each
+ * broadcast to all members.
+ */
 const GOSSIP = "{ gossip_nodes = 8 retransmit_mult = 16 }";
 
-/** The leader stays through a stall of more than a second. Autopilot removes no killed server, and promotes a new one soon. */
+/**
+ * The leader stays through a stall of more than a second. Autopilot removes no killed server, and
+ * promotes a new one soon.
+ */
 export const STABLE_FLAGS = [
   `-hcl=gossip_lan ${GOSSIP} gossip_wan ${GOSSIP}`,
   '-hcl=performance { raft_multiplier = 3 leave_drain_time = "500ms" }',
@@ -40,7 +46,9 @@ export async function fetchAliveMembers(
 }
 
 /**
- * Waits until each running agent has all of them as alive members and as passing nodes, and the running servers as voters.
+ * Waits until each running agent has all of them as alive members and as passing nodes, and the
+ * running servers as voters.
+ *
  * @returns the leader
  */
 export async function waitUntilHealthy(cluster: Cluster): Promise<AgentProcess> {
@@ -69,7 +77,11 @@ export async function waitUntilHealthy(cluster: Cluster): Promise<AgentProcess> 
   return cluster.waitForLeader();
 }
 
-/** Sends a PUT request. @param body a text, or a value that is sent as JSON */
+/**
+ * Sends a PUT request.
+ *
+ * @param body a text, or a value that is sent as JSON
+ */
 export function put(agent: AgentProcess, path: string, body: unknown = ""): Promise<HttpResponse> {
   const text = typeof body === "string" ? body : JSON.stringify(body);
   return agent.request(path, { method: "PUT", body: text });

@@ -1,6 +1,7 @@
 /**
- * A cluster moves to Rollcall by a join, and goes back. The other program gets a log with a stamp after each type of command, first
- * from before its join and then live, and replays it after a crash. These are the versions that open the gate `stamps`.
+ * A cluster moves to Rollcall by a join, and goes back. The other program gets a log with a stamp
+ * after each type of command, first from before its join and then live, and replays it after a
+ * crash. These are the versions that open the gate `stamps`.
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -45,7 +46,10 @@ const recorded = (name: string): Command =>
 /** No request causes these, or only once in the life of a cluster. */
 const RARE = ["05-Tombstone-reap", "11-ACLBootstrap", "30-FederationState-upsert"].map(recorded);
 
-/** Rollcall proposes no `ACL`. `ExpireKeys` needs servers that all run Rollcall; the others have a protobuf body. */
+/**
+ * Rollcall proposes no `ACL`. `ExpireKeys` needs servers that all run Rollcall; the others have a
+ * protobuf body.
+ */
 const TYPES = Object.entries(COMMANDS).filter(
   ([type, { codec }]) => !codec.isProtobuf && type !== "ACL" && type !== "ExpireKeys",
 );
@@ -82,7 +86,10 @@ async function writeEachType(address: string, Name: string, isLegacy: boolean): 
   for (const path of created) await send(address, "DELETE", path);
 }
 
-/** Returns the types that have a stamp in the log of a stopped server, and "chunks" if a command in chunks has one. */
+/**
+ * Returns the types that have a stamp in the log of a stopped server, and "chunks" if a command in
+ * chunks has one.
+ */
 async function readStampedTypes({ dataDirectory }: AgentProcess): Promise<ReadonlySet<string>> {
   const [types, chunks] = [new Set<string>(), new ChunkCollector()];
   for (const { type, term, data, extensions } of await readLog(dataDirectory)) {

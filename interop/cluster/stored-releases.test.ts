@@ -1,8 +1,11 @@
 /**
- * Loads the files in `testdata/releases/VERSION`: the snapshot of each release, and the data directories since the previous release.
- * Older directories are refused. The server of each directory was killed: the records `early` are in its Raft snapshot, and the records `late` only in its log.
+ * Loads the files in `testdata/releases/VERSION`: the snapshot of each release, and the data
+ * directories since the previous release. Older directories are refused. The server of each
+ * directory was killed: the records `early` are in its Raft snapshot, and the records `late` only
+ * in its log.
  *
- * `RECORD=1` adds the files of the current and the previous release if they are missing. It never replaces files.
+ * `RECORD=1` adds the files of the current and the previous release if they are missing. It never
+ * replaces files.
  */
 import { X509Certificate } from "node:crypto";
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -56,8 +59,9 @@ async function expectRoot(version: string): Promise<void> {
   const { Roots } = await readWhenAvailable<{ Roots: unknown }>(ADDRESS, "/v1/connect/ca/roots");
   expect(Roots).toContainEqual(expect.objectContaining({ RootCert: root }));
   // A root at the end of its ten years need not sign.
-  if (Date.parse(new X509Certificate(root).validTo) > Date.now() + YEAR_MS)
+  if (Date.parse(new X509Certificate(root).validTo) > Date.now() + YEAR_MS) {
     await expectLeafOf(root, ADDRESS, "web");
+  }
 }
 
 async function unpack(version: string): Promise<string> {
@@ -86,7 +90,10 @@ test.each(versions.filter(isSupported))(
   },
 );
 
-/** Returns a flag that defines services whose sidecars get their ports in this order, unless the agent has stored the ports. */
+/**
+ * Returns a flag that defines services whose sidecars get their ports in this order, unless the
+ * agent has stored the ports.
+ */
 const sidecarsFlag = (...names: readonly string[]): string =>
   `-hcl=services = [${names.map((name) => `{ name = "${name}" connect { sidecar_service {} } }`).join()}]`;
 
@@ -194,7 +201,8 @@ test.for([
   [PREVIOUS_RELEASE.version, buildPreviousRelease],
   [VERSION, () => Promise.resolve(ROLLCALL)],
 ] as const)("the repository has the files of release %s", async ([version, build]) => {
-  if (process.env["RECORD"] === "1" && !versions.includes(version))
+  if (process.env["RECORD"] === "1" && !versions.includes(version)) {
     await record(version, await build());
+  }
   expect(readdirSync(RELEASES), 'see "Make a release" in CONTRIBUTING.md').toContain(version);
 });

@@ -1,4 +1,7 @@
-/** A secure cluster of the previous release follows the steps of docs/deploy/upgrading.md under load: the upgrade, and both ways back. */
+/**
+ * A secure cluster of the previous release follows the steps of docs/deploy/upgrading.md under
+ * load: the upgrade, and both ways back.
+ */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -33,7 +36,10 @@ async function waitForSidecars(name: string): Promise<void> {
 
 let watchedPort = 50_000;
 
-/** The first query does not block. A client agent with feeds subscribes for the second one, and answers the third from an event. */
+/**
+ * The first query does not block. A client agent with feeds subscribes for the second one, and
+ * answers the third from an event.
+ */
 async function expectWatchAtClient(step: string): Promise<void> {
   const path = "/v1/health/service/watched";
   let index = "0";
@@ -106,8 +112,9 @@ test(
       records.push(written);
       // Anti-entropy writes other fields than the catalog's API.
       const service = { Name: `${name}-app`, Port: 80, Connect: { SidecarService: {} } };
-      for (const address of AGENTS)
+      for (const address of AGENTS) {
         await send(address, "PUT", "/v1/agent/service/register", service);
+      }
       await waitForSidecars(name);
     };
     const expectRecords = async (): Promise<void> => {
@@ -123,7 +130,8 @@ test(
       await expectNoLoss(`${address} leads`);
     };
 
-    // Beside the previous release, a leader writes nothing that it does not know. So a server can go back with its data directory.
+    // Beside the previous release, a leader writes nothing that it does not know. So a server can
+    // go back with its data directory.
     const [trial = ""] = await leaderLast();
     await replace([trial], ROLLCALL);
     await lead(trial);

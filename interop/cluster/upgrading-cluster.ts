@@ -10,7 +10,10 @@ export const SERVERS = [nextAddress(), nextAddress(), nextAddress()] as const;
 export const CLIENT = nextAddress();
 export const AGENTS = [...SERVERS, CLIENT];
 
-/** The times are generous, for a busy machine. With a short log, a restarted server receives a snapshot from the other release. */
+/**
+ * The times are generous, for a busy machine. With a short log, a restarted server receives a
+ * snapshot from the other release.
+ */
 const SETTINGS = `
   raft_snapshot_threshold = 20 raft_snapshot_interval = "1s" raft_trailing_logs = 20
   connect { enabled = true }

@@ -1,6 +1,8 @@
 /**
- * Three federated datacenters in one encrypted WAN pool: two of Rollcall with three servers each, one of Consul with a
- * single server, and a client in each. Requests with `?dc=` are forwarded in all directions.
+ * Three federated datacenters in one encrypted WAN pool: two of Rollcall with three servers each,
+ * one of Consul with a single server, and a client in each. Requests with `?dc=` are forwarded in
+ * all directions.
+ *
  * @module-tag consul-1_8
  * @module-tag dig
  */

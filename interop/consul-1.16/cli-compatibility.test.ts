@@ -1,7 +1,8 @@
 /**
- * Compares every command and flag of Consul 1.16.4 with Rollcall's. The transcripts in src/cli/testdata have Consul's output
- * and exit codes. Rollcall's commands with a Rollcall agent must give the same, except for codegen/consul-differences.ts. With
- * `CONSUL_1_16`, the commands of each program also run with the agent of the other.
+ * Compares every command and flag of Consul 1.16.4 with Rollcall's. The transcripts in
+ * src/cli/testdata have Consul's output and exit codes. Rollcall's commands with a Rollcall agent
+ * must give the same, except for codegen/consul-differences.ts. With `CONSUL_1_16`, the commands of
+ * each program also run with the agent of the other.
  *
  *     UPDATE=1 npm run test:file -- interop/consul-1.16/cli-compatibility.test.ts -t recording
  *

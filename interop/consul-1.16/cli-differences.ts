@@ -1,4 +1,6 @@
-/** Compares the outcomes of commands. The accepted differences are in codegen/consul-differences.ts. */
+/**
+ * Compares the outcomes of commands. The accepted differences are in codegen/consul-differences.ts.
+ */
 import { CONSUL_DIFFERENCES } from "../../codegen/consul-differences.ts";
 import { printOutcome, type Outcome } from "../../src/cli/transcript.testkit.ts";
 
@@ -7,7 +9,10 @@ export const CLI_DIFFERENCES: readonly RegExp[] = CONSUL_DIFFERENCES.flatMap(
   ({ commands = [] }) => commands,
 );
 
-/** Values that differ between two runs of the same program. Transcripts choose IDs that begin with eight equal digits. */
+/**
+ * Values that differ between two runs of the same program. Transcripts choose IDs that begin with
+ * eight equal digits.
+ */
 const VARYING: readonly (readonly [RegExp, string])[] = [
   [/\b(?!(\w)\1{7})[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, "<id>"],
   [/\b[0-9a-f]{64}\b|[A-Za-z0-9+/]{43}=/g, "<hash>"],
@@ -23,7 +28,10 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
 const withoutVarying = (text: string): string =>
   VARYING.reduce((rest, [pattern, name]) => rest.replace(pattern, name), text);
 
-/** Returns a line for each value of a config entry or of Envoy's configuration, whose readers ignore the order and the spelling of names. */
+/**
+ * Returns a line for each value of a config entry or of Envoy's configuration, whose readers ignore
+ * the order and the spelling of names.
+ */
 function listSettings(value: unknown, path: string): string[] {
   if (value === null || value === "" || /\._(create|modify)_index$/.test(path)) return [];
   if (typeof value !== "object") return [`${path} = ${JSON.stringify(value)}`];
@@ -43,7 +51,8 @@ function withFixedOrder(stdout: string): string {
   if (/^\{.*\n( {4}"Kind"| {2}"dynamic_resources")/s.test(stdout)) {
     return `${listSettings(JSON.parse(stdout), "").toSorted().join("\n")}\n`;
   }
-  // Consul orders the policies of an expanded token, service identities, and the services in maintenance, at random.
+  // Consul orders the policies of an expanded token, service identities, and the services in
+  // maintenance, at random.
   if (/"ServiceIdentities"/.test(stdout)) {
     return withoutVarying(stdout).split(/,?\n/).toSorted().join("\n");
   }
@@ -71,7 +80,9 @@ export function printComparable(outcome: Outcome): string {
 }
 
 /**
- * Returns the command and the lines that only one outcome has; "" if the outcomes are equal, except for listed differences.
+ * Returns the command and the lines that only one outcome has; "" if the outcomes are equal, except
+ * for listed differences.
+ *
  * @param needed receives the patterns that hide a difference
  */
 export function describeDifference(

@@ -1,4 +1,7 @@
-/** Runs one command of a transcript in a directory: as a program of Consul, or with Rollcall's command line in this process. */
+/**
+ * Runs one command of a transcript in a directory: as a program of Consul, or with Rollcall's
+ * command line in this process.
+ */
 import { spawn, type ChildProcess } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { EventEmitter, once } from "node:events";
@@ -86,7 +89,10 @@ function listFiles(directory: string): ReadonlyMap<string, number> {
   );
 }
 
-/** Returns the path, whether all users may read the file, and the fields of a certificate or the text of `calls.log`. */
+/**
+ * Returns the path, whether all users may read the file, and the fields of a certificate or the
+ * text of `calls.log`.
+ */
 function describeFile(path: string): string {
   const head = `${path} ${(statSync(path).mode & 0o4) === 0 ? "private" : "public"}`;
   if (path === "calls.log") return `${head}\n${readFileSync(path, "utf8").trimEnd()}`;

@@ -1,4 +1,7 @@
-/** Replays the transcripts of the command line (`src/cli/transcript.testkit.ts`) with the commands of one program and the agent of another. */
+/**
+ * Replays the transcripts of the command line (`src/cli/transcript.testkit.ts`) with the commands
+ * of one program and the agent of another.
+ */
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { createServer, request as httpRequest, type IncomingHttpHeaders } from "node:http";
@@ -33,7 +36,10 @@ export interface ReplayOptions {
   readonly commands: string;
   readonly agent: string;
   readonly agentFlags?: readonly string[];
-  /** Of the agent. Results contain the address of the transcripts instead, in columns of another width. */
+  /**
+   * Of the agent. Results contain the address of the transcripts instead, in columns of another
+   * width.
+   */
   readonly address?: string;
 }
 export interface Replayed {
@@ -42,7 +48,11 @@ export interface Replayed {
   readonly exchanges: readonly Exchange[];
 }
 
-/** Runs the steps in order, and sets the value of each `let`. @returns the result of each command */
+/**
+ * Runs the steps in order, and sets the value of each `let`.
+ *
+ * @returns the result of each command
+ */
 export async function replayTranscript(
   steps: readonly Step[],
   { commands, agent, agentFlags = [], address = RECORDED_ADDRESS }: ReplayOptions,
@@ -113,8 +123,8 @@ export async function startTranscriptAgent(
 }
 
 /**
- * Returns a value of a response. `expression` is the request, then the path of the value in the response body, or `-` for none:
- * `PUT /v1/session/create {"TTL":"60s"} ID`.
+ * Returns a value of a response. `expression` is the request, then the path of the value in the
+ * response body, or `-` for none: `PUT /v1/session/create {"TTL":"60s"} ID`.
  */
 async function evaluate(address: string, expression: string): Promise<string> {
   const [method = "", path = "", ...rest] = expression.split(" ");
@@ -173,7 +183,10 @@ async function collect(stream: AsyncIterable<Uint8Array>): Promise<string> {
   return Buffer.concat(chunks).toString("latin1");
 }
 
-/** It is also Envoy's admin interface: it responds to `/stats?filter=x` with the file `envoy/stats-x`. */
+/**
+ * It is also Envoy's admin interface: it responds to `/stats?filter=x` with the file
+ * `envoy/stats-x`.
+ */
 async function startRecordingProxy(
   address: string,
   directory: string,

@@ -1,6 +1,8 @@
 /**
- * Tests a client agent of Consul 1.16 with Rollcall servers, and the reverse, with ACLs, TLS and a second datacenter. The recorded
- * counterparts are in src/server/grpc/ and src/rpc/recorded-calls-1.16.test.ts.
+ * Tests a client agent of Consul 1.16 with Rollcall servers, and the reverse, with ACLs, TLS and a
+ * second datacenter. The recorded counterparts are in src/server/grpc/ and
+ * src/rpc/recorded-calls-1.16.test.ts.
+ *
  * @module-tag consul-1_16
  */
 import { beforeAll, describe, expect, test } from "vitest";
@@ -56,7 +58,10 @@ describe.each([
         Service: { Service, Port: 80 },
         Check: { Name: Service, ServiceID: Service, Status },
       });
-    /** Follows a path of the client with blocking queries, until it has these instances. No result may be empty. */
+    /**
+     * Follows a path of the client with blocking queries, until it has these instances. No result
+     * may be empty.
+     */
     async function waitForInstances(path: string, expected: string, token = ROOT): Promise<void> {
       for (let index = "1"; ;) {
         const response = await get(CLIENT, `${path}&index=${index}&wait=2m`, token);

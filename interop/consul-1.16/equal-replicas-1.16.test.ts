@@ -1,6 +1,8 @@
 /**
- * Rollcall and Consul 1.16 have the same state after random writes, by `operator verify`, with each of them as the leader. `SEED` selects
- * the writes, and `SEQUENCES` their least number. `RECORD=1` rewrites the recordings that `src/server/consensus/mixed-log.test.ts` replays.
+ * Rollcall and Consul 1.16 have the same state after random writes, by `operator verify`, with each
+ * of them as the leader. `SEED` selects the writes, and `SEQUENCES` their least number. `RECORD=1`
+ * rewrites the recordings that `src/server/consensus/mixed-log.test.ts` replays.
+ *
  * @module-tag consul-1_16
  */
 import { beforeAll, describe, expect, test } from "vitest";
@@ -59,7 +61,8 @@ describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
     await recording?.addSnapshot(consul.address);
     const writes = new RandomWrites(new SimRandom(SEED), leader.address, TOKEN, "1.16");
     const neverSucceeded = () => [...writes.counts].filter(([, { succeeded }]) => succeeded === 0);
-    // Updates of records need many attempts, because most of the known IDs are deleted. So some seeds need further sequences.
+    // Updates of records need many attempts, because most of the known IDs are deleted. So some
+    // seeds need further sequences.
     const limit = () => SEQUENCES + (neverSucceeded().length > 0 ? EXTRA_SEQUENCES_MAX : 0);
     for (let sequence = 0; sequence < limit(); sequence += 1) {
       for (let count = 0; count < WRITES_PER_SEQUENCE; count += 1) await writes.next();
@@ -102,7 +105,8 @@ describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
       put("config", { Kind: `service-${kind}`, Name, ...fields });
     const Permissions = [{ Action: "deny", HTTP: { PathPrefix: "/admin" } }];
     const [http, deny] = [{ Protocol: "http" }, { Sources: [{ Name: "*", Permissions }] }];
-    // Consul accepts the resolver, and then refuses entries of other services. Rollcall refuses the resolver.
+    // Consul accepts the resolver, and then refuses entries of other services. Rollcall refuses the
+    // resolver.
     const [early, late] = name === "consul" ? [200, 500] : [500, 200];
     expect([
       await putEntry("defaults", "api", http),
@@ -114,7 +118,8 @@ describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
       await putEntry("intentions", "pay", deny),
     ]).toEqual([200, 200, 200, 200, early, late, late]);
 
-    // Consul cannot delete an instance whose check spells its ID in another way. Rollcall corrects the check first.
+    // Consul cannot delete an instance whose check spells its ID in another way. Rollcall corrects
+    // the check first.
     const node = { Node: "x", Address: "10.0.0.1" };
     const Check = { CheckID: "c", Name: "c", ServiceID: "db1", Status: "passing" };
     const register = async (): Promise<number[]> => [
@@ -140,8 +145,9 @@ describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
   });
 });
 
-// Consul keeps the earlier spelling in a table that its snapshots omit, so that its own servers differ after a restore.
-// docs/migrate/differences.md lists this, and a Rollcall leader refuses the second write.
+// Consul keeps the earlier spelling in a table that its snapshots omit, so that its own servers
+// differ after a restore. docs/migrate/differences.md lists this, and a Rollcall leader refuses the
+// second write.
 describe("a terminating gateway that a Consul leader renames only in case", () => {
   let servers: Verification["Servers"];
   // An error in a hook is no expected failure.

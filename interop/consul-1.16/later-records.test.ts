@@ -1,5 +1,6 @@
 /**
  * A server of Consul 1.16 that joins a cluster whose state has fields of later versions.
+ *
  * @module-tag consul-1_16
  */
 import { expect, test } from "vitest";

@@ -1,4 +1,7 @@
-/** Runs one workload on two datacenters of Consul 1.16 and of Rollcall, and compares the names, types and labels of their metrics. */
+/**
+ * Runs one workload on two datacenters of Consul 1.16 and of Rollcall, and compares the names,
+ * types and labels of their metrics.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { eventually, http, startCluster, type Implementation } from "../harness/index.ts";
@@ -47,7 +50,10 @@ const OMITTED: Readonly<Record<string, RegExp>> = {
     /^memberlist_(node_instances|size_|queue_)/,
   "It is unlimited": /^process_virtual_memory_max_bytes /,
 };
-/** Both programs report these only after a delay or a failure, which the workload does not cause on purpose. */
+/**
+ * Both programs report these only after a delay or a failure, which the workload does not cause on
+ * purpose.
+ */
 const OCCASIONAL =
   /^(memberlist_(degraded|msg_suspect|msg_dead)|client_rpc_(failed|error)|rpc_request_error|serf_(queue|member_update|coordinate_zero)|raft_rpc_requestVote|fsm_coordinate)/;
 

@@ -1,4 +1,7 @@
-/** Checks that the metrics reference lists every metric that an agent reports, with the right type, and that agents have the key metrics of Consul. */
+/**
+ * Checks that the metrics reference lists every metric that an agent reports, with the right type,
+ * and that agents have the key metrics of Consul.
+ */
 import { expect, test } from "vitest";
 import {
   METRIC_DESCRIPTIONS,
@@ -36,7 +39,10 @@ test("the reference lists every metric that an agent reports", async () => {
   expect(reported.filter((line) => !documented.some((pattern) => pattern.test(line)))).toEqual([]);
 });
 
-/** The key metrics of Consul's documentation, without that of licenses, as agents of 1.16.4 report them. */
+/**
+ * The key metrics of Consul's documentation, without that of licenses, as agents of 1.16.4 report
+ * them.
+ */
 const ofClients = `kvs_apply:summary txn_apply:summary raft_apply:counter raft_commitTime:summary raft_leader_lastContact:summary
   raft_state_candidate:counter raft_state_leader:counter server_isLeader:gauge agent_tls_cert_expiry:gauge runtime_alloc_bytes:gauge
   runtime_sys_bytes:gauge runtime_total_gc_pause_ns:gauge client_rpc:counter client_rpc_exceeded:counter client_rpc_failed:counter

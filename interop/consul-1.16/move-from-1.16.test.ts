@@ -1,6 +1,8 @@
 /**
- * Three servers and two clients of Consul 1.16.4 become Rollcall, and Consul again. Each server leaves, and returns without its log.
- * `RECORD=1` rewrites the recording that `src/server/consensus/mixed-log.test.ts` replays.
+ * Three servers and two clients of Consul 1.16.4 become Rollcall, and Consul again. Each server
+ * leaves, and returns without its log. `RECORD=1` rewrites the recording that
+ * `src/server/consensus/mixed-log.test.ts` replays.
+ *
  * @module-tag consul-1_16
  * @module-tag envoy
  */
@@ -82,9 +84,11 @@ describe("a cluster moves to Rollcall and back", { tags: ["consul-1_8"] }, () =>
         const old = await cluster.replaceServer(next, to);
         if (to === "consul-1.16" && next === firstMoved) {
           const log = await readLog(old);
-          // Consul's write-ahead log still returns entries that it has compacted, so such a leader needs no snapshot.
-          if (!isSecure)
+          // Consul's write-ahead log still returns entries that it has compacted, so such a leader
+          // needs no snapshot.
+          if (!isSecure) {
             expect(log[0]?.index, "the log starts after a snapshot of Consul").toBeGreaterThan(1);
+          }
           recording?.save("mixed-log.json.gz", log);
         }
         firstMoved ??= next;
@@ -121,8 +125,10 @@ describe("a cluster moves to Rollcall and back", { tags: ["consul-1_8"] }, () =>
       firstBack.includes("Installed remote snapshot"),
       "Consul installs a snapshot of Rollcall",
     ).toBe(true);
-    if (isSecure)
-      for (const output of outputs("consul-1.16"))
+    if (isSecure) {
+      for (const output of outputs("consul-1.16")) {
         expect(output).toContain("verification checksum OK");
+      }
+    }
   });
 });

@@ -1,6 +1,8 @@
 /**
- * A cluster of Consul 1.16.4 with an API gateway and two peerings becomes Rollcall, one agent at a time. It dials the peer `east`, and the
- * peer `west` dials it; both stay Consul. The gateway leads to `web`, whose sidecar reaches `db` through the mesh gateway of `east`.
+ * A cluster of Consul 1.16.4 with an API gateway and two peerings becomes Rollcall, one agent at a
+ * time. It dials the peer `east`, and the peer `west` dials it; both stay Consul. The gateway leads
+ * to `web`, whose sidecar reaches `db` through the mesh gateway of `east`.
+ *
  * @module-tag consul-1_16
  * @module-tag envoy
  */
@@ -150,8 +152,9 @@ test(
         Parents: [{ Name: "edge" }],
         Rules: [{ Services: [{ Name: "web" }] }],
       },
-    ])
+    ]) {
       await write(edge, entry);
+    }
     const db = { DestinationName: "db", DestinationPeer: "east" };
     await startService(scope, web, "web", [
       { ...db, LocalBindAddress: web, LocalBindPort: PEERED_PORT },
@@ -175,7 +178,9 @@ test(
     ] as const;
 
     let stepCount = 0;
-    /** Each change must take effect: a new route, and a service in both directions of both peerings. */
+    /**
+     * Each change must take effect: a new route, and a service in both directions of both peerings.
+     */
     const expectWorking = async (step: string) => {
       console.log(`${new Date().toISOString()} ${step}`);
       const Name = `step-${(stepCount += 1)}`;
@@ -186,8 +191,9 @@ test(
       };
       await write(edge, { Kind: "http-route", Name, Parents: [{ Name: "edge" }], Rules: [rule] });
       await until(step, () => fetchText(edge, LOCAL_PORT, `/${Name}`), "200 web /new");
-      for (const [host, port, text] of expected)
+      for (const [host, port, text] of expected) {
         await until(step, () => fetchText(host, port), text);
+      }
       for (const [name, host] of Object.entries(PEERS)) {
         await expectImport(host, edge, name, Name);
         await expectImport(edge, host, "main", Name);
@@ -237,7 +243,8 @@ test(
     const Services = [{ Name: "far" }];
     await write(edge, { Kind: "tcp-route", Name: "far", Parents: [{ Name: "edge" }], Services });
     await until("the gateway reaches east", () => fetchText(edge, PEERED_PORT), "200 db /");
-    for (const { name, program } of cluster.programs)
+    for (const { name, program } of cluster.programs) {
       expect(program.output.match(/.*(?:panic|skipped a log entry).*/g), name).toBeNull();
+    }
   },
 );

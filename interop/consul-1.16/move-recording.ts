@@ -1,4 +1,7 @@
-/** Records two snapshots of a Consul server of a mixed cluster, and the entries between them in the log of a Rollcall server. */
+/**
+ * Records two snapshots of a Consul server of a mixed cluster, and the entries between them in the
+ * log of a Rollcall server.
+ */
 import { writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { noLogger } from "../../src/platform/index.ts";

@@ -1,6 +1,7 @@
 /**
- * Applications that run on two client agents while a cluster moves: they write keys, watch a service, hold a lock, and send
- * requests through sidecars. `violations` collects what must never happen; other errors are expected while an agent stops.
+ * Applications that run on two client agents while a cluster moves: they write keys, watch a
+ * service, hold a lock, and send requests through sidecars. `violations` collects what must never
+ * happen; other errors are expected while an agent stops.
  */
 import { createServer, get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -69,8 +70,9 @@ export class MoveWorkload implements AsyncDisposable {
       if ((await callApi(web, PORTS.allowed)) === "api") this.#passedCount += 1;
     });
     this.#repeat(async () => {
-      if ((await callApi(web, PORTS.denied)) === "api")
+      if ((await callApi(web, PORTS.denied)) === "api") {
         this.violations.push("a denied service reached api");
+      }
     });
     if (guarded.length === 0) return;
     this.#repeat(async (count) => {
@@ -79,12 +81,17 @@ export class MoveWorkload implements AsyncDisposable {
         await http(address, "/v1/kv/lock?stale"),
         await http(address, "/v1/kv/x", { method: "PUT" }),
       ];
-      if (responses.some(({ status }) => status === 200))
+      if (responses.some(({ status }) => status === 200)) {
         this.violations.push(`${address} allowed a request without a token`);
+      }
     });
   }
 
-  /** Waits until each application has made progress. @throws {Error} if one does not */
+  /**
+   * Waits until each application has made progress.
+   *
+   * @throws {Error} if one does not
+   */
   async waitForProgress(): Promise<void> {
     const [writes, passed] = [this.#acknowledged.length, this.#passedCount];
     await eventually(
@@ -109,7 +116,9 @@ export class MoveWorkload implements AsyncDisposable {
     );
   }
 
-  /** Returns the acknowledged keys that the cluster lacks, and the lock if its session has lost it. */
+  /**
+   * Returns the acknowledged keys that the cluster lacks, and the lock if its session has lost it.
+   */
   async findLosses(address: string): Promise<readonly string[]> {
     const acknowledged = [...this.#acknowledged];
     const keys = new Set(await send<string[]>(address, "GET", "/v1/kv/moved/?keys&consistent"));
@@ -155,12 +164,14 @@ export class MoveWorkload implements AsyncDisposable {
       if (response.status !== 200) return;
       index = String(response.headers["x-consul-index"]);
       const instances = response.json() as readonly Instance[];
-      if (instances.length !== count)
+      if (instances.length !== count) {
         this.violations.push(
           `${name} returned ${instances.length} instances at ${new Date().toISOString()}`,
         );
-      if (this.#seen.has(name))
+      }
+      if (this.#seen.has(name)) {
         this.#seen.set(name, instances.map(({ Service }) => Service.Tags).join());
+      }
     });
   }
 

@@ -1,4 +1,7 @@
-/** Three servers and two clients whose programs are replaced. A server gets its data from the others. */
+/**
+ * Three servers and two clients whose programs are replaced. A server gets its data from the
+ * others.
+ */
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -72,7 +75,8 @@ export class MovingCluster extends Cluster {
 
   /** @returns the directory that has the server's old `raft` */
   async replaceServer(name: string, kind: Kind): Promise<string> {
-    // The response is not awaited: a deadlock in Consul's replication can keep a former leader from exiting after it has left.
+    // The response is not awaited: a deadlock in Consul's replication can keep a former leader from
+    // exiting after it has left.
     request(this.addressOf(name), "PUT", "/v1/agent/leave").catch(() => {});
     const peers = () =>
       sleep(500).then(() => send<string[]>(this.addressOf("c1"), "GET", "/v1/status/peers"));
@@ -120,7 +124,8 @@ export class MovingCluster extends Cluster {
       "/v1/operator/raft/configuration",
     );
     const id = Servers.find(({ Node }) => Node === to)?.ID;
-    // Consul accepts writes again before the election has ended. The target can lose it then, with a shorter log.
+    // Consul accepts writes again before the election has ended. The target can lose it then, with
+    // a shorter log.
     const transfer = async (): Promise<string> => {
       await request(this.addressOf("c1"), "POST", `/v1/operator/raft/transfer-leader?id=${id}`);
       await sleep(2000);

@@ -1,4 +1,7 @@
-/** Random writes of all kinds for the HTTP API. They use few names, each in two spellings, so that they conflict and many of them fail. */
+/**
+ * Random writes of all kinds for the HTTP API. They use few names, each in two spellings, so that
+ * they conflict and many of them fail.
+ */
 import { generateKeyPairSync } from "node:crypto";
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import { RandomConfigEntries, SERVICES, type RandomEntry } from "../mesh/random-config-entries.ts";
@@ -67,7 +70,10 @@ export class RandomWrites {
     )();
   }
 
-  /** Returns the requests since the last call, with the status of each, for the message of a failure. */
+  /**
+   * Returns the requests since the last call, with the status of each, for the message of a
+   * failure.
+   */
   takeRequests(): readonly string[] {
     return this.#requests.splice(0);
   }
@@ -108,7 +114,8 @@ export class RandomWrites {
   #node() {
     return {
       ID: this.#spell(this.#oneOf(...NODE_IDS)),
-      // Consul 1.8 deletes a node whose name changes only in case: see the expected failure in consul-1.8/equal-replicas.test.ts.
+      // Consul 1.8 deletes a node whose name changes only in case: see the expected failure in
+      // consul-1.8/equal-replicas.test.ts.
       Node: this.#oneOf(...NODES, ...(this.#isCurrent ? ["N1"] : [])),
       ...this.#current({ Locality: this.#locality() }),
       Address: this.#oneOf("10.0.0.1", "10.0.0.2"),
@@ -162,7 +169,10 @@ export class RandomWrites {
   #nodeName = (): string => this.#spell(this.#oneOf(...NODES));
   #current = (fields: object): object => (this.#isCurrent ? fields : {});
 
-  /** Writes what assigns and frees virtual IPs, and the entries and intentions that Consul 1.8 lacks. */
+  /**
+   * Writes what assigns and frees virtual IPs, and the entries and intentions that Consul 1.8
+   * lacks.
+   */
   #writeMesh(): Promise<unknown> {
     const Name = this.#oneOf(...MESH_SERVICES);
     const exact = `connect/intentions/exact?source=${this.#oneOf("*", "a", "b", "A")}&destination=${Name}`;
@@ -174,7 +184,8 @@ export class RandomWrites {
       { Kind: "service-intentions", Name, Sources },
       { Kind: "service-defaults", Name, Protocol: "http", Mode: this.#oneOf("", "transparent") },
       { Kind: "terminating-gateway", Name: "exit", Services },
-      // Its services differ from those of "exit". The same services are an expected failure in equal-replicas-1.16.test.ts.
+      // Its services differ from those of "exit". The same services are an expected failure in
+      // equal-replicas-1.16.test.ts.
       { Kind: "terminating-gateway", Name: "Exit", Services: [...Services, { Name: "g" }] },
       { Kind: "mesh", Name: "mesh", TransparentProxy: { MeshDestinationsOnly: true } },
       {
@@ -241,7 +252,10 @@ export class RandomWrites {
     );
   }
 
-  /** Consul 1.8 ignores a `cas` or a `delete` of a check without an ID: see the expected failure in consul-1.8/equal-replicas.test.ts. */
+  /**
+   * Consul 1.8 ignores a `cas` or a `delete` of a check without an ID: see the expected failure in
+   * consul-1.8/equal-replicas.test.ts.
+   */
   #checkOfOp(verb: string, node: string) {
     const check = this.#check(node);
     const isIgnored = !this.#isCurrent && check.CheckID === "" && ["cas", "delete"].includes(verb);

@@ -1,4 +1,6 @@
-/** Every list of the API is the same after a snapshot has moved between Consul 1.16 and Rollcall. */
+/**
+ * Every list of the API is the same after a snapshot has moved between Consul 1.16 and Rollcall.
+ */
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
@@ -30,10 +32,16 @@ const isAgent = (value: unknown): boolean => {
 const expires = (value: unknown): boolean => Object.hasOwn(Object(value), "ExpirationTime");
 /** Consul builds these lists from maps, which have no order. */
 const UNORDERED = /^\/v1\/(acl\/(policies|roles)|catalog\/services)$/;
-/** The snapshots of Consul 1.16.4 lose the localities of nodes, and its restore the manual virtual IPs. */
+/**
+ * The snapshots of Consul 1.16.4 lose the localities of nodes, and its restore the manual virtual
+ * IPs.
+ */
 const LOST_BY_CONSUL = new Set(["Locality", "ManualVirtualIPs"]);
 
-/** Removes the records of agents, tokens that expire, and zero values: `api-comparison/` compares the shapes of responses. */
+/**
+ * Removes the records of agents, tokens that expire, and zero values: `api-comparison/` compares
+ * the shapes of responses.
+ */
 function comparable(value: unknown, ignored: ReadonlySet<string>, isSorted = false): unknown {
   if (typeof value !== "object" || value === null) return value || undefined;
   if (Array.isArray(value)) {
@@ -117,7 +125,10 @@ const PATHS = [
   ),
 ];
 
-/** Coordinates are written in batches. The batch with a further coordinate also has all earlier ones. */
+/**
+ * Coordinates are written in batches. The batch with a further coordinate also has all earlier
+ * ones.
+ */
 async function waitForCoordinates(writes: RandomWrites): Promise<void> {
   await writes.send("PUT", "catalog/register", { Node: "last", Address: "10.0.0.9" });
   const Coord = { Vec: Array.from({ length: 8 }, () => 0), Error: 1, Height: 0.001 };
@@ -152,7 +163,8 @@ describe.each(["defaults", "ACLs and TLS"])(
         if (snapshot === undefined) {
           const writes = new RandomWrites(new SimRandom(1), ADDRESS, ROOT, "1.16");
           for (let count = 0; count < 600; count += 1) await writes.next();
-          // A new leader of Consul would add this setting, and so change the restored state: see docs/migrate/differences.md.
+          // A new leader of Consul would add this setting, and so change the restored state: see
+          // docs/migrate/differences.md.
           const Config = { IntermediateCertTTL: "8760h" };
           await writes.send("PUT", "connect/ca/configuration", { Provider: "consul", Config });
           await waitForCoordinates(writes);

@@ -1,6 +1,7 @@
 /**
- * Compares decisions with a real Consul server: random policies, linked to a token, and random questions about it. `SEED`
- * repeats a failed run, `FUZZ_RUNS` sets the number of policy sets.
+ * Compares decisions with a real Consul server: random policies, linked to a token, and random
+ * questions about it. `SEED` repeats a failed run, `FUZZ_RUNS` sets the number of policy sets.
+ *
  * @module-tag consul-1_8
  */
 import { beforeAll, expect, test } from "vitest";
@@ -68,7 +69,10 @@ const NAMES = [
   '"\\',
 ] as const;
 
-/** Consul distinguishes "b" and "B" in all rules, Rollcall only where the names differ: see docs/migrate/differences.md. */
+/**
+ * Consul distinguishes "b" and "B" in all rules, Rollcall only where the names differ: see
+ * docs/migrate/differences.md.
+ */
 const namesOf = (resource: AclResource): readonly string[] =>
   resource === "key" || resource === "event" ? NAMES : NAMES.filter((name) => name !== "B");
 

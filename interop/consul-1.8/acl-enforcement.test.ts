@@ -1,6 +1,7 @@
 /**
- * Replays recorded requests with tokens of different permissions: a complete agent with ACLs must allow, refuse and filter
- * them as Consul 1.8.7 did. Cases run in order, since some depend on earlier ones.
+ * Replays recorded requests with tokens of different permissions: a complete agent with ACLs must
+ * allow, refuse and filter them as Consul 1.8.7 did. Cases run in order, since some depend on
+ * earlier ones.
  */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -21,7 +22,10 @@ const CONFIG = 'acl { enabled = true default_policy = "deny" } api_compatibility
 const EXCLUDED: Readonly<Record<string, RegExp>> = {
   "the service mesh is not supported": /^enf-(?:intention|config)-|^enf-agent-sidecar-/,
 };
-/** With these responses, Consul confirms the address of a hidden node. docs/migrate/differences.md lists the difference. */
+/**
+ * With these responses, Consul confirms the address of a hidden node. docs/migrate/differences.md
+ * lists the difference.
+ */
 const STRICTER = new Set(["enf-register-same-node-ok", "enf-register-noop-anon"]);
 const isIncluded = ({ id }: Case): boolean =>
   !STRICTER.has(id) && !Object.values(EXCLUDED).some((pattern) => pattern.test(id));

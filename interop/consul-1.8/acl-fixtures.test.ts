@@ -1,5 +1,6 @@
 /**
- * Replays the requests that were recorded with Consul 1.8.7 and ACLs, except for those that depend on permissions.
+ * Replays the requests that were recorded with Consul 1.8.7 and ACLs, except for those that depend
+ * on permissions.
  */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -90,7 +91,10 @@ describe("responds as recorded", () => {
   });
 });
 
-/** `Connection` is a header of these single requests. The log of the recorded server has more entries. */
+/**
+ * `Connection` is a header of these single requests. The log of the recorded server has more
+ * entries.
+ */
 function normalized(response: WireResponse, varies: readonly Variation[]) {
   const headers = response.headers.filter(([name]) => name !== "Connection");
   const body = response.body
@@ -100,7 +104,9 @@ function normalized(response: WireResponse, varies: readonly Variation[]) {
   return normalizeResponse({ ...response, headers, body }, varies);
 }
 
-/** From a Consul 1.8.7 server. `setup` and `cases` have the method, path and body of each request. */
+/**
+ * From a Consul 1.8.7 server. `setup` and `cases` have the method, path and body of each request.
+ */
 const ERRORS = readJson("errors.json") as {
   readonly setup: ReadonlyArray<[string, string, string, Readonly<Record<string, string>>]>;
   /** A public key, as it is in JSON. */
@@ -109,8 +115,9 @@ const ERRORS = readJson("errors.json") as {
 };
 
 /**
- * The responses of Consul 1.16.4 that differ, by request. It accepts some requests: their text is empty. The file omits the details of Go's
- * parsers. It lacks `rules/translate`: there, the texts are those of its other routes for tokens.
+ * The responses of Consul 1.16.4 that differ, by request. It accepts some requests: their text is
+ * empty. The file omits the details of Go's parsers. It lacks `rules/translate`: there, the texts
+ * are those of its other routes for tokens.
  */
 const NEWER = readJson("errors-1.16.json") as Readonly<Record<string, readonly [number, string]>>;
 
@@ -202,7 +209,10 @@ const EXTRA_REQUESTS: ReadonlyArray<readonly [method: string, path: string, body
   ["DELETE", "/v1/acl/policy/{{p1}}"],
   ["DELETE", "/v1/acl/token/{{t1}}"],
 ];
-/** Operations that need a new cluster or a login. The recorded cases and the tests of logins call them. */
+/**
+ * Operations that need a new cluster or a login. The recorded cases and the tests of logins call
+ * them.
+ */
 const UNCHECKED = [
   "PUT /v1/acl/bootstrap",
   "POST /v1/acl/login",

@@ -1,5 +1,7 @@
 /**
- * Consul restores a snapshot with the ACL records that Rollcall wrote, and authorizes requests with them.
+ * Consul restores a snapshot with the ACL records that Rollcall wrote, and authorizes requests with
+ * them.
+ *
  * @module-tag consul-1_8
  */
 import { writeFileSync } from "node:fs";

@@ -1,4 +1,6 @@
-/** Requests whose responses depend on permissions, for the data that `acl-requests.test.ts` creates. */
+/**
+ * Requests whose responses depend on permissions, for the data that `acl-requests.test.ts` creates.
+ */
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import type { ComparedRequest, Step } from "./equal-servers.ts";
 import { oneOf, type NamedResource } from "./random-policies.ts";
@@ -458,8 +460,9 @@ const LOCAL_WRITES: RandomRequests = {
 };
 
 /**
- * The requests of each group by operation, and how many to send for each token. The agent registers the changes of the
- * second group in the catalog a little later, so they come after the reads of the first.
+ * The requests of each group by operation, and how many to send for each token. The agent registers
+ * the changes of the second group in the catalog a little later, so they come after the reads of
+ * the first.
  */
 export const REQUESTS: ReadonlyArray<{ readonly group: RandomRequests; readonly count: number }> = [
   {

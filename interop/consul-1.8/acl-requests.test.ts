@@ -1,8 +1,9 @@
 /**
- * Sends the same random requests to a Consul server and to a Rollcall server, with tokens of random policies: both must
- * respond the same.
+ * Sends the same random requests to a Consul server and to a Rollcall server, with tokens of random
+ * policies: both must respond the same.
  *
- * `FUZZ_RUNS` sets the number of tokens. `SEED` selects other requests, or repeats a failed run as the first one.
+ * `FUZZ_RUNS` sets the number of tokens. `SEED` selects other requests, or repeats a failed run as
+ * the first one.
  */
 import { generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
@@ -104,8 +105,8 @@ const INTENDED = [
 ];
 
 /**
- * Requests for which docs/migrate/differences.md says that Rollcall requires more permissions, or does not tell whether a record
- * exists. Their responses can differ.
+ * Requests for which docs/migrate/differences.md says that Rollcall requires more permissions, or
+ * does not tell whether a record exists. Their responses can differ.
  */
 const STRICTER: Readonly<Record<string, RegExp>> = {
   "PUT /v1/catalog/register": /"Checks?":/,
@@ -115,7 +116,10 @@ const STRICTER: Readonly<Record<string, RegExp>> = {
   "GET /v1/agent/health/service/name/:service": /./,
 };
 
-/** A registration with these fields needs `node:read` in Rollcall. Only a denial may differ from the response of Consul. */
+/**
+ * A registration with these fields needs `node:read` in Rollcall. Only a denial may differ from the
+ * response of Consul.
+ */
 const UNCHANGED_NODE = '"Node":"n3","Address":"10.0.0.3","SkipNodeUpdate":false';
 
 const isIntended = (operation: string, token: string): boolean =>
@@ -181,7 +185,10 @@ async function createRecords(random: SimRandom): Promise<Ids> {
   };
 }
 
-/** Creates a token with random policies, linked directly or by a role, and identities. Few tokens are legacy ones. */
+/**
+ * Creates a token with random policies, linked directly or by a role, and identities. Few tokens
+ * are legacy ones.
+ */
 async function createCaller(random: SimRandom, i: number): Promise<Caller> {
   const resources = Array.from({ length: 4 }, () => oneOf(random, NAMED));
   const policies = Array.from({ length: random.between(1, 3) }, () =>

@@ -1,6 +1,6 @@
 /**
- * The differences between the recorded responses of Consul 1.8.7 and those of an agent with `api_compatibility = "current"`.
- * http-fixtures.test.ts fails for any other difference.
+ * The differences between the recorded responses of Consul 1.8.7 and those of an agent with
+ * `api_compatibility = "current"`. http-fixtures.test.ts fails for any other difference.
  */
 import { CONSUL_VERSION } from "../../src/model/index.ts";
 import { findValueSpans, type RawResponse } from "./fixture-normalize.ts";
@@ -52,7 +52,10 @@ export const changedResponse = ({ group, id }: Fixture): string | undefined =>
 /** The cases with another status or text. */
 export const CHANGED: readonly string[] = Object.keys(CHANGED_CASES);
 
-/** Parts of error texts, and what replaces them. Written apart from `legacy-api.ts`, so that each checks the other. */
+/**
+ * Parts of error texts, and what replaces them. Written apart from `legacy-api.ts`, so that each
+ * checks the other.
+ */
 const NEW_TEXTS: readonly (readonly [RegExp, string])[] = [
   [/^Bad request: /, ""],
   [

@@ -1,6 +1,8 @@
 /**
- * Tests commands that run until they are stopped, or that start programs: `lock`, `watch` and `monitor`. `consul` with a
- * Consul agent, `rollcall` with a Consul agent, and `consul` with a Rollcall agent must behave the same.
+ * Tests commands that run until they are stopped, or that start programs: `lock`, `watch` and
+ * `monitor`. `consul` with a Consul agent, `rollcall` with a Consul agent, and `consul` with a
+ * Rollcall agent must behave the same.
+ *
  * @module-tag consul-1_8
  */
 import { spawn, type ChildProcess } from "node:child_process";
@@ -213,8 +215,8 @@ describe.each(COMBINATIONS)("$combination", ({ command, address }) => {
       });
     });
 
-    // The command forwards the signal, then sends SIGTERM. The program ignores both until the test sends SIGUSR1, as
-    // a program that ended at the first signal would race with the second.
+    // The command forwards the signal, then sends SIGTERM. The program ignores both until the test
+    // sends SIGUSR1, as a program that ended at the first signal would race with the second.
     test.each([
       ["SIGINT", ["int", "term"]],
       ["SIGTERM", ["term"]],
@@ -320,7 +322,8 @@ describe.each(COMBINATIONS)("$combination", ({ command, address }) => {
   });
 });
 
-// The shell starts another process, which keeps the output of the command open for as long as it runs.
+// The shell starts another process, which keeps the output of the command open for as long as it
+// runs.
 test.each(["SIGTERM", "SIGHUP", "SIGQUIT", "SIGKILL"] as const)(
   "%s ends lock together with all processes of its program",
   async (signal) => {
@@ -379,14 +382,16 @@ test("connect envoy passes SIGHUP and SIGUSR1 on, and Envoy ends when the comman
   expect((await running.end()).exitCode).toBe(null);
 });
 
-// `consul monitor` prints nothing with a Consul agent: it requests gzip, and cannot decode the stream.
+// `consul monitor` prints nothing with a Consul agent: it requests gzip, and cannot decode the
+// stream.
 describe.each(
   COMBINATIONS.filter(({ combination }) => combination !== "consul with a Consul agent"),
 )("monitor: $combination", ({ command, address }) => {
   test("prints the log until interrupted", async () => {
     await using running = new BackgroundCommand(command, address, ["monitor", "-log-level=debug"]);
     const name = newKey().replace("/", "-");
-    // The command does not report when it is connected, so log lines are generated until one is printed.
+    // The command does not report when it is connected, so log lines are generated until one is
+    // printed.
     await eventually(
       "a log line is printed",
       async () => {

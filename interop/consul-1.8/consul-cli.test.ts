@@ -1,5 +1,6 @@
 /**
  * Output of common `consul` commands with a Rollcall agent.
+ *
  * @module-tag consul-1_8
  */
 import { beforeAll, expect, test } from "vitest";

@@ -1,6 +1,8 @@
 /**
- * An encrypted LAN pool of a Consul server, a Consul client and two Rollcall agents. All must report the same members,
- * also after one fails, returns or leaves, receive all events, and follow key rotations by either implementation.
+ * An encrypted LAN pool of a Consul server, a Consul client and two Rollcall agents. All must
+ * report the same members, also after one fails, returns or leaves, receive all events, and follow
+ * key rotations by either implementation.
+ *
  * @module-tag consul-1_8
  */
 import { randomBytes } from "node:crypto";
@@ -14,7 +16,9 @@ const CONSUL = { server: nextAddress(), client: nextAddress() };
 const ROLLCALL_AGENTS = { first: nextAddress(), second: nextAddress() };
 const ALL = { ...CONSUL, ...ROLLCALL_AGENTS };
 
-/** The timers of `-dev` would mark members as failed, and end keyring queries, on a busy machine. */
+/**
+ * The timers of `-dev` would mark members as failed, and end keyring queries, on a busy machine.
+ */
 const TIMERS =
   'gossip_interval = "500ms" probe_interval = "500ms" probe_timeout = "250ms" suspicion_mult = 10';
 const FLAGS = [
@@ -206,7 +210,8 @@ test.each(["client", "second"] as const)(
     const left = await run([command, "leave", `-http-addr=${ALL[name]}:8500`]);
     expect(left).toMatchObject({ code: 0, stdout: "Graceful leave complete\n" });
     await waitForStatuses({ [name]: "left" }, ["client", name]);
-    // This pool has three servers with catalogs of their own: the client may have registered with another one while leaving.
+    // This pool has three servers with catalogs of their own: the client may have registered with
+    // another one while leaving.
     if (name === "client") return;
     await eventually(
       "the catalog deletes the node",

@@ -1,6 +1,8 @@
 /**
- * A Rollcall follower has the same state as its Consul leader after random writes, by `operator verify`. `SEED` selects the writes, and
- * `ROUNDS` the number of sequences. The follower runs in this process, so that a test can damage its state.
+ * A Rollcall follower has the same state as its Consul leader after random writes, by `operator
+ * verify`. `SEED` selects the writes, and `ROUNDS` the number of sequences. The follower runs in
+ * this process, so that a test can damage its state.
+ *
  * @module-tag consul-1_8
  */
 import { afterAll, beforeAll, expect, test } from "vitest";

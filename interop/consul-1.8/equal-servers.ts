@@ -1,6 +1,6 @@
 /**
- * A Consul server and a Rollcall server with the same data, which must respond to requests with the same content. Records are
- * created in Consul, and Rollcall restores its snapshot.
+ * A Consul server and a Rollcall server with the same data, which must respond to requests with the
+ * same content. Records are created in Consul, and Rollcall restores its snapshot.
  */
 import {
   eventually,
@@ -109,8 +109,9 @@ export async function copyData(): Promise<void> {
   const restored = await http(ROLLCALL, "/v1/snapshot", { method: "PUT", headers, body });
   if (restored.status !== 200) throw new Error(restored.body);
   for (const address of BOTH) {
-    for (const event of ["deploy", "alert"])
+    for (const event of ["deploy", "alert"]) {
       await send(address, ["PUT", `/v1/event/fire/${event}`]);
+    }
   }
   await eventually(
     "Consul knows that it is healthy",

@@ -1,4 +1,7 @@
-/** The requests that http-fixtures.test.ts adds to the recorded ones, to check every response against `/v1/openapi.json`. */
+/**
+ * The requests that http-fixtures.test.ts adds to the recorded ones, to check every response
+ * against `/v1/openapi.json`.
+ */
 
 /** Requests to operations that no recorded case calls successfully in one datacenter. */
 export const EXTRA_REQUESTS: ReadonlyArray<

@@ -1,6 +1,6 @@
 /**
- * Recorded cases that are excluded from the comparison, with the reasons. http-fixtures.test.ts fails if an entry
- * matches no case, or if an excluded case passes.
+ * Recorded cases that are excluded from the comparison, with the reasons. http-fixtures.test.ts
+ * fails if an entry matches no case, or if an excluded case passes.
  */
 import type { Fixture } from "./fixture-replay.ts";
 
@@ -106,7 +106,10 @@ const INCLUDED_MESH_CASES: ReadonlySet<string> = new Set([
 
 export interface ExclusionReason {
   readonly reason: string;
-  /** The entry covers a whole group, of which single cases may pass: an unknown key, an unknown path. */
+  /**
+   * The entry covers a whole group, of which single cases may pass: an unknown key, an unknown
+   * path.
+   */
   readonly byGroup: boolean;
 }
 

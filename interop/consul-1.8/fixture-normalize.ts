@@ -1,7 +1,8 @@
 /**
- * Normalizes recorded and replayed responses, so that they can be compared as text. Only the values that the recording
- * marks as varying are replaced, if they have the expected format. Indexes are replaced by their rank within the
- * response, so that the comparison detects an `X-Consul-Index` that is older than an entry.
+ * Normalizes recorded and replayed responses, so that they can be compared as text. Only the values
+ * that the recording marks as varying are replaced, if they have the expected format. Indexes are
+ * replaced by their rank within the response, so that the comparison detects an `X-Consul-Index`
+ * that is older than an entry.
  */
 export interface Variation {
   /** A JSON pointer into the body, `header:NAME`, or `body` for all of it. */
@@ -21,7 +22,10 @@ export interface NormalizedResponse {
   readonly body: string;
 }
 
-/** `Date`, a header of ours, and the framing of the body: Go sends chunks from 2 KiB on, Rollcall always a Content-Length. */
+/**
+ * `Date`, a header of ours, and the framing of the body: Go sends chunks from 2 KiB on, Rollcall
+ * always a Content-Length.
+ */
 const IGNORED_HEADERS = new Set([
   "Date",
   "Content-Length",
@@ -29,7 +33,10 @@ const IGNORED_HEADERS = new Set([
   "X-Rollcall-Fence",
 ]);
 
-/** Format of each kind of value, as JSON text. A value with another format is not masked, so that the comparison fails. */
+/**
+ * Format of each kind of value, as JSON text. A value with another format is not masked, so that
+ * the comparison fails.
+ */
 const FORMATS: Readonly<Record<string, RegExp>> = {
   index: /^\d+$/,
   milliseconds: /^\d+$/,

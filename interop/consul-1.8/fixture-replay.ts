@@ -1,6 +1,7 @@
 /**
- * Replays HTTP requests that were recorded with Consul against a Rollcall agent. A case consists of its setup, one
- * request whose response is compared, and its teardown. testdata/http/README.md describes the format.
+ * Replays HTTP requests that were recorded with Consul against a Rollcall agent. A case consists of
+ * its setup, one request whose response is compared, and its teardown. testdata/http/README.md
+ * describes the format.
  */
 import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
@@ -69,7 +70,9 @@ export interface ReplayAgent extends AsyncDisposable {
   readonly recordedHost: string;
 }
 
-/** Settings of the recorded agents with which Rollcall does not start: the ports of a service mesh. */
+/**
+ * Settings of the recorded agents with which Rollcall does not start: the ports of a service mesh.
+ */
 const UNSUPPORTED = { ports: {} };
 
 /** @param config replaces keys of the recorded configuration */
@@ -125,7 +128,9 @@ export class Replay implements Disposable {
   readonly exchanges: Exchange[] = [];
   #runNumber = 0;
 
-  /** Replaces the recorded agent's address by this agent's, in requests and in recorded responses. */
+  /**
+   * Replaces the recorded agent's address by this agent's, in requests and in recorded responses.
+   */
   constructor({ host, recordedHost }: ReplayAgent) {
     this.host = host;
     this.#recordedHost = recordedHost;

@@ -1,6 +1,7 @@
 /**
- * Tests `src/gossip`, with a minimal delegate in place of Serf's layer, in a pool with `serf agent` processes: both
- * sides join, probe, suspect and mark as failed.
+ * Tests `src/gossip`, with a minimal delegate in place of Serf's layer, in a pool with `serf agent`
+ * processes: both sides join, probe, suspect and mark as failed.
+ *
  * @module-tag serf
  */
 import { afterEach, expect, test } from "vitest";

@@ -1,7 +1,7 @@
 /**
- * Tests the codecs of `src/gossip/wire` with Serf and Consul agents. A node that consists of these codecs and two sockets
- * joins an agent, answers its pings, exchanges state, sends an event and a query, and leaves. The agents differ in
- * compression, checksums and encryption.
+ * Tests the codecs of `src/gossip/wire` with Serf and Consul agents. A node that consists of these
+ * codecs and two sockets joins an agent, answers its pings, exchanges state, sends an event and a
+ * query, and leaves. The agents differ in compression, checksums and encryption.
  */
 import { randomBytes } from "node:crypto";
 import { createSocket, type Socket } from "node:dgram";
@@ -157,8 +157,9 @@ async function expectMembership(peer: Peer): Promise<void> {
   const ack = await node.waitForMessage(
     (message) => message.kind === "ack" && message.body.SeqNo === 25,
   );
-  if (ack.kind !== "ack" || ack.body.Payload === null)
+  if (ack.kind !== "ack" || ack.body.Payload === null) {
     throw new Error("an ack without coordinates");
+  }
   expect(decodeCoordinate(ack.body.Payload).Vec).toHaveLength(8);
 
   const state = await node.join();
@@ -302,8 +303,9 @@ class WireNode implements AsyncDisposable {
 
   async join(): Promise<Extract<StreamMessage, { kind: "pushPull" }>> {
     const response = await this.exchange(this.#state(true));
-    if (response?.kind !== "pushPull")
+    if (response?.kind !== "pushPull") {
       throw new Error(`no push/pull response: ${JSON.stringify(response)}`);
+    }
     return response;
   }
 

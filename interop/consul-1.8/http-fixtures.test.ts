@@ -1,10 +1,11 @@
 /**
- * Replays the recorded HTTP requests against Rollcall agents, and compares status, headers and body with Consul's
- * recorded responses, except for values that vary. Cases run in the recorded order, since some depend on earlier ones.
- * fixture-exclusions.ts lists the excluded cases with their reasons.
+ * Replays the recorded HTTP requests against Rollcall agents, and compares status, headers and body
+ * with Consul's recorded responses, except for values that vary. Cases run in the recorded order,
+ * since some depend on earlier ones. fixture-exclusions.ts lists the excluded cases with their
+ * reasons.
  *
- * Each request is sent to two agents at the same time: one follows Consul 1.8, the other the latest Consul, whose differences
- * api-differences.ts lists.
+ * Each request is sent to two agents at the same time: one follows Consul 1.8, the other the latest
+ * Consul, whose differences api-differences.ts lists.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
@@ -37,8 +38,8 @@ const GENERATIONS = ["1.8", "current"] as const;
 type Generation = (typeof GENERATIONS)[number];
 
 /**
- * The changed settings of the Rollcall agent for each recorded agent. The recorded agent `c` is a client; a server
- * replaces it, for the cases in which both respond alike.
+ * The changed settings of the Rollcall agent for each recorded agent. The recorded agent `c` is a
+ * client; a server replaces it, for the cases in which both respond alike.
  */
 const REPLAY_AGENTS: Readonly<Record<string, object>> = {
   a: {},
@@ -108,7 +109,10 @@ afterAll(async () => {
   for (const agent of agents) await agent[Symbol.asyncDispose]();
 });
 
-/** Sends the coordinate of a node, and waits until it is stored: the leader writes coordinates in batches. */
+/**
+ * Sends the coordinate of a node, and waits until it is stored: the leader writes coordinates in
+ * batches.
+ */
 async function updateCoordinate(address: string, Node: string): Promise<void> {
   const Coord = { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1.5, Adjustment: 0, Height: 0.00001 };
   const body = JSON.stringify({ Node, Coord });
@@ -168,8 +172,9 @@ describe("conforms to /v1/openapi.json", () => {
   beforeAll(async () => {
     const address = replays.current.get("a")?.host ?? "";
     openApi = new OpenApiConformance((await http(address, "/v1/openapi.json")).json());
-    for (const [method, path, body] of EXTRA_REQUESTS)
+    for (const [method, path, body] of EXTRA_REQUESTS) {
       await replays.current.get("a")?.request(method, path, body);
+    }
     const intention = { SourceName: "web", DestinationName: "fx", Action: "allow" };
     const created = await replays.current
       .get("a")

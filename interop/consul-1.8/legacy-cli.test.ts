@@ -1,6 +1,8 @@
 /**
- * Runs the commands of the transcripts in src/cli/testdata with Consul 1.8.7: its commands with a Rollcall agent, and Rollcall's
- * commands with its agent. Where Consul 1.8.7 and 1.16.4 differ, Rollcall's commands follow 1.16.4 (cli-compatibility.test.ts).
+ * Runs the commands of the transcripts in src/cli/testdata with Consul 1.8.7: its commands with a
+ * Rollcall agent, and Rollcall's commands with its agent. Where Consul 1.8.7 and 1.16.4 differ,
+ * Rollcall's commands follow 1.16.4 (cli-compatibility.test.ts).
+ *
  * @module-tag consul-1_8
  */
 import { expect, test } from "vitest";
@@ -13,7 +15,10 @@ import {
 } from "../consul-1.16/cli-runner.ts";
 import { LIKE_CONSUL_1_8, nextAddress } from "../harness/index.ts";
 
-/** Commands whose output differs with a Rollcall agent, with the reason. The test fails if an entry no longer differs. */
+/**
+ * Commands whose output differs with a Rollcall agent, with the reason. The test fails if an entry
+ * no longer differs.
+ */
 const KNOWN_DIFFERENCES: Readonly<Record<string, string>> = {
   info: "the agents have different internal statistics",
   "info x": "as for info",
@@ -60,8 +65,9 @@ const NAMES = TRANSCRIPTS.filter((name) =>
 /** The others are long: each command starts Consul twice. */
 const SHORT = /^(acl-token|catalog|config-entry|intention|legacy-acl)\./;
 
-for (const name of NAMES)
+for (const name of NAMES) {
   test(name, { tags: SHORT.test(name) ? [] : ["long"] }, () => compare(name));
+}
 
 async function compare(name: string): Promise<void> {
   const replay = (options: Omit<ReplayOptions, "address">) =>
@@ -72,8 +78,9 @@ async function compare(name: string): Promise<void> {
   for (const [at, { step, outcome }] of ofCommands.entries()) {
     const old = expected[at]?.outcome ?? step.outcome;
     if (mask(old) === mask(step.outcome)) expect.soft(mask(outcome), step.command).toBe(mask(old));
-    else
+    else {
       expect.soft([old.exitCode, step.outcome.exitCode], step.command).toContain(outcome.exitCode);
+    }
   }
 
   if (ONLY_CONSUL_AGENTS[name] !== undefined) return;

@@ -1,4 +1,7 @@
-/** Checks responses against `/v1/openapi.json`: status, media type, headers and the schema of the body. */
+/**
+ * Checks responses against `/v1/openapi.json`: status, media type, headers and the schema of the
+ * body.
+ */
 import { Compile } from "typebox/schema";
 import type { RawResponse } from "./fixture-normalize.ts";
 
@@ -18,7 +21,10 @@ interface Document {
   readonly components: JsonSchema;
 }
 
-/** Statuses of responses that are sent before an operation is selected: redirects and unsupported methods. */
+/**
+ * Statuses of responses that are sent before an operation is selected: redirects and unsupported
+ * methods.
+ */
 const UNDECLARED_STATUSES = new Set([301, 405]);
 const TYPE_WITHOUT_PARAMETERS = /^[^;]*/;
 
@@ -48,7 +54,9 @@ export class OpenApiConformance {
     );
   }
 
-  /** Returns what the document does not declare; an empty list for requests outside the document. */
+  /**
+   * Returns what the document does not declare; an empty list for requests outside the document.
+   */
   findViolations(method: string, target: string, actual: RawResponse): readonly string[] {
     const [path = ""] = target.split("?");
     const template = this.#templateOf(path);

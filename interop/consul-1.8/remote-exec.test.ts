@@ -1,11 +1,16 @@
 /**
- * Runs `consul exec` and `rollcall exec` in pools with agents of both programs. Their output must be the same.
+ * Runs `consul exec` and `rollcall exec` in pools with agents of both programs. Their output must
+ * be the same.
+ *
  * @module-tag consul-1_8
  */
 import { beforeAll, describe, expect, test, vi } from "vitest";
 import { eventually, ROLLCALL, run, startCluster, type Cluster } from "../harness/index.ts";
 
-/** A command ends after this time without a message from the nodes, or twice this time while a node runs it. */
+/**
+ * A command ends after this time without a message from the nodes, or twice this time while a node
+ * runs it.
+ */
 const WAIT_S = 10;
 // All commands wait at the same time.
 vi.setConfig({ maxConcurrency: 100 });
@@ -66,7 +71,9 @@ interface NodeResult {
   output: string;
   exitCode?: number;
 }
-/** Consul prints exit codes and output in random order. Each chunk of output begins on a new line. */
+/**
+ * Consul prints exit codes and output in random order. Each chunk of output begins on a new line.
+ */
 function parseResults(stdout: string): Readonly<Record<string, NodeResult>> {
   const results: Record<string, NodeResult> = {};
   for (const line of stdout.split("\n")) {

@@ -1,5 +1,6 @@
 /**
  * Tests the RPC client with a Consul server: each method's request and response.
+ *
  * @module-tag consul-1_8
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

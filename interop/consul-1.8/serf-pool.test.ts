@@ -1,6 +1,8 @@
 /**
- * Tests Rollcall nodes in a pool with `serf agent` processes, without encryption and with keys of each size: both sides have
- * the same member list, and events, queries and key changes of each side reach the other.
+ * Tests Rollcall nodes in a pool with `serf agent` processes, without encryption and with keys of
+ * each size: both sides have the same member list, and events, queries and key changes of each side
+ * reach the other.
+ *
  * @module-tag serf
  */
 import { randomBytes } from "node:crypto";
@@ -41,7 +43,10 @@ interface QueryResult {
   readonly Responses: Readonly<Record<string, string>>;
 }
 
-/** Runs a query until it has `count` replies. Returns `name` for each ack and `name=payload` for each response, sorted. */
+/**
+ * Runs a query until it has `count` replies. Returns `name` for each ack and `name=payload` for
+ * each response, sorted.
+ */
 async function runQuery(
   { serf }: RollcallNode,
   query: string,

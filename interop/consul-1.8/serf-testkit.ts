@@ -82,7 +82,10 @@ export class SerfAgent implements Member {
   }
 }
 
-/** A Rollcall node in this process, on real sockets. Disposing it stops it without a leave, like `kill -9`. */
+/**
+ * A Rollcall node in this process, on real sockets. Disposing it stops it without a leave, like
+ * `kill -9`.
+ */
 export class RollcallNode implements Member {
   readonly name: string;
   readonly address: string;

@@ -1,5 +1,6 @@
 /**
  * Tests service discovery in a datacenter with a Consul server.
+ *
  * @module-tag consul-1_8
  * @module-tag gate
  */

@@ -62,7 +62,9 @@ const SEVERAL_MACHINES = "## Add a datacenter to a secure cluster";
 const read = (page: string): string =>
   readFileSync(`${root}${page}`, "utf8").replaceAll("/tmp/", "./");
 
-/** The guide shows Consul 1.16.4. With Consul 1.8.7, it runs as its section for that version says. */
+/**
+ * The guide shows Consul 1.16.4. With Consul 1.8.7, it runs as its section for that version says.
+ */
 const forConsul18 = (text: string): string =>
   text
     .replaceAll(/Rollcall (?= +follower)/g, "Rollcall") // The column is narrower.

@@ -1,6 +1,8 @@
 /**
- * Builds the website with `npm run docs`, serves it below a path as GitHub Pages does, and uses it in Chromium.
- * The first build downloads the packages of site/. With `SCREENSHOTS=DIRECTORY`, the test saves pictures of some pages.
+ * Builds the website with `npm run docs`, serves it below a path as GitHub Pages does, and uses it
+ * in Chromium. The first build downloads the packages of site/. With `SCREENSHOTS=DIRECTORY`, the
+ * test saves pictures of some pages.
+ *
  * @module-tag chromium
  */
 import { once } from "node:events";
@@ -18,7 +20,10 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 const BASE = "/rollcall/";
 const BUILD_TIMEOUT_MS = 10 * 60_000;
 
-/** Terms that a new user might type, each with the page that answers it. The ranking must not be tuned to single terms. */
+/**
+ * Terms that a new user might type, each with the page that answers it. The ranking must not be
+ * tuned to single terms.
+ */
 const SEARCHES: Readonly<Record<string, string>> = {
   install: "deploy/installing",
   "register a service": "services/register",
@@ -137,8 +142,9 @@ test("the search finds the right page among its first three results for 18 of 20
   const misses: string[] = [];
   for (const [term, route] of Object.entries(SEARCHES)) {
     const links = await search(opened.page, term);
-    if (!links.some((link) => link.startsWith(`${route}.html`)))
+    if (!links.some((link) => link.startsWith(`${route}.html`))) {
       misses.push(`${term}: ${links.join(" ")}`);
+    }
   }
   console.log([`The search found ${20 - misses.length} of 20 pages.`, ...misses].join("\n"));
   expect(Object.keys(SEARCHES)).toHaveLength(20);

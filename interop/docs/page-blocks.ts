@@ -1,7 +1,9 @@
 /**
- * Parses a documentation page into files to write and commands to run, and compares the output of the commands.
+ * Parses a documentation page into files to write and commands to run, and compares the output of
+ * the commands.
  *
- * - A `console` block is a terminal session: `$ ` starts a command, and the lines after it are its output.
+ * - A `console` block is a terminal session: `$ ` starts a command, and the lines after it are its
+ *   output.
  * - A block with a file name after its language (```hcl web.hcl) is the content of that file.
  * - A `js` block without a file name runs in Node; the `text` block after it is its output.
  * - Any other block needs a mark with the reason why it is not run.
@@ -38,11 +40,17 @@ interface MarkedCode {
   readonly reasonNotRun: string | undefined;
 }
 
-/** Whether docs-examples.test.ts runs a page. The runbooks need a secure cluster, and have a test of their own. */
+/**
+ * Whether docs-examples.test.ts runs a page. The runbooks need a secure cluster, and have a test of
+ * their own.
+ */
 export const isExamplePage = (path: string): boolean =>
   /^(docs\/(?!runbooks\/).+|(client\/|examples\/)?README)\.md$/.test(path);
 
-/** Example pages that need the toolchain of a language. interop/programs/language-guides.test.ts runs them. */
+/**
+ * Example pages that need the toolchain of a language. interop/programs/language-guides.test.ts
+ * runs them.
+ */
 export const isLanguageGuide = (path: string): boolean =>
   /^docs\/develop\/(spring|go|python|node)\.md$/.test(path);
 
@@ -58,7 +66,10 @@ export function parsePage(markdown: string): readonly Block[] {
   });
 }
 
-/** Returns the blocks of a page for the test that its marks `run by` name. A `PageShell` would skip blocks with that mark. */
+/**
+ * Returns the blocks of a page for the test that its marks `run by` name. A `PageShell` would skip
+ * blocks with that mark.
+ */
 export const blocksOf = (markdown: string): readonly Block[] =>
   parsePage(markdown.replaceAll(/<!-- test: run by .*? -->/g, ""));
 
@@ -88,8 +99,9 @@ export function readMarkedCode(page: readonly Token[]): readonly MarkedCode[] {
 /** Replaces each list and quotation with the tokens that it contains. */
 function flatten(tokens: readonly Token[]): readonly Token[] {
   return tokens.flatMap((token) => {
-    if (token.type === "list")
+    if (token.type === "list") {
       return (token as Tokens.List).items.flatMap((item) => flatten(item.tokens));
+    }
     return token.type === "blockquote" ? flatten(token.tokens ?? []) : [token];
   });
 }
@@ -199,7 +211,9 @@ export interface ExpectedOutput {
   readonly order: LineOrder;
 }
 
-/** Whether a command printed what the page shows. Values that vary (`VARIABLE_VALUES`) may differ. */
+/**
+ * Whether a command printed what the page shows. Values that vary (`VARIABLE_VALUES`) may differ.
+ */
 export function outputMatches(actual: string, { expected, order }: ExpectedOutput): boolean {
   const [left, right] = [actual, expected].map((text) => {
     const lines = replaceVariableValues(text.trimEnd()).split("\n");

@@ -1,6 +1,6 @@
 /**
- * Runs the commands of a documentation page in a shell with its own network, host name and process namespace:
- * agents can use their default ports, and end with the shell.
+ * Runs the commands of a documentation page in a shell with its own network, host name and process
+ * namespace: agents can use their default ports, and end with the shell.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -31,7 +31,10 @@ const UNSHARE = process.getuid?.() === 0 ? NAMESPACES : [...NAMESPACES, "--map-r
 /** Brings up the loopback interface (SIOCSIFFLAGS); not every machine has `ip`. */
 const LOOPBACK_UP = `socket(S, 2, 2, 0) && ioctl(S, 0x8914, $_ = pack("a16s", "lo", 1)) or die $!`;
 
-/** The tags of a test with a shell: its namespaces, and the programs that most pages use without installing them. */
+/**
+ * The tags of a test with a shell: its namespaces, and the programs that most pages use without
+ * installing them.
+ */
 export const SHELL_TAGS = ["user-namespaces", "perl", "curl", "dig", "jq", "openssl", "pkill"];
 
 /**
@@ -64,7 +67,9 @@ export class PageShell implements Disposable {
     return shell;
   }
 
-  /** @param enter the command that runs the shell in its namespaces; by default it creates new ones */
+  /**
+   * @param enter the command that runs the shell in its namespaces; by default it creates new ones
+   */
   constructor(enter: readonly string[] = UNSHARE, name: keyof typeof SHELLS = "bash") {
     this.#isZsh = name === "zsh";
     mkdirSync(this.#workingDirectory);
@@ -105,8 +110,9 @@ export class PageShell implements Disposable {
   }
 
   /**
-   * Repeats a command until its result is the expected one, since the effect of earlier commands may need some time.
-   * Repeats a write only while the agent is not ready.
+   * Repeats a command until its result is the expected one, since the effect of earlier commands
+   * may need some time. Repeats a write only while the agent is not ready.
+   *
    * @returns the last output if it never matched
    */
   async #runCommand({ command, output, until, order }: Command): Promise<string | undefined> {
@@ -134,7 +140,11 @@ export class PageShell implements Disposable {
     }
   }
 
-  /** Starts a command in the background. @returns the file with its output */
+  /**
+   * Starts a command in the background.
+   *
+   * @returns the file with its output
+   */
   #start(command: string): string {
     const output = this.#createOutputFile();
     this.#send(`({ ${command}\n} >${output} 2>&1 </dev/null 3>&- &)`);

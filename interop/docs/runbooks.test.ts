@@ -1,6 +1,7 @@
 /**
- * Runs the commands of docs/runbooks on clusters of `rollcall secure init`, with three servers and a client agent.
- * Each command has only the permissions that its page lists. runbook-machines.sh stands in for ssh and systemd.
+ * Runs the commands of docs/runbooks on clusters of `rollcall secure init`, with three servers and
+ * a client agent. Each command has only the permissions that its page lists. runbook-machines.sh
+ * stands in for ssh and systemd.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -10,7 +11,10 @@ import { parseTokenTable, prepare } from "./secure-guide.ts";
 
 const FOLDER = new URL("../../docs/runbooks/", import.meta.url);
 
-/** The pages of a row share one cluster. So a server is added after the gossip key and the authority have changed. */
+/**
+ * The pages of a row share one cluster. So a server is added after the gossip key and the authority
+ * have changed.
+ */
 const CLUSTERS: readonly (readonly string[])[] = [
   ["replace-agent-ca", "gossip-key", "servers"],
   [
@@ -64,7 +68,10 @@ const CREATE_CLIENT = [
   `api operator/autopilot/health | grep '"FailureTolerance":1'`,
 ];
 
-/** Each section of hidden-failures.md waits for gossip, so two clusters share that page: before this heading, and after it. */
+/**
+ * Each section of hidden-failures.md waits for gossip, so two clusters share that page: before this
+ * heading, and after it.
+ */
 const SPLIT_AT = "## Two agents have the same name";
 const fileOf = (page: string): string => `${page.split("_")[0]}.md`;
 
@@ -120,7 +127,8 @@ function withRequests(page: string): readonly Block[] {
 }
 
 test("each runbook runs on a cluster", () => {
-  // interop/platforms/docker-cluster.test.ts runs the page for containers, and kubernetes.test.ts that for the Helm chart.
+  // interop/platforms/docker-cluster.test.ts runs the page for containers, and kubernetes.test.ts
+  // that for the Helm chart.
   const pages = ["README", "containers", "kubernetes", ...CLUSTERS.flat()].map(fileOf);
   expect(readdirSync(FOLDER).toSorted()).toEqual([...new Set(pages)].toSorted());
 });

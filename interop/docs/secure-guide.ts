@@ -1,9 +1,11 @@
 /**
- * Converts a guide to the secure configuration: agents serve only HTTPS and gRPC with TLS, require certificates, and deny by default.
+ * Converts a guide to the secure configuration: agents serve only HTTPS and gRPC with TLS, require
+ * certificates, and deny by default.
  *
- * The table "Token for | Needs" of the guide defines all tokens. Its first column has parts of commands, or keys of `acl.tokens`. The
- * second one has rules and service identities. A command gets the token of the first row that matches, or none. Only the hidden
- * `first` commands, which prepare an example, have all permissions.
+ * The table "Token for | Needs" of the guide defines all tokens. Its first column has parts of
+ * commands, or keys of `acl.tokens`. The second one has rules and service identities. A command
+ * gets the token of the first row that matches, or none. Only the hidden `first` commands, which
+ * prepare an example, have all permissions.
  */
 import { lexer, type Tokens } from "marked";
 import { parsePage, type Block } from "./page-blocks.ts";

@@ -1,9 +1,11 @@
 /**
- * Clients of the agents in docs/security/access-control.md, while the page enables ACLs: one resolves `web`, one reads a key, and one
- * registers a service. They do what every client must do while an agent restarts: repeat a request that the agent did not
- * answer, and query another DNS server. They send the token in `orders.token` as soon as the file exists.
+ * Clients of the agents in docs/security/access-control.md, while the page enables ACLs: one
+ * resolves `web`, one reads a key, and one registers a service. They do what every client must do
+ * while an agent restarts: repeat a request that the agent did not answer, and query another DNS
+ * server. They send the token in `orders.token` as soon as the file exists.
  *
- * `clients.json` in the working directory contains the number of answers, and each answer that is not the expected one.
+ * `clients.json` in the working directory contains the number of answers, and each answer that is
+ * not the expected one.
  */
 import { Resolver } from "node:dns/promises";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";

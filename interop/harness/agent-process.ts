@@ -1,4 +1,7 @@
-/** An agent of Rollcall or Consul in a process of its own. Only this file writes the command line of an agent. */
+/**
+ * An agent of Rollcall or Consul in a process of its own. Only this file writes the command line of
+ * an agent.
+ */
 import { nextAddress } from "./addresses.ts";
 import { createDirectory } from "./directories.ts";
 import { http, type HttpResponse, type RequestOptions } from "./http.ts";
@@ -33,7 +36,10 @@ export interface AgentOptions {
   /** They follow the flags of the harness, and so override them. */
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Replaces the program of the implementation: another build, or the program behind `Machines.commandPrefix`. */
+  /**
+   * Replaces the program of the implementation: another build, or the program behind
+   * `Machines.commandPrefix`.
+   */
   readonly command?: readonly string[];
   /** Default: a new, empty directory. */
   readonly dataDirectory?: string;
@@ -94,7 +100,10 @@ export class AgentProcess implements AsyncDisposable {
     return http(this.address, path, { ...options, headers });
   }
 
-  /** Returns the address of the leader without its port, as this agent reports it; "" if it knows none. */
+  /**
+   * Returns the address of the leader without its port, as this agent reports it; "" if it knows
+   * none.
+   */
   async fetchLeader(): Promise<string> {
     const response = await this.request("/v1/status/leader");
     return response.status === 200 ? (response.json() as string).replace(/:\d+$/, "") : "";
@@ -105,7 +114,11 @@ export class AgentProcess implements AsyncDisposable {
     return this.#program.kill(signal);
   }
 
-  /** Starts a stopped agent again. @param changes replace these options from now on */
+  /**
+   * Starts a stopped agent again.
+   *
+   * @param changes replace these options from now on
+   */
   start(changes: AgentOptions = {}): void {
     if (this.isRunning) throw new Error(`${this.name} is still running`);
     this.#options = { ...this.#options, ...changes };

@@ -3,8 +3,8 @@ import { http } from "./http.ts";
 import { eventually } from "./programs.ts";
 
 /**
- * Concurrent clients that write numbered keys to the servers in turn, and record the acknowledged ones. Failed
- * writes are not retried: they may or may not have been applied.
+ * Concurrent clients that write numbered keys to the servers in turn, and record the acknowledged
+ * ones. Failed writes are not retried: they may or may not have been applied.
  */
 export class BackgroundWriters {
   readonly acknowledged = new Map<string, string>();

@@ -1,10 +1,16 @@
-/** Creates certificates with `consul tls` of Consul 1.8. Tests that use it need the tag `consul-1_8`. */
+/**
+ * Creates certificates with `consul tls` of Consul 1.8. Tests that use it need the tag
+ * `consul-1_8`.
+ */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { createDirectory } from "./directories.ts";
 import { run } from "./programs.ts";
 
-/** A new CA with certificates, in a directory that is deleted on disposal or when the test file ends. */
+/**
+ * A new CA with certificates, in a directory that is deleted on disposal or when the test file
+ * ends.
+ */
 export class Certificates implements Disposable {
   #directory: string | undefined;
 

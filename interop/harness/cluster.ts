@@ -1,4 +1,7 @@
-/** A datacenter of Rollcall and Consul processes. The harness assigns addresses and directories, and joins the agents. */
+/**
+ * A datacenter of Rollcall and Consul processes. The harness assigns addresses and directories, and
+ * joins the agents.
+ */
 import { nextAddress } from "./addresses.ts";
 import { AgentProcess, type AgentOptions, type Implementation } from "./agent-process.ts";
 import { eventually } from "./programs.ts";
@@ -22,8 +25,8 @@ export interface ClusterOptions {
   /** The servers join the WAN pool of this cluster. */
   readonly joinWan?: Cluster;
   /**
-   * `together` (default): the servers elect one of them, and all are voters at once.
-   * `first`: the first server leads. Autopilot promotes the others later: see `waitForVoters`.
+   * `together` (default): the servers elect one of them, and all are voters at once. `first`: the
+   * first server leads. Autopilot promotes the others later: see `waitForVoters`.
    */
   readonly bootstrap?: "together" | "first";
 }
@@ -69,7 +72,11 @@ export class Cluster implements AsyncDisposable {
     return this.servers.filter(({ isRunning }) => isRunning);
   }
 
-  /** Returns the newest agent with this name or address. @throws {Error} if there is none */
+  /**
+   * Returns the newest agent with this name or address.
+   *
+   * @throws {Error} if there is none
+   */
   agent(nameOrAddress: string): AgentProcess {
     const found = this.agents.findLast((it) => [it.name, it.address].includes(nameOrAddress));
     if (found === undefined) throw new Error(`the cluster has no agent ${nameOrAddress}`);
@@ -88,7 +95,11 @@ export class Cluster implements AsyncDisposable {
     return this.#add("client", toOptions(client), this.#options.clientFlags ?? []);
   }
 
-  /** Waits until the agents report the same running server as the leader, and returns it. @param agents default: all that were not stopped */
+  /**
+   * Waits until the agents report the same running server as the leader, and returns it.
+   *
+   * @param agents default: all that were not stopped
+   */
   async waitForLeader(
     agents: readonly AgentProcess[] = this.agents.filter(({ isRunning }) => isRunning),
   ): Promise<AgentProcess> {
@@ -100,7 +111,11 @@ export class Cluster implements AsyncDisposable {
     return this.agent(leader);
   }
 
-  /** Waits until the Raft configuration has exactly these servers, all as voters. @param servers default: those that run */
+  /**
+   * Waits until the Raft configuration has exactly these servers, all as voters.
+   *
+   * @param servers default: those that run
+   */
   async waitForVoters(servers: readonly AgentProcess[] = this.runningServers): Promise<void> {
     const wanted = servers.map(({ name }) => name).toSorted();
     const [asked] = servers.filter(({ isRunning }) => isRunning);
@@ -116,7 +131,10 @@ export class Cluster implements AsyncDisposable {
     await Promise.all(this.agents.map((agent) => agent.kill("SIGKILL")));
   }
 
-  /** @param expectedCount the number of servers that elect the first leader; 0 for a server that joins later */
+  /**
+   * @param expectedCount the number of servers that elect the first leader; 0 for a server that
+   *   joins later
+   */
   #addServer(server: AgentOptions, expectedCount: number): AgentProcess {
     const { joinWan, serverFlags = [] } = this.#options;
     return this.#add("server", server, [
@@ -143,7 +161,11 @@ export class Cluster implements AsyncDisposable {
   }
 }
 
-/** Returns the Raft configuration of the leader. @throws {Error} with the response, unless its status is 200 */
+/**
+ * Returns the Raft configuration of the leader.
+ *
+ * @throws {Error} with the response, unless its status is 200
+ */
 export async function fetchRaftServers(agent: AgentProcess): Promise<readonly RaftServer[]> {
   const response = await agent.request("/v1/operator/raft/configuration");
   if (response.status !== 200) throw new Error(response.body);

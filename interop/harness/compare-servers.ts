@@ -1,4 +1,7 @@
-/** Checks that the servers of a cluster have the same state: the records of their snapshots, and their HTTP responses. */
+/**
+ * Checks that the servers of a cluster have the same state: the records of their snapshots, and
+ * their HTTP responses.
+ */
 import { createHash } from "node:crypto";
 import { expect } from "vitest";
 import { readArchive } from "../../src/server/snapshot/index.ts";
@@ -7,8 +10,9 @@ import { http } from "./http.ts";
 import { eventually } from "./programs.ts";
 
 /**
- * The rows of each table by key, and the chunks of incomplete commands. The index in the snapshot's header is omitted, since
- * nothing uses it: Consul computes it from some rows of the index table, Rollcall writes the index of the last command.
+ * The rows of each table by key, and the chunks of incomplete commands. The index in the snapshot's
+ * header is omitted, since nothing uses it: Consul computes it from some rows of the index table,
+ * Rollcall writes the index of the last command.
  */
 export type Records = Readonly<Record<string, unknown>>;
 
@@ -56,7 +60,9 @@ function toComparable(value: unknown): unknown {
 }
 
 /**
- * Resolves with the records once they are the same on all servers. Replication may cause differences for a short time.
+ * Resolves with the records once they are the same on all servers. Replication may cause
+ * differences for a short time.
+ *
  * @param tables default: all
  */
 export async function expectSameRecords(
@@ -193,7 +199,10 @@ function parseBody(body: string): unknown {
   }
 }
 
-/** Resolves once all servers return the same responses, both for stale reads and for reads from the leader. */
+/**
+ * Resolves once all servers return the same responses, both for stale reads and for reads from the
+ * leader.
+ */
 export async function expectSameResponses(addresses: readonly string[]): Promise<void> {
   await waitUntilSame(addresses, readAll);
 }

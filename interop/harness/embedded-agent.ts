@@ -1,15 +1,26 @@
-/** Starts Rollcall agents in the test's process. index.ts omits this file, because it loads all sources of the agent. */
+/**
+ * Starts Rollcall agents in the test's process. index.ts omits this file, because it loads all
+ * sources of the agent.
+ */
 import { startAgent, type Agent, type StartAgentOptions } from "../../src/agent/index.ts";
 import { loadConfig, type ReceivedSettings } from "../../src/config/index.ts";
 import { noLogger } from "../../src/platform/index.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
 
-/** Starts a `-dev` agent in this process. @param address from `nextAddress` */
+/**
+ * Starts a `-dev` agent in this process.
+ *
+ * @param address from `nextAddress`
+ */
 export function startAgentAt(address: string, argv: readonly string[] = []): Promise<Agent> {
   return startAgentWithFlags(["-dev", `-bind=${address}`, `-client=${address}`, ...argv]);
 }
 
-/** Starts an agent in this process. @param argv flags of the `agent` command */
+/**
+ * Starts an agent in this process.
+ *
+ * @param argv flags of the `agent` command
+ */
 export async function startAgentWithFlags(
   argv: readonly string[],
   {

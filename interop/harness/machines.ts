@@ -1,12 +1,17 @@
 /**
- * Simulated machines: Linux network namespaces, connected by veth pairs to bridges in a further namespace, the switch.
- * The test's own network is connected too, so that tests reach the machines over HTTP. Needs the tag `root-namespaces`.
+ * Simulated machines: Linux network namespaces, connected by veth pairs to bridges in a further
+ * namespace, the switch. The test's own network is connected too, so that tests reach the machines
+ * over HTTP. Needs the tag `root-namespaces`.
  */
 import { run } from "./programs.ts";
 
 const NETWORK_COUNT = 250;
 
-/** Runs commands of `ip`. @param namespace default: that of the test */
+/**
+ * Runs commands of `ip`.
+ *
+ * @param namespace default: that of the test
+ */
 async function ip(commands: readonly string[], namespace?: string): Promise<void> {
   const command = ["ip", ...(namespace === undefined ? [] : ["-n", namespace])];
   const { code, stderr } = await run([...command, "-batch", "-"], commands.join("\n"));
@@ -17,7 +22,11 @@ const hostLinkOf = (network: number): string => `rollcall${network}`;
 /** Returns the name of a machine's port on the switch. */
 const linkOf = (name: string): string => `to-${name}`;
 
-/** Reserves 10.79.N.0/24 by creating its link, whose name only one test can hold. @returns N */
+/**
+ * Reserves 10.79.N.0/24 by creating its link, whose name only one test can hold.
+ *
+ * @returns N
+ */
 async function reserveNetwork(): Promise<number> {
   for (let attempt = 0; attempt < NETWORK_COUNT; attempt += 1) {
     const network = (process.pid + attempt) % NETWORK_COUNT;
@@ -86,15 +95,17 @@ export class Machines implements AsyncDisposable {
   }
 
   /**
-   * Drops all packets between one machine and the others until the result is disposed. Unlike after `isolate`, the test still reaches it.
+   * Drops all packets between one machine and the others until the result is disposed. Unlike after
+   * `isolate`, the test still reaches it.
    */
   async cutOff(name: string): Promise<AsyncDisposable> {
     const others = [...this.#addresses.keys()].filter((other) => other !== name);
     const forEachLink = async (commandFor: (address: string) => string): Promise<void> => {
       const commands = others.map((other) => commandFor(this.address(other)));
       await ip(commands, this.#namespaceOf(name));
-      for (const other of others)
+      for (const other of others) {
         await ip([commandFor(this.address(name))], this.#namespaceOf(other));
+      }
     };
     // No interface has this hardware address.
     await forEachLink(

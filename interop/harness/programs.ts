@@ -20,7 +20,11 @@ export interface CommandResult {
   readonly stderr: string;
 }
 
-/** Returns the path of Node for this machine, and downloads it if necessary. @param version default: that of the executable */
+/**
+ * Returns the path of Node for this machine, and downloads it if necessary.
+ *
+ * @param version default: that of the executable
+ */
 export async function downloadNode(version?: string): Promise<string> {
   const script = `
     import { HOST, nodeProgram } from "${new URL("../../scripts/build/node-programs.mjs", import.meta.url).href}";
@@ -97,10 +101,16 @@ export class Program implements AsyncDisposable {
   }
 }
 
-/** Far above what a step needs on a busy machine: a deadline only ends a test that has already failed. */
+/**
+ * Far above what a step needs on a busy machine: a deadline only ends a test that has already
+ * failed.
+ */
 export const DEADLINE_MS = 120_000;
 
-/** Polls `read` until `isExpected` accepts the result. The error at the deadline contains the last result or error. */
+/**
+ * Polls `read` until `isExpected` accepts the result. The error at the deadline contains the last
+ * result or error.
+ */
 export async function eventually<T>(
   description: string,
   read: () => Promise<T>,

@@ -1,6 +1,7 @@
 /**
- * The programs and privileges that tests need besides Node. Each is a tag of vitest: a test names its requirements with
- * `{ tags: ["envoy"] }`, or a file with `@module-tag`, and is skipped and counted if the machine lacks one.
+ * The programs and privileges that tests need besides Node. Each is a tag of vitest: a test names
+ * its requirements with `{ tags: ["envoy"] }`, or a file with `@module-tag`, and is skipped and
+ * counted if the machine lacks one.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -18,13 +19,16 @@ export const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
 
 const [SHARD = 1, SHARD_COUNT = 1] = (process.env["SHARD"] ?? "1/1").split("/").map(Number);
 
-/** Returns the inputs of a long test that this run covers: with `SHARD=2/4`, each fourth one from the second on. */
+/**
+ * Returns the inputs of a long test that this run covers: with `SHARD=2/4`, each fourth one from
+ * the second on.
+ */
 export const shardOf = <T>(inputs: readonly T[]): readonly T[] =>
   inputs.filter((_, at) => at % SHARD_COUNT === SHARD - 1);
 
 /**
- * Ends a test that hangs. It is above the deadline of `eventually`, whose error says more. A test of full size may need
- * all the time of a part of the scheduled suite.
+ * Ends a test that hangs. It is above the deadline of `eventually`, whose error says more. A test
+ * of full size may need all the time of a part of the scheduled suite.
  */
 export const TEST_TIMEOUT_MS = (IS_FULL_SIZE ? 20 : 3) * 60_000;
 
@@ -55,7 +59,10 @@ const COMMANDS = `
 const TREES = ["container-runtime", "docker-20", "docker-26", "kubernetes"];
 
 const BOX_SCRIPT = fileURLToPath(new URL("../platforms/box.sh", import.meta.url));
-/** The same for the machines with systemd: the tree with systemd-nspawn, and the system that it boots. */
+/**
+ * The same for the machines with systemd: the tree with systemd-nspawn, and the system that it
+ * boots.
+ */
 const SYSTEMD_TREES = ["nspawn", "debian-root"];
 
 /** `@module-tag` accepts no dot in a name. */
@@ -81,7 +88,10 @@ const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
   /** For `Machines` and for containers. */
   "root-namespaces": () =>
     process.getuid?.() === 0 && outputOf("unshare", "--net", "--mount", "ip", "link") !== undefined,
-  /** For a `Box`: cgroups that root can change, and a temporary directory that can hold the changes of an overlay. */
+  /**
+   * For a `Box`: cgroups that root can change, and a temporary directory that can hold the changes
+   * of an overlay.
+   */
   cgroups: () => outputOf("bash", BOX_SCRIPT, "check", "box") !== undefined,
   /** For `unshare --map-root-user`, which needs no root. */
   "user-namespaces": () =>

@@ -1,4 +1,7 @@
-/** Runs before each test file of interop/. Prints the logs of programs after a failure, and removes what the file leaves. */
+/**
+ * Runs before each test file of interop/. Prints the logs of programs after a failure, and removes
+ * what the file leaves.
+ */
 import { once } from "node:events";
 import { afterAll, beforeEach, type RunnerTask } from "vitest";
 import { deleteDirectories } from "./directories.ts";

@@ -1,7 +1,12 @@
-/** Writes every kind of Raft log entry that works without ACLs, through the HTTP API of one agent. */
+/**
+ * Writes every kind of Raft log entry that works without ACLs, through the HTTP API of one agent.
+ */
 import { http, type HttpResponse } from "./http.ts";
 
-/** A value that is too long for one log entry, so that it is split. Needs `limits { kv_max_value_size }`. */
+/**
+ * A value that is too long for one log entry, so that it is split. Needs `limits {
+ * kv_max_value_size }`.
+ */
 const LONG_VALUE = "0123456789abcdef".repeat(40_960);
 
 export interface WriteTarget {
@@ -66,8 +71,9 @@ async function writeKeys(target: WriteTarget): Promise<void> {
     write(target, "DELETE", `/v1/kv/${tree}/deleted-by-cas?cas=${deleted}`),
     true,
   );
-  for (const leaf of ["a", "b/c"])
+  for (const leaf of ["a", "b/c"]) {
     await expectBoolean(put(target, `/v1/kv/${tree}/tree/${leaf}`), true);
+  }
   await expectBoolean(write(target, "DELETE", `/v1/kv/${tree}/tree/?recurse`), true);
 }
 

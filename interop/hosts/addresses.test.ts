@@ -1,8 +1,9 @@
 /**
- * Compares address templates and advertised addresses with Consul 1.16.4, on each host. With `RECORD=1` the test writes the
- * results of Consul to its recordings.
+ * Compares address templates and advertised addresses with Consul 1.16.4, on each host. With
+ * `RECORD=1` the test writes the results of Consul to its recordings.
  *
- * For Rollcall, a process on the host reports its interfaces, and the test loads the configuration with them.
+ * For Rollcall, a process on the host reports its interfaces, and the test loads the configuration
+ * with them.
  *
  * @module-tag root-namespaces
  * @module-tag executable-node
@@ -121,7 +122,10 @@ async function startConsul(host: Host, flags: readonly string[]): Promise<Consul
   return (JSON.parse(stdout) as { DebugConfig: ConsulConfig }).DebugConfig;
 }
 
-/** Needs two runs of Consul: one reports all invalid templates, and an agent shows the results of the others in an unused list. */
+/**
+ * Needs two runs of Consul: one reports all invalid templates, and an agent shows the results of
+ * the others in an unused list.
+ */
 async function expandWithConsul(host: Host, templates: readonly string[]): Promise<Results> {
   const file = join(createDirectory(), "templates.json");
   const write = (list: readonly string[]): void =>
@@ -130,8 +134,11 @@ async function expandWithConsul(host: Host, templates: readonly string[]): Promi
   write([...templates, "{{ always invalid }}"]);
   const errors = new Map<string, string>();
   const { stdout, stderr } = await host.run([CONSUL, "agent", "-dev", ...flags]);
-  for (const [line, quoted = ""] of (stdout + stderr).matchAll(/error parsing (".*?"): unable.*/g))
+  for (const [line, quoted = ""] of (stdout + stderr).matchAll(
+    /error parsing (".*?"): unable.*/g,
+  )) {
     errors.set(JSON.parse(quoted) as string, classifyError(line));
+  }
 
   const valid = templates.filter((template) => !errors.has(template));
   write(valid.flatMap((template) => [template, "#"]));
@@ -203,8 +210,9 @@ describe.each([...STATES, UNUSUAL])("$name", (state) => {
     await using host = await createHost(state);
     const results = await expandWithConsul(host, templatesOf(state));
     for (const flags of agentsOf(state)) results[flags] = await loadWithConsul(host, flags);
-    if (process.env["RECORD"] === "1")
+    if (process.env["RECORD"] === "1") {
       writeFileSync(recordingOf(state), `${JSON.stringify(results, undefined, 1)}\n`);
+    }
     expect(results).toEqual(readRecording(state));
   });
 
@@ -220,7 +228,8 @@ describe.each([...STATES, UNUSUAL])("$name", (state) => {
   test("both expand 2,000 more templates alike", { tags: ["consul-1_16", "long"] }, async () => {
     await using host = await createHost(state);
     const network = await readNetwork(host);
-    // Consul runs `ip` for each comparison by the default route, so many templates delay its start by minutes.
+    // Consul runs `ip` for each comparison by the default route, so many templates delay its start
+    // by minutes.
     for (let batch = 0; batch < 10; batch++) {
       const seed = `${process.env["SEED"] ?? 1} ${state.name} ${batch}`;
       const templates = generateTemplates(seed, 200);

@@ -1,5 +1,6 @@
 /**
  * Compares with Consul which of the servers of tls-servers.mjs an HTTPS check accepts.
+ *
  * @module-tag root-namespaces
  * @module-tag openssl
  */

@@ -1,4 +1,7 @@
-/** Address templates for the comparison with Consul: written ones, one for each name of go-sockaddr, and random ones. */
+/**
+ * Address templates for the comparison with Consul: written ones, one for each name of go-sockaddr,
+ * and random ones.
+ */
 import { SimRandom } from "../../src/platform/sim/index.ts";
 
 const words = (text: string): string[] => text.trim().split(/\s+/);

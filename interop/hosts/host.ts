@@ -1,14 +1,15 @@
 /**
- * Hosts with typical networks, each in its own network and mount namespace, without a connection to the test's network.
- * Names, indexes and addresses are the same in every run, so results can be recorded. Needs the tag `root-namespaces`.
+ * Hosts with typical networks, each in its own network and mount namespace, without a connection to
+ * the test's network. Names, indexes and addresses are the same in every run, so results can be
+ * recorded. Needs the tag `root-namespaces`.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createDirectory, eventually, Program, run, type CommandResult } from "../harness/index.ts";
 
 /**
- * Returns the commands of `ip` that create an interface without a carrier. The kernel would add and verify IPv6 addresses in the
- * background, so it does neither.
+ * Returns the commands of `ip` that create an interface without a carrier. The kernel would add and
+ * verify IPv6 addresses in the background, so it does neither.
  */
 export function createLink(name: string, ...addresses: readonly string[]): string[] {
   return [
@@ -73,7 +74,9 @@ const FILES = {
 };
 
 export class Host implements AsyncDisposable {
-  /** The command to put before another one to run it on this host. The result keeps its process ID. */
+  /**
+   * The command to put before another one to run it on this host. The result keeps its process ID.
+   */
   readonly commandPrefix: readonly string[];
   readonly #directory: string;
   /** Keeps the namespaces alive. */
@@ -103,7 +106,8 @@ export class Host implements AsyncDisposable {
       (output) => output === "ready\n",
     );
     const host = new Host(directory, keeper);
-    // The kernel would assign other indexes if it had modules for tunnels, and random hardware addresses.
+    // The kernel would assign other indexes if it had modules for tunnels, and random hardware
+    // addresses.
     const commands = HOSTS[name].map((command, i) =>
       command.replace(/^link add \S+/, `$& index ${100 + i} address 02:00:00:00:00:${10 + i}`),
     );
@@ -126,7 +130,10 @@ export class Host implements AsyncDisposable {
     return new Program([...this.commandPrefix, ...argv], env);
   }
 
-  /** Runs commands of `ip`, and waits until the kernel has applied the changes of carriers, which it delays. */
+  /**
+   * Runs commands of `ip`, and waits until the kernel has applied the changes of carriers, which it
+   * delays.
+   */
   async ip(...commands: readonly string[]): Promise<void> {
     const { code, stderr } = await this.run(["ip", "-batch", "-"], commands.join("\n"));
     if (code !== 0) throw new Error(`ip: ${stderr.trim()}`);

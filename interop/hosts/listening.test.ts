@@ -1,5 +1,7 @@
 /**
- * Compares with Consul at which addresses each port answers, from which address DNS replies, and who may write.
+ * Compares with Consul at which addresses each port answers, from which address DNS replies, and
+ * who may write.
+ *
  * @module-tag root-namespaces
  */
 import { constants } from "node:os";
@@ -16,8 +18,9 @@ const SETTINGS = `-hcl=ports { https = 8501, grpc_tls = 8503 }
 
 const [SOCKET, PRCTL] = process.arch === "x64" ? [41, 157] : [198, 167];
 /**
- * Runs a program for which `socket(AF_INET6, …)` fails: with EAFNOSUPPORT after booting with `ipv6.disable=1`, with EACCES under
- * AppArmor. The filter of seccomp(2) loads the number of the call, compares it, and does the same with the first argument.
+ * Runs a program for which `socket(AF_INET6, …)` fails: with EAFNOSUPPORT after booting with
+ * `ipv6.disable=1`, with EACCES under AppArmor. The filter of seccomp(2) loads the number of the
+ * call, compares it, and does the same with the first argument.
  */
 const withoutIpv6Sockets = (errno: number): readonly string[] => [
   "perl",

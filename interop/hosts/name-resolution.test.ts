@@ -1,6 +1,8 @@
 /**
- * Compares with Consul which address a check reaches for a name, or with which error it fails. The files of the resolver change while
- * the agent runs. name-servers.mjs has the names, and the fault of each server.
+ * Compares with Consul which address a check reaches for a name, or with which error it fails. The
+ * files of the resolver change while the agent runs. name-servers.mjs has the names, and the fault
+ * of each server.
+ *
  * @module-tag root-namespaces
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,15 +14,24 @@ import { COMPARED, expectRecorded, startRecordedAgent } from "./recorded-agent.t
 
 interface Step {
   readonly title: string;
-  /** Hosts of HTTP checks. With `udp:`, of UDP checks to a closed port, whose error names the address. */
+  /**
+   * Hosts of HTTP checks. With `udp:`, of UDP checks to a closed port, whose error names the
+   * address.
+   */
   readonly names: string;
-  /** Lines of resolv.conf, separated by commas. A number stands for the server 127.0.0.N. Default: 53. */
+  /**
+   * Lines of resolv.conf, separated by commas. A number stands for the server 127.0.0.N. Default:
+   * 53.
+   */
   readonly resolver?: string;
   readonly nsswitch?: string;
   readonly ip?: readonly string[];
 }
 
-/** Both programs use a file for 5 s after reading it. Many steps would also pass with the previous file, so no result shows the change. */
+/**
+ * Both programs use a file for 5 s after reading it. Many steps would also pass with the previous
+ * file, so no result shows the change.
+ */
 const FILE_CACHE_MS = 5100;
 
 const HOSTS_FILE = `127.0.0.1 localhost\n::1 localhost\n127.0.2.1\tListed.Test short # web.test\n#127.0.2.2 web.test\n`;

@@ -1,4 +1,7 @@
-/** Name servers that work or fail in different ways, and a web server that responds with the address at which it was reached. */
+/**
+ * Name servers that work or fail in different ways, and a web server that responds with the address
+ * at which it was reached.
+ */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer as createWebServer } from "node:http";

@@ -1,4 +1,7 @@
-/** Prints as JSON what each port of an agent does at each address in the arguments. Runs on the agent's host. */
+/**
+ * Prints as JSON what each port of an agent does at each address in the arguments. Runs on the
+ * agent's host.
+ */
 import { createSocket } from "node:dgram";
 import { connect } from "node:net";
 import packet from "dns-packet";
@@ -15,12 +18,16 @@ const tcp = (host, port, request) =>
     stream.on("data", (bytes) => resolve(bytes.toString().split(" ")[1]));
   });
 
-/** Sends from the loopback address: the kernel then selects that as the source of the reply, unless the agent selects another. */
+/**
+ * Sends from the loopback address: the kernel then selects that as the source of the reply, unless
+ * the agent selects another.
+ */
 const udp = (host, port, message, describe) =>
   new Promise((resolve) => {
     const [type, loopback] = host.includes(":") ? ["udp6", "::1"] : ["udp4", "127.0.0.1"];
     const [open, connected] = [createSocket(type), createSocket(type)];
-    // Only a connected socket reports a closed port, and only an open one receives from any address.
+    // Only a connected socket reports a closed port, and only an open one receives from any
+    // address.
     for (const socket of [open, connected]) socket.on("error", ({ code }) => resolve(code));
     open.on("message", (_, from) => resolve(describe(from.address)));
     connected.once("connect", () => connected.send(message));

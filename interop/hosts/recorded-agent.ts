@@ -1,6 +1,7 @@
 /**
- * Runs an agent on a host, and compares what it does with a recording of Consul 1.16.4. With the tag `consul-1_16` Consul runs too, so
- * that a wrong recording is noticed. `RECORD=1` replaces the recording.
+ * Runs an agent on a host, and compares what it does with a recording of Consul 1.16.4. With the
+ * tag `consul-1_16` Consul runs too, so that a wrong recording is noticed. `RECORD=1` replaces the
+ * recording.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,6 @@
 /**
- * A client with the unchanged files of `secure init` and `secure add-client`, on a machine that also has Docker's bridge.
+ * A client with the unchanged files of `secure init` and `secure add-client`, on a machine that
+ * also has Docker's bridge.
  *
  * @module-tag root-namespaces
  */
@@ -10,7 +11,9 @@ import { createLink, Host } from "./host.ts";
 
 const SERVER = "10.0.0.1";
 
-/** Returns the first match in the output of a program, or all of its output if it ends without one. */
+/**
+ * Returns the first match in the output of a program, or all of its output if it ends without one.
+ */
 async function waitForOutput(program: Program, pattern: RegExp): Promise<string> {
   const hasEnded = async (): Promise<boolean> => pattern.test(program.output) || !program.isRunning;
   await eventually(`the output matches ${pattern}`, hasEnded, Boolean);

@@ -1,6 +1,6 @@
 /**
- * Starts HTTPS servers with unusual certificates and settings. Writes their authorities to `ca.pem` in the directory of the first
- * argument, and then prints the checks for them as one line of JSON.
+ * Starts HTTPS servers with unusual certificates and settings. Writes their authorities to `ca.pem`
+ * in the directory of the first argument, and then prints the checks for them as one line of JSON.
  */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";

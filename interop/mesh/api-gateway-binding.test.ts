@@ -1,6 +1,7 @@
 /**
- * Writes random entries of API gateways to Rollcall and to Consul 1.16.4. Both must refuse the same ones with the same text, store the same,
- * and arrive at the same status and `bound-api-gateway`. `FUZZ_RUNS` sets the number of sets; `RECORD=1` records Consul's first results.
+ * Writes random entries of API gateways to Rollcall and to Consul 1.16.4. Both must refuse the same
+ * ones with the same text, store the same, and arrive at the same status and `bound-api-gateway`.
+ * `FUZZ_RUNS` sets the number of sets; `RECORD=1` records Consul's first results.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
@@ -31,7 +32,10 @@ async function write(host: string, set: number): Promise<readonly string[]> {
   return responses;
 }
 
-/** Removes indexes and times. In Consul, the order of conditions and routes is random, and so is the listener that an error names. */
+/**
+ * Removes indexes and times. In Consul, the order of conditions and routes is random, and so is the
+ * listener that an error names.
+ */
 function normalize(key: string, value: unknown): unknown {
   if (/^(CreateIndex|ModifyIndex|LastTransitionTime)$/.test(key)) return undefined;
   if (key === "Message") return String(value).replace(/listener \w+ is does/, "listener is does");
@@ -45,8 +49,9 @@ async function read(host: string): Promise<readonly unknown[]> {
 }
 
 async function clear(host: string, set: number): Promise<void> {
-  for (const { Kind, Name } of entriesOf(set).toReversed())
+  for (const { Kind, Name } of entriesOf(set).toReversed()) {
     await http(host, `/v1/config/${Kind}/${Name}`, { method: "DELETE" });
+  }
   await eventually(
     "the leader deletes the bound entries",
     () => read(host),

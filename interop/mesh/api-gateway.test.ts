@@ -1,5 +1,6 @@
 /**
  * A real Envoy as an API gateway in front of real sidecars, with ACLs that deny by default.
+ *
  * @module-tag envoy
  */
 import { renameSync, writeFileSync } from "node:fs";
@@ -167,8 +168,9 @@ describe("an API gateway", () => {
           },
         ],
       },
-    ])
+    ]) {
       await put("/v1/config", entry);
+    }
     // The policy of docs/mesh/api-gateway.md.
     gatewayToken = await createToken(
       "edge",

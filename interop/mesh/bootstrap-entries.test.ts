@@ -1,5 +1,7 @@
 /**
- * Compares `config_entries.bootstrap` with a real Consul server: the entries that it creates, and the errors of `validate`.
+ * Compares `config_entries.bootstrap` with a real Consul server: the entries that it creates, and
+ * the errors of `validate`.
+ *
  * @module-tag consul-1_8
  */
 import { writeFileSync } from "node:fs";

@@ -1,6 +1,8 @@
 /**
- * The certificate authority of the service mesh, in a cluster of Consul and Rollcall servers: with either leader, all have the same
- * roots, and issue certificates that OpenSSL verifies. Another datacenter of either program trusts them too.
+ * The certificate authority of the service mesh, in a cluster of Consul and Rollcall servers: with
+ * either leader, all have the same roots, and issue certificates that OpenSSL verifies. Another
+ * datacenter of either program trusts them too.
+ *
  * @module-tag openssl
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
@@ -55,7 +57,10 @@ async function waitForRoots(addresses: readonly string[], other = ""): Promise<R
   return roots as Roots;
 }
 
-/** Gets the certificate of a service from an agent, and verifies it with OpenSSL against a single root. */
+/**
+ * Gets the certificate of a service from an agent, and verifies it with OpenSSL against a single
+ * root.
+ */
 async function verifyLeaf(address: string, service: string, root: string): Promise<Leaf> {
   // Consul 1.8 serves its roots before a new leader can sign.
   const response = await eventually(
@@ -102,7 +107,10 @@ async function configure(address: string, fields: object): Promise<void> {
   expect(response, response.body).toMatchObject({ status: 200 });
 }
 
-/** Moves the leadership to Consul or to a server of Rollcall. Consul 1.8.7 cannot transfer its leadership, so it is restarted. */
+/**
+ * Moves the leadership to Consul or to a server of Rollcall. Consul 1.8.7 cannot transfer its
+ * leadership, so it is restarted.
+ */
 function makeLeader(cluster: Cluster, kind: "consul" | "rollcall"): Promise<AgentProcess> {
   const consul = cluster.agent("consul");
   const isWanted = (leader: AgentProcess): boolean => (leader === consul) === (kind === "consul");

@@ -1,4 +1,7 @@
-/** A client of the gRPC services for dataplanes, with `@grpc/grpc-js` and its own description of the messages. */
+/**
+ * A client of the gRPC services for dataplanes, with `@grpc/grpc-js` and its own description of the
+ * messages.
+ */
 import * as grpc from "@grpc/grpc-js";
 import protobuf from "protobufjs";
 

@@ -1,5 +1,6 @@
 /**
- * Programs without an agent, at the follower of two servers with TLS and ACLs that deny. The same expectations hold for Consul 1.16.
+ * Programs without an agent, at the follower of two servers with TLS and ACLs that deny. The same
+ * expectations hold for Consul 1.16.
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { createServer } from "node:http";
@@ -192,8 +193,9 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
         1,
       ]);
       const query = { message, protocol };
-      if (implementation === "rollcall")
+      if (implementation === "rollcall") {
         expect(await statusOf("Query", query)).toMatch(/^UNAUTHENTICATED An ACL token must be/);
+      }
       const token = await logIn("web");
       const { message: reply } = await client.call<{ message: Buffer }>("Query", query, token);
       const [id, answerCount] = [reply.readUInt16BE(0), reply.readUInt16BE(6)];
@@ -231,8 +233,9 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       };
       const signed = await client.call<{ pem: string }>("Sign", requestFor("db"), token);
       expect(new X509Certificate(signed.pem).verify(root.publicKey)).toBe(true);
-      for (const other of [token, ""])
+      for (const other of [token, ""]) {
         expect(await statusOf("Sign", requestFor("web"), other)).toMatch(/^PERMISSION_DENIED/);
+      }
 
       const Config = { PrivateKeyType: "ec", PrivateKeyBits: 384 };
       const body = JSON.stringify({ Provider: "consul", Config });
@@ -240,7 +243,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       await expect.poll(() => responses.at(-1)?.roots).toHaveLength(2);
     });
 
-    if (implementation === "rollcall")
+    if (implementation === "rollcall") {
       test(
         "Envoys without an agent exchange traffic, and follow the catalog and intentions",
         { tags: ["envoy"] },
@@ -278,6 +281,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
           await expect.poll(() => thief.output).toContain("permission denied");
         },
       );
+    }
 
     test("sends the servers that are ready, and again after a change", async () => {
       type Servers = { servers?: { address: string }[] };
@@ -296,7 +300,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       await expect.poll(lan).toEqual([follower]);
     });
 
-    if (implementation === "rollcall")
+    if (implementation === "rollcall") {
       test("is unavailable at a read replica until it has the state", async () => {
         await using replica = new AgentProcess("server", {
           flags: ["-read-replica", `-hcl=${CONFIG}`],
@@ -311,5 +315,6 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
         await eventually("the join", add, ({ status }) => status === 200);
         await expect.poll(read).toBe("OK");
       });
+    }
   });
 }

@@ -1,6 +1,7 @@
 /**
- * Writes random sets of config entries to Rollcall and to a real Consul server. Both must refuse the same changes with the same
- * text, and compile the same discovery chains. The texts of Consul 1.8.7 differ. `FUZZ_RUNS` sets the number of sets, `SEED` selects others.
+ * Writes random sets of config entries to Rollcall and to a real Consul server. Both must refuse
+ * the same changes with the same text, and compile the same discovery chains. The texts of Consul
+ * 1.8.7 differ. `FUZZ_RUNS` sets the number of sets, `SEED` selects others.
  */
 import { isDeepStrictEqual } from "node:util";
 import { expect, test } from "vitest";
@@ -41,7 +42,10 @@ interface Outcomes {
   readonly theirs: Outcome;
 }
 
-/** Sends a request to both servers. Removes what depends on the cluster: indexes, the trust domain, and virtual IPs. */
+/**
+ * Sends a request to both servers. Removes what depends on the cluster: indexes, the trust domain,
+ * and virtual IPs.
+ */
 async function send(
   { rollcall, consul }: Comparison,
   method: string,
@@ -147,7 +151,10 @@ function compare(
   else unexplained.push(JSON.stringify({ request, ...outcomes, entries: [...entries.values()] }));
 }
 
-/** Writes the entries of a set, deletes some, and reads all chains. Stops when only one server accepts a change. */
+/**
+ * Writes the entries of a set, deletes some, and reads all chains. Stops when only one server
+ * accepts a change.
+ */
 async function compareSet(comparison: Comparison, random: SimRandom): Promise<void> {
   const generator = new RandomConfigEntries(random);
   const written = generator.entries();
@@ -203,7 +210,9 @@ async function deleteAll(agent: AgentProcess): Promise<void> {
   }
 }
 
-/** Replaces resolvers, which can need each other, by ones without references. Returns their paths. */
+/**
+ * Replaces resolvers, which can need each other, by ones without references. Returns their paths.
+ */
 async function unlink(agent: AgentProcess): Promise<readonly string[]> {
   for (const Name of SERVICES) {
     const body = JSON.stringify({ Kind: "service-resolver", Name, Subsets: { v1: {}, v2: {} } });

@@ -1,7 +1,8 @@
 /**
- * Sends random changes of config entries, with peers, exports and JWT providers, to Consul 1.16.4 and as log commands to a state store.
- * Both state machines must refuse the same ones, and compile the same chains. `FUZZ_RUNS` sets the number of sets; with `RECORD=1`
- * the test writes the sets in which a refusal occurs for the first time to its recording.
+ * Sends random changes of config entries, with peers, exports and JWT providers, to Consul 1.16.4
+ * and as log commands to a state store. Both state machines must refuse the same ones, and compile
+ * the same chains. `FUZZ_RUNS` sets the number of sets; with `RECORD=1` the test writes the sets in
+ * which a refusal occurs for the first time to its recording.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
@@ -129,7 +130,10 @@ const withoutClusterValues = (json: string): unknown =>
     key.endsWith("VirtualIPs") ? undefined : value,
   );
 
-/** Of several broken chains, Consul names a random one. So this compares the text only where no other can occur. */
+/**
+ * Of several broken chains, Consul names a random one. So this compares the text only where no
+ * other can occur.
+ */
 const ABOUT_A_CHAIN = /discovery chain|circular|subset named|external SNI|peer exported/;
 const summarize = (refusal: string | undefined): string | undefined =>
   ABOUT_A_CHAIN.test(refusal ?? "") ? "a broken chain" : refusal;

@@ -1,5 +1,7 @@
 /**
- * Real Envoys with the filters that config entries add: JWT, extensions, the normalization of requests, and certificates by SDS.
+ * Real Envoys with the filters that config entries add: JWT, extensions, the normalization of
+ * requests, and certificates by SDS.
+ *
  * @module-tag envoy
  */
 import { generateKeyPairSync, sign, type KeyObject } from "node:crypto";
@@ -48,7 +50,10 @@ const until = (expected: string, path: string, headers = {}): Promise<string> =>
     (text) => text === expected,
   );
 
-/** Changes a text in the state of the agent through a snapshot, which stores what a write refuses. Both have the same length. */
+/**
+ * Changes a text in the state of the agent through a snapshot, which stores what a write refuses.
+ * Both have the same length.
+ */
 async function replaceStored(text: string, replacement: string): Promise<void> {
   const url = `http://${HOST}:8500/v1/snapshot`;
   const archive = new Uint8Array(await (await fetch(url)).arrayBuffer());
@@ -59,7 +64,8 @@ async function replaceStored(text: string, replacement: string): Promise<void> {
   const state = [Buffer.from(stored.replaceAll(text, replacement), "latin1")];
   const body = await buffer(writeArchive({ meta, state, nowMs: 0 }));
   expect((await fetch(url, { method: "PUT", body })).status).toBe(200);
-  // The restored entries have their former index, so only a write ends the blocking queries for them.
+  // The restored entries have their former index, so only a write ends the blocking queries for
+  // them.
   await write({ Kind: "service-defaults", Name: `after-${meta.Index}` });
 }
 
@@ -162,8 +168,9 @@ describe("Envoy", () => {
       "another claim": request("/admin", bearer(remote, { iss: "remote", user: { role: "x" } })),
       "the claim of another provider": request("/admin", bearer(local, { iss: "local", ...admin })),
     };
-    for (const [name, response] of Object.entries(invalid))
+    for (const [name, response] of Object.entries(invalid)) {
       expect(await response, name).toBe(denied);
+    }
     await http(HOST, "/v1/config/service-intentions/api", { method: "DELETE" });
     await until("200 /", "/");
   });
@@ -188,7 +195,8 @@ describe("Envoy", () => {
         await intend({ Name: "web", Permissions });
         await until(DENIED, "/", { "x-role": "guest" });
         await until("200 /", "/", { "x-role": "admin" });
-        // The new intention also closes the open connections, and so can end a request before its decision.
+        // The new intention also closes the open connections, and so can end a request before its
+        // decision.
         const decided = await eventually(
           "a decision",
           () => request("/", { "x-role": "guest\xff" }),
@@ -219,8 +227,9 @@ describe("Envoy", () => {
     await until(DENIED, "/later-secret");
     await replaceStored("/later-secret", "/later-secre(");
     await until(DENIED, "/");
-    for (const kind of ["intentions", "router"])
+    for (const kind of ["intentions", "router"]) {
       await http(HOST, `/v1/config/service-${kind}/api`, { method: "DELETE" });
+    }
     await until("200 /old", "/old");
   });
 
@@ -316,7 +325,8 @@ describe("Envoy", () => {
             private_key: { inline_string: PrivateKeyPEM },
           },
         });
-        // A DiscoveryResponse has its resources in field 2, like this message, and their type in field 4.
+        // A DiscoveryResponse has its resources in field 2, like this message, and their type in
+        // field 4.
         const body = Buffer.concat([
           encodeMessage("envoy.config.core.v3.TypedExtensionConfig", {
             name: "1",

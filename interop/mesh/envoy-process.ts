@@ -29,7 +29,8 @@ export function startEnvoy(
     "--concurrency",
     "1",
     ...(drainTimeS === "default" ? [] : ["--drain-time-s", String(drainTimeS)]),
-    // With a drain time, Consul leaves hot restarts enabled, and only one such Envoy can run on a machine.
+    // With a drain time, Consul leaves hot restarts enabled, and only one such Envoy can run on a
+    // machine.
     ...(implementation === "consul-1.16" && drainTimeS !== "default"
       ? ["--disable-hot-restart"]
       : []),

@@ -1,6 +1,6 @@
 /**
- * Real Envoys as proxies of services.
- * With `FULL_SIZE=1` all tests run with each supported release; otherwise the oldest one only gets random configurations.
+ * Real Envoys as proxies of services. With `FULL_SIZE=1` all tests run with each supported release;
+ * otherwise the oldest one only gets random configurations.
  */
 import { once } from "node:events";
 import {
@@ -130,7 +130,7 @@ const request = (port: number, path: string, headers = {}): Promise<string> =>
     sent.on("error", reject);
   });
 
-for (const program of ENVOYS)
+for (const program of ENVOYS) {
   describe(program, { tags: program === "envoy" ? [program] : [program, "long"] }, () => {
     let agent: AgentProcess;
     const servers: Array<Server | HttpServer> = [];
@@ -589,6 +589,7 @@ for (const program of ENVOYS)
       );
     });
   });
+}
 
 for (const program of ENVOYS) {
   const rounds = IS_FULL_SIZE ? ROUNDS : ROUNDS / 10;

@@ -1,6 +1,8 @@
 /**
- * WAN federation through real Envoy mesh gateways, between datacenters of all programs, with ACLs that deny and with TLS. The WAN addresses
- * of the servers lead nowhere. The gateways run beside client agents of Rollcall.
+ * WAN federation through real Envoy mesh gateways, between datacenters of all programs, with ACLs
+ * that deny and with TLS. The WAN addresses of the servers lead nowhere. The gateways run beside
+ * client agents of Rollcall.
+ *
  * @module-tag envoy
  * @module-tag consul-1_8
  * @module-tag long
@@ -40,7 +42,7 @@ const until = (description: string, read: () => Promise<string>, part = ""): Pro
   eventually(description, read, (text) => text.includes(part));
 
 describe("through mesh gateways", () => {
-  for (const programs of PAIRS)
+  for (const programs of PAIRS) {
     test(
       `${programs[0]} is joined by ${programs[1]}`,
       { tags: tagsOf(...programs) },
@@ -138,4 +140,5 @@ describe("through mesh gateways", () => {
         }
       },
     );
+  }
 });

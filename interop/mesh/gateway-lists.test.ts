@@ -1,5 +1,7 @@
 /**
- * Compares the lists of gateways and of their services with those of a real Consul server, in the API and in DNS.
+ * Compares the lists of gateways and of their services with those of a real Consul server, in the
+ * API and in DNS.
+ *
  * @module-tag consul-1_8
  */
 import { beforeAll, expect, test } from "vitest";

@@ -1,5 +1,7 @@
 /**
- * Traffic that the inbound listeners of real Envoys must deny, or pass. src/connect/xds/protect-chain.test.ts has all combinations.
+ * Traffic that the inbound listeners of real Envoys must deny, or pass.
+ * src/connect/xds/protect-chain.test.ts has all combinations.
+ *
  * @module-tag envoy
  */
 import { once } from "node:events";

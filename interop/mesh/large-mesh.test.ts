@@ -1,6 +1,7 @@
 /**
- * A large honest mesh gets complete results without a refusal: a server and a client agent with ACLs, and a transparent proxy on the
- * client. `SERVICES=5000` runs the full size: 20,000 intentions over all services, and 20,000 for one of them.
+ * A large honest mesh gets complete results without a refusal: a server and a client agent with
+ * ACLs, and a transparent proxy on the client. `SERVICES=5000` runs the full size: 20,000
+ * intentions over all services, and 20,000 for one of them.
  */
 import { connect, type ClientHttp2Session } from "node:http2";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -164,7 +165,9 @@ interface Assignment {
   }[];
 }
 
-/** Follows each address of the outbound listener to a cluster, and returns the port of its endpoint. */
+/**
+ * Follows each address of the outbound listener to a cluster, and returns the port of its endpoint.
+ */
 async function readReachable(): Promise<ReadonlyMap<string, number>> {
   await new Promise((resolve) => setTimeout(resolve, SERVICES / 5));
   const listener = resourceOf(LISTENER, "outbound_listener:127.0.0.1:15001") as

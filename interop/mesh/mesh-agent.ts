@@ -15,7 +15,10 @@ export async function startMeshAgent(options: AgentOptions = {}): Promise<AgentP
   return agent;
 }
 
-/** Waits for the work of a new leader of a primary datacenter: its ACLs, its CA, and the migration of intentions to config entries. */
+/**
+ * Waits for the work of a new leader of a primary datacenter: its ACLs, its CA, and the migration
+ * of intentions to config entries.
+ */
 export async function waitForMesh(agent: AgentProcess): Promise<void> {
   const waitForSuccess = (description: string, ...request: Parameters<AgentProcess["request"]>) =>
     eventually(

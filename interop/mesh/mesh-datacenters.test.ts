@@ -1,4 +1,7 @@
-/** Replication of intentions and config entries between datacenters of all programs, with ACLs that deny by default. */
+/**
+ * Replication of intentions and config entries between datacenters of all programs, with ACLs that
+ * deny by default.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
   Cluster,
@@ -134,8 +137,9 @@ for (const { primary, secondaries } of FEDERATIONS) {
           SecretID: REPLICATION,
           Policies: [{ Name: policy.Name }],
         });
-        for (const entry of ENTRIES.slice(isMigrated ? 0 : 1))
+        for (const entry of ENTRIES.slice(isMigrated ? 0 : 1)) {
           await write("PUT", "/v1/config", entry);
+        }
         if (primary === "consul-1.16") {
           for (const entry of ENTRIES_OF_CONSUL) await write("PUT", "/v1/config", entry);
           await write("PUT", "/v1/config", {
@@ -205,8 +209,9 @@ for (const { primary, secondaries } of FEDERATIONS) {
           () => read(addressOf(program)),
           (own) => own === expected,
         );
-        if (isComplete)
+        if (isComplete) {
           expect(await send(addressOf(program), "GET", "/v1/config/exported-services")).toEqual([]);
+        }
       });
 
       test("all get later changes, also those that a secondary datacenter forwards", async () => {
@@ -222,7 +227,7 @@ for (const { primary, secondaries } of FEDERATIONS) {
         }
       });
 
-      if (secondaries.includes("rollcall"))
+      if (secondaries.includes("rollcall")) {
         test("Rollcall reports no error, and writes nothing again", async () => {
           type State = Readonly<Record<"Type" | "LastError" | "Written", unknown>>;
           const states = await send<State[]>(
@@ -238,6 +243,7 @@ for (const { primary, secondaries } of FEDERATIONS) {
             isMigrated ? ENTRIES.length + ENTRIES_OF_CONSUL.length - 1 : ENTRIES.length - 1,
           );
         });
+      }
     },
   );
 }

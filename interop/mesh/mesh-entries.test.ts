@@ -1,7 +1,8 @@
 /**
- * Random sets of all kinds of config entries. Rollcall must store and refuse the same as Consul 1.16.4, and Envoy must accept the
- * resources of sidecars and gateways. `FULL_SIZE=1` tests 2,000 and 500 sets, and `SHARD=1/4` a quarter of them.
- * With `RECORD=1` the test writes the results of Consul to its recording.
+ * Random sets of all kinds of config entries. Rollcall must store and refuse the same as Consul
+ * 1.16.4, and Envoy must accept the resources of sidecars and gateways. `FULL_SIZE=1` tests 2,000
+ * and 500 sets, and `SHARD=1/4` a quarter of them. With `RECORD=1` the test writes the results of
+ * Consul to its recording.
  */
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -70,7 +71,10 @@ interface Change {
   readonly entry: RandomEntry;
 }
 
-/** No change alters the protocol of a service: interop/mesh/discovery-chains.test.ts has the differences there. */
+/**
+ * No change alters the protocol of a service: interop/mesh/discovery-chains.test.ts has the
+ * differences there.
+ */
 function changesOf(set: number): readonly Change[] {
   const random = new SimRandom(`mesh entries ${set}`);
   const generator = new RandomMeshEntries(random);
@@ -86,12 +90,15 @@ function changesOf(set: number): readonly Change[] {
   ];
 }
 
-/** Removes indexes, the status that a controller writes later, and keys that differ between runs. */
+/**
+ * Removes indexes, the status that a controller writes later, and keys that differ between runs.
+ */
 function normalize(json: string): unknown {
   const hasHash = !/"Status"|-----BEGIN/.test(json);
   return JSON.parse(json.replace(/"Hash": ?(\d+)/, '"Hash":"$1"'), (key, value: unknown) => {
-    if (/^(CreateIndex|ModifyIndex|Status)$/.test(key) || (key === "Hash" && !hasHash))
+    if (/^(CreateIndex|ModifyIndex|Status)$/.test(key) || (key === "Hash" && !hasHash)) {
       return undefined;
+    }
     if (typeof value === "string" && value.startsWith("-----BEGIN")) return "PEM";
     if (Array.isArray(value)) return value;
     const isRecord = typeof value === "object" && value !== null;
@@ -274,7 +281,8 @@ const cluster = (name: string, port_value: number): object => ({
 });
 const BOOTSTRAP = {
   node: { id: "proxy", cluster: "proxy" },
-  // As in the file of `connect envoy`. Envoy's default refuses the pattern for "all callers except `edge`".
+  // As in the file of `connect envoy`. Envoy's default refuses the pattern for "all callers except
+  // `edge`".
   layered_runtime: {
     layers: [{ name: "base", static_layer: { "re2.max_program_size.error_level": 1_048_576 } }],
   },

@@ -1,6 +1,7 @@
 /**
- * The service mesh in a cluster of both programs: a leader of one, a follower of the other, and a client agent of each. The follower
- * never becomes a voter, so that the leader does not change.
+ * The service mesh in a cluster of both programs: a leader of one, a follower of the other, and a
+ * client agent of each. The follower never becomes a voter, so that the leader does not change.
+ *
  * @module-tag consul-1_8
  * @module-tag long
  */
@@ -9,7 +10,10 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { expectSameRecords } from "../harness/compare-servers.ts";
 import { eventually, http, nextAddress, startCluster, type Cluster } from "../harness/index.ts";
 
-/** A first leader in the default mode writes records that Consul 1.8 cannot store, and so does not add such a follower. */
+/**
+ * A first leader in the default mode writes records that Consul 1.8 cannot store, and so does not
+ * add such a follower.
+ */
 const CLUSTERS = [
   { leader: "consul-1.8", follower: "rollcall" },
   { leader: "consul-1.8", follower: "rollcall-1.8" },
@@ -22,8 +26,9 @@ const MESH_TABLES = ["configEntries", "intentions", "caRoots"];
 async function send<T>(address: string, method: string, path: string, json?: object): Promise<T> {
   const body = json === undefined ? {} : { body: JSON.stringify(json) };
   const response = await http(address, path, { method, ...body });
-  if (response.status !== 200)
+  if (response.status !== 200) {
     throw new Error(`${method} ${address}${path}: ${response.status} ${response.body}`);
+  }
   return response.json() as T;
 }
 
@@ -124,7 +129,7 @@ describe.each(CLUSTERS)("a $leader leader with a $follower follower", ({ leader,
       }
     });
 
-    if (program === "rollcall")
+    if (program === "rollcall") {
       test("an entry is deleted only with its index", async () => {
         await send(client, "PUT", "/v1/config", { Kind: "service-defaults", Name: "gone" });
         const path = "/v1/config/service-defaults/gone";
@@ -134,11 +139,13 @@ describe.each(CLUSTERS)("a $leader leader with a $follower follower", ({ leader,
         expect(await send(client, "DELETE", `${path}?cas=${ModifyIndex}`)).toBe(true);
         expect((await http(client, path)).status).toBe(404);
       });
+    }
 
     test("config entries give the same discovery chain at all agents", async () => {
       const name = `api-${program}`;
-      for (const entry of entriesOf(name))
+      for (const entry of entriesOf(name)) {
         expect(await send(client, "PUT", "/v1/config", entry)).toBe(true);
+      }
       // The default mode has the format of Consul 1.16.
       const isDefaultMode = (agent: string) => cluster.agent(agent).implementation === "rollcall";
       const readChain = (agent: string) => send(agent, "GET", `/v1/discovery-chain/${name}`);
@@ -167,8 +174,9 @@ describe.each(CLUSTERS)("a $leader leader with a $follower follower", ({ leader,
     );
     const saved = await fetch(`http://${FOLLOWER}:8500/v1/snapshot?stale`);
     const body = Buffer.from(await saved.arrayBuffer());
-    for (const { Kind, Name } of entries.toReversed())
+    for (const { Kind, Name } of entries.toReversed()) {
       await send(LEADER, "DELETE", `/v1/config/${Kind}/${Name}`);
+    }
     const restored = await http(LEADER, "/v1/snapshot", { method: "PUT", body });
     expect(restored.status, restored.body).toBe(200);
     // The follower gets the leader's snapshot.

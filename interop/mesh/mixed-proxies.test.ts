@@ -1,6 +1,8 @@
 /**
- * Real Envoys as sidecars and gateways of client agents of one program, whose servers run the other. Two datacenters, with ACLs that
- * deny. `src/server/endpoints/mesh-topology.test.ts` replays the calls of such agents.
+ * Real Envoys as sidecars and gateways of client agents of one program, whose servers run the
+ * other. Two datacenters, with ACLs that deny. `src/server/endpoints/mesh-topology.test.ts` replays
+ * the calls of such agents.
+ *
  * @module-tag envoy
  * @module-tag consul-1_16
  * @module-tag curl
@@ -78,7 +80,9 @@ describe.each(CLUSTERS)(
       services.push(createServer((_, response) => response.end(name)).listen(port, host));
     }
 
-    /** Registers a service, and runs the Envoy of its proxy with a token that has only these rules. */
+    /**
+     * Registers a service, and runs the Envoy of its proxy with a token that has only these rules.
+     */
     async function startProxy(
       host: string,
       adminPort: number,

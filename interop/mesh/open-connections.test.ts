@@ -1,5 +1,7 @@
 /**
- * What changes of the mesh do to the open connections of real Envoys. `web` calls `db` (TCP) and `api` (HTTP).
+ * What changes of the mesh do to the open connections of real Envoys. `web` calls `db` (TCP) and
+ * `api` (HTTP).
+ *
  * @module-tag envoy
  */
 import { once } from "node:events";
@@ -101,7 +103,10 @@ describe("Envoy", () => {
     startEnvoy(host, adminPort, [`-sidecar-for=${Name}`], { drainTimeS });
   }
 
-  /** Runs a change while `web` has an open connection and a slow request, and sends further ones. None of them may fail. */
+  /**
+   * Runs a change while `web` has an open connection and a slow request, and sends further ones.
+   * None of them may fail.
+   */
   async function expectUndisturbed(change: () => Promise<void>): Promise<void> {
     const open = await untilOpen(openDb);
     const arrived = once(api, "slow");
@@ -170,8 +175,9 @@ describe("Envoy", () => {
 
   test("serves an allowed client while another source loses its access", () =>
     expectUndisturbed(async () => {
-      for (const name of ["db", "api"] as const)
+      for (const name of ["db", "api"] as const) {
         await untilDraining(name, () => allow(name, ["web"]));
+      }
     }));
 
   test("serves an allowed client while access logs are enabled", () =>
@@ -207,9 +213,11 @@ describe("Envoy", () => {
           isNew,
         );
       }
-      // Listeners wait until Envoy has acknowledged certificates and rules, so two more changes follow.
-      for (const added of [["a"], ["a", "b"]])
+      // Listeners wait until Envoy has acknowledged certificates and rules, so two more changes
+      // follow.
+      for (const added of [["a"], ["a", "b"]]) {
         await Promise.all(PROXIES.map((name) => allow(name, ["web", "new", ...added])));
+      }
     });
     expect(await countReplacements()).toEqual(before);
   });

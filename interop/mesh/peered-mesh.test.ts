@@ -1,6 +1,8 @@
 /**
- * Two peered clusters with real Envoys and ACLs that deny by default. Each cluster exports `db` (TCP) and `api` (HTTP), and its `web`
- * calls those of the other one. The servers also connect through the mesh gateways.
+ * Two peered clusters with real Envoys and ACLs that deny by default. Each cluster exports `db`
+ * (TCP) and `api` (HTTP), and its `web` calls those of the other one. The servers also connect
+ * through the mesh gateways.
+ *
  * @module-tag envoy
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from "node:crypto";
@@ -80,8 +82,9 @@ class PeeredCluster implements AsyncDisposable {
   async start(Peer: string, wanPort?: number): Promise<void> {
     const { host, name } = this;
     const flags = [`-datacenter=${name}`, ACL];
-    if (name === "west" && this.isRollcall)
+    if (name === "west" && this.isRollcall) {
       flags.push(`-hcl=connect { ca_config { private_key = ${JSON.stringify(WEST_KEY)} } }`);
+    }
     this.#owned.push(
       await startMeshAgent({
         implementation: this.#implementation,
@@ -169,8 +172,9 @@ class PeeredCluster implements AsyncDisposable {
     await this.send("PUT agent/service/register", { ...service, Address: host }, SecretID);
     const flags = [`-grpc-addr=${host}:8502`, `-token=${SecretID}`, `-proxy-id=${id}`];
     if (this.hasExtras) flags.push(`-envoy-binary=${OLDEST_ENVOY}`);
-    // Without a drain time, each update of a listener cuts the connections that are in their handshake, and a test would see no reply.
-    // The strategy `immediate` lets such a connection finish its request, and closes it afterwards.
+    // Without a drain time, each update of a listener cuts the connections that are in their
+    // handshake, and a test would see no reply. The strategy `immediate` lets such a connection
+    // finish its request, and closes it afterwards.
     const envoyFlags = ["--drain-strategy", "immediate"];
     const options = { implementation: this.#implementation, envoyFlags };
     this.#owned.push(
@@ -178,7 +182,10 @@ class PeeredCluster implements AsyncDisposable {
     );
   }
 
-  /** Pauses the Envoy of `web` while it applies its first clusters. On a fast machine it can be further. */
+  /**
+   * Pauses the Envoy of `web` while it applies its first clusters. On a fast machine it can be
+   * further.
+   */
   async pauseStartingWeb(): Promise<Disposable> {
     const web = this.#owned.at(-1) as Program;
     const find = async () => /\[(\d+)\]\[info\].* cds: /.exec(web.output)?.[1];
@@ -204,7 +211,10 @@ class PeeredCluster implements AsyncDisposable {
       }).on("error", reject);
     });
 
-  /** Returns the names in the certificate of the server to which the mesh gateway passes a connection. */
+  /**
+   * Returns the names in the certificate of the server to which the mesh gateway passes a
+   * connection.
+   */
   async namesBehindGateway(servername: string): Promise<string> {
     const options = { host: this.host, port: 8443, servername, ALPNProtocols: ["h2"] };
     const socket = connectTls({ ...options, rejectUnauthorized: false });
@@ -214,7 +224,10 @@ class PeeredCluster implements AsyncDisposable {
     return subjectaltname;
   }
 
-  /** Sends a request through the mesh gateway, with a certificate of `west`. Returns the reply; "" if there is none. */
+  /**
+   * Sends a request through the mesh gateway, with a certificate of `west`. Returns the reply; ""
+   * if there is none.
+   */
   readonly requestAs = (servername: string, cert: string): Promise<string> =>
     new Promise((resolve) => {
       const options = { host: this.host, port: 8443, servername, cert, key: WEST_KEY };
@@ -241,7 +254,7 @@ for (const [first, second] of [
   ["rollcall", "rollcall"],
   ["rollcall", "consul-1.16"],
   ["consul-1.16", "rollcall"],
-] as const)
+] as const) {
   describe(
     `${first} accepts a peering of ${second}`,
     { tags: [OLDEST_ENVOY, ...tagsOf(first, second)] },
@@ -258,7 +271,8 @@ for (const [first, second] of [
       afterAll(() => inBothDirections((cluster) => cluster[Symbol.asyncDispose]()));
 
       test("the servers connect through both mesh gateways", async () => {
-        // The host name of the peer's gateway changes the type of a cluster that Envoy is initializing.
+        // The host name of the peer's gateway changes the type of a cluster that Envoy is
+        // initializing.
         using _paused = west.isRollcall ? await west.pauseStartingWeb() : undefined;
         const establish = async (): Promise<unknown> => {
           const token = await east.send<object>("POST peering/token", { PeerName: "west" });
@@ -273,7 +287,8 @@ for (const [first, second] of [
         await eventually("west imports db", readImported, ({ length }) => length > 0);
         const stats = await east.request("/stats?filter=peering.*cx_active", {}, GATEWAY_ADMIN);
         expect(stats).toMatch(/cluster\.server\.east\.peering\.\S+: [1-9]/);
-        // The dialer bypasses its own gateway while that has no route yet, so the test uses the route itself.
+        // The dialer bypasses its own gateway while that has no route yet, so the test uses the
+        // route itself.
         const { PeerServerName } = await west.send<{ PeerServerName: string }>("GET peering/east");
         const hasName = (names: string): boolean => names.includes(`DNS:${PeerServerName}`);
         await eventually(
@@ -288,8 +303,9 @@ for (const [first, second] of [
           await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
           await until(() => client.receive("db"), `db of ${server.name}`);
           // Consul's proxies do not fail over to a gateway with a host name.
-          if (client.isRollcall || server === west)
+          if (client.isRollcall || server === west) {
             await until(() => client.receive("store"), `db of ${server.name}`);
+          }
           await server.allow(
             "db",
             { Name: "web", Action: "allow" },
@@ -320,7 +336,7 @@ for (const [first, second] of [
         });
       });
 
-      if (first === second)
+      if (first === second) {
         test("a peer cannot pass as a local service with a second URI", async () => {
           type Roots = { TrustDomain: string; Roots: { RootCert: string }[] };
           const own = (await east.send<Roots>("GET connect/ca/roots")).TrustDomain;
@@ -360,6 +376,7 @@ for (const [first, second] of [
             expect.soft(await east.requestAs(name, forged)).toBe(denied);
           }
         });
+      }
 
       test("a gateway of the peer that refuses connections is excluded", async () => {
         const Service = { Kind: "mesh-gateway", Service: "gateway", Port: 8445 };
@@ -394,3 +411,4 @@ for (const [first, second] of [
       });
     },
   );
+}

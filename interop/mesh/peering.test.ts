@@ -1,6 +1,6 @@
 /**
- * Real processes peer with each other: Rollcall with Rollcall, and with Consul 1.16.4 in both roles. `RECORD=1` rewrites the recording
- * that `src/server/peering/peer-stream.test.ts` replays.
+ * Real processes peer with each other: Rollcall with Rollcall, and with Consul 1.16.4 in both
+ * roles. `RECORD=1` rewrites the recording that `src/server/peering/peer-stream.test.ts` replays.
  */
 import { Resolver } from "node:dns/promises";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -92,7 +92,7 @@ for (const [acceptor, dialer] of [
   [ROLLCALL, ROLLCALL],
   [CONSUL, ROLLCALL],
   [ROLLCALL, CONSUL],
-] as const)
+] as const) {
   test(
     `${dialer} dials ${acceptor}, and both find the exported services by HTTP and DNS`,
     { tags: tagsOf(acceptor, dialer) },
@@ -140,6 +140,7 @@ for (const [acceptor, dialer] of [
       }
     },
   );
+}
 
 describe("with Consul 1.16.4", { tags: tagsOf(CONSUL) }, () => {
   test.each(["east", "west"])(

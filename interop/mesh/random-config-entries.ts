@@ -1,4 +1,7 @@
-/** Random config entries with the fields of Consul 1.8. They refer to each other, and some are invalid. */
+/**
+ * Random config entries with the fields of Consul 1.8. They refer to each other, and some are
+ * invalid.
+ */
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 
 export const SERVICES = ["a", "b", "c", "d"] as const;
@@ -15,7 +18,10 @@ export class RandomConfigEntries {
     this.#random = random;
   }
 
-  /** Returns entries in the order of their writes. Most sets start with a protocol that permits routers and splitters. */
+  /**
+   * Returns entries in the order of their writes. Most sets start with a protocol that permits
+   * routers and splitters.
+   */
   entries(): readonly RandomEntry[] {
     const protocol = this.#oneOf("http", "http", "http2", "grpc");
     const first = this.#maybe(0.85, () => this.#proxyDefaults(protocol));

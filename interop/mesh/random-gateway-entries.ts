@@ -1,4 +1,7 @@
-/** Random entries of API gateways, their routes and their certificates. They refer to each other, and some are invalid. */
+/**
+ * Random entries of API gateways, their routes and their certificates. They refer to each other,
+ * and some are invalid.
+ */
 import { generateKeyPairSync } from "node:crypto";
 import { apiListenersOf, bindRoutes } from "../../src/connect/api-gateway/index.ts";
 import { createAgentAuthority } from "../../src/connect/ca/index.ts";
@@ -23,7 +26,9 @@ const SHORT_KEY = generateKeyPairSync("rsa", { modulusLength: 1024 }).privateKey
 });
 
 /**
- * Returns entries in the order of their writes, each name once: protocols, certificates, gateways, routes.
+ * Returns entries in the order of their writes, each name once: protocols, certificates, gateways,
+ * routes.
+ *
  * @param hasNewest adds fields that Consul 1.16 does not have
  */
 export function randomGatewayEntries(random: SimRandom, hasNewest = false): readonly RandomEntry[] {
@@ -148,7 +153,10 @@ export function randomGatewayEntries(random: SimRandom, hasNewest = false): read
   ];
 }
 
-/** Returns the gateway `edge` with random entries. Its services have the chains of the mesh, and `c` can be unknown. */
+/**
+ * Returns the gateway `edge` with random entries. Its services have the chains of the mesh, and `c`
+ * can be unknown.
+ */
 export function randomApiGateway(mesh: Mesh, random: SimRandom, Address: string): ProxySnapshot {
   const entries = new EntryList();
   for (const entry of randomGatewayEntries(random, true)) entries.put(entry);

@@ -1,4 +1,7 @@
-/** Random config entries with the kinds and fields that Consul 1.8 does not have. They refer to each other, and some are invalid. */
+/**
+ * Random config entries with the kinds and fields that Consul 1.8 does not have. They refer to each
+ * other, and some are invalid.
+ */
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import type { RandomEntry } from "./random-config-entries.ts";
 import { selfSigned } from "./random-gateway-entries.ts";
@@ -8,7 +11,10 @@ type Entry = RandomEntry & Readonly<Record<string, unknown>>;
 const AUTHORITY = selfSigned("keys").Certificate;
 const KEY_SET = btoa(JSON.stringify({ keys: [{ kty: "oct", alg: "HS256", k: "c2VjcmV0" }] }));
 
-/** The services `a`, `b` and `c` speak HTTP, and `d` speaks TCP. Host names end with `localhost`, so that Envoy sends no DNS queries. */
+/**
+ * The services `a`, `b` and `c` speak HTTP, and `d` speaks TCP. Host names end with `localhost`, so
+ * that Envoy sends no DNS queries.
+ */
 export class RandomMeshEntries {
   readonly #random: SimRandom;
   /** Chooses among the forms of the same arguments. */
@@ -155,7 +161,10 @@ export class RandomMeshEntries {
     };
   }
 
-  /** `Config` can be a block, as tools write it. Consul 1.16.4 then refuses inner lists with one item. */
+  /**
+   * `Config` can be a block, as tools write it. Consul 1.16.4 then refuses inner lists with one
+   * item.
+   */
   #authorization(): object {
     const isBlock = this.#shapes.chance(0.3);
     const block = (fields: object): object => (isBlock ? [fields] : fields);
@@ -361,7 +370,9 @@ export class RandomMeshEntries {
     };
   }
 
-  /** No consumer is a partition: Consul 1.16.4 stores it without an effect, and Rollcall refuses it. */
+  /**
+   * No consumer is a partition: Consul 1.16.4 stores it without an effect, and Rollcall refuses it.
+   */
   #exports(): Entry {
     const consumer = (): object =>
       this.#mostly<object>(

@@ -1,5 +1,7 @@
 /**
- * What a client that sends nothing receives from a TCP service that speaks first, through real Envoys.
+ * What a client that sends nothing receives from a TCP service that speaks first, through real
+ * Envoys.
+ *
  * @module-tag envoy
  */
 import { createServer } from "node:net";

@@ -1,5 +1,7 @@
 /**
- * Real Envoys as transparent proxies. Each service has its own network namespace, whose connections iptables redirects.
+ * Real Envoys as transparent proxies. Each service has its own network namespace, whose connections
+ * iptables redirects.
+ *
  * @module-tag root-namespaces
  * @module-tag iptables
  * @module-tag envoy

@@ -1,4 +1,7 @@
-/** `rollcall troubleshoot A B` through a client agent whose server runs Consul, and the commands that it advises. */
+/**
+ * `rollcall troubleshoot A B` through a client agent whose server runs Consul, and the commands
+ * that it advises.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { COMMANDS } from "../../src/connect/troubleshoot/advised-commands.ts";
@@ -6,7 +9,7 @@ import { eventually, Program, ROLLCALL, run, startCluster, tagsOf } from "../har
 import { startMeshAgent, waitForMesh } from "./mesh-agent.ts";
 import { PASSING, put, untilResponse } from "./mesh-client.ts";
 
-for (const consul of ["consul-1.8", "consul-1.16"] as const)
+for (const consul of ["consul-1.8", "consul-1.16"] as const) {
   test(`names each fault with a server of ${consul}`, { tags: tagsOf(consul) }, async () => {
     await using cluster = await startCluster({
       servers: [consul],
@@ -59,6 +62,7 @@ for (const consul of ["consul-1.8", "consul-1.16"] as const)
     );
     expect((await expectAnswer('"intention" fails')).code).toBe(2);
   });
+}
 
 describe("the advice of troubleshoot", () => {
   const argvOf = (advice: string, host: string): readonly string[] => {

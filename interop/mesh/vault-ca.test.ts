@@ -1,5 +1,7 @@
 /**
- * A real Vault as the certificate authority of the mesh: policies, logins, datacenters, traffic of Envoys, and a leader of Consul.
+ * A real Vault as the certificate authority of the mesh: policies, logins, datacenters, traffic of
+ * Envoys, and a leader of Consul.
+ *
  * @module-tag vault
  * @module-tag user-namespaces
  * @module-tag ip
@@ -136,8 +138,9 @@ describe("Vault as the CA", () => {
     await Promise.all([certificates.create("server"), certificates.create("client")]);
     const name = certificates.path("dc1-server-consul-0");
     await vault.start({ certFile: `${name}.pem`, keyFile: `${name}-key.pem` });
-    for (const type of ["approle", "cert", "userpass"])
+    for (const type of ["approle", "cert", "userpass"]) {
       await vault.call("PUT", `sys/auth/${type}`, { type });
+    }
   });
 
   test("signs with the least policy of the docs, on mounts of the operator", async () => {
@@ -476,8 +479,9 @@ describe("Vault as the CA", () => {
       const transferTo = async (server: AgentProcess): Promise<void> => {
         const transfer = async (): Promise<AgentProcess> => {
           const leader = await cluster.waitForLeader();
-          if (leader !== server)
+          if (leader !== server) {
             await leader.request("/v1/operator/raft/transfer-leader", { method: "POST" });
+          }
           return leader;
         };
         await eventually(`${server.name} leads`, transfer, (leader) => leader === server);

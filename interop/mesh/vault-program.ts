@@ -1,4 +1,7 @@
-/** Runs Vault without a network of its own: a relay brings it the connections to one loopback address. */
+/**
+ * Runs Vault without a network of its own: a relay brings it the connections to one loopback
+ * address.
+ */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { request, type IncomingMessage } from "node:http";
@@ -49,7 +52,11 @@ export class VaultProgram implements AsyncDisposable {
     this.tlsAddress = `https://${host}:${PORTS.https}`;
   }
 
-  /** Writes a file. @returns its path */
+  /**
+   * Writes a file.
+   *
+   * @returns its path
+   */
   file(name: string, content: string): string {
     writeFileSync(join(this.directory, name), content);
     return join(this.directory, name);
@@ -94,7 +101,11 @@ export class VaultProgram implements AsyncDisposable {
     await eventually("Vault is active", () => this.call("GET", "sys/mounts"), Boolean);
   }
 
-  /** Sends a request with the root token. @throws unless it succeeds */
+  /**
+   * Sends a request with the root token.
+   *
+   * @throws unless it succeeds
+   */
   async call(method: string, path: string, json?: object): Promise<VaultResponse> {
     const options = { method, headers: { "x-vault-token": this.token }, agent: false };
     const sent = request(`${this.address}/v1/${path}`, options).end(json && JSON.stringify(json));

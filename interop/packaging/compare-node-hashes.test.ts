@@ -1,5 +1,6 @@
 /**
  * compare-node-hashes.sh with releases in a directory, which a key of the test signs.
+ *
  * @module-tag gpg
  * @module-tag curl
  */

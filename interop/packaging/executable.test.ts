@@ -1,4 +1,7 @@
-/** `npm run build:exe`: the single executable, in a root directory that contains only the C libraries. */
+/**
+ * `npm run build:exe`: the single executable, in a root directory that contains only the C
+ * libraries.
+ */
 import { execFileSync } from "node:child_process";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
@@ -107,7 +110,8 @@ test("V8 accepts the embedded code cache", async () => {
       constructor(...all) { super(...all); if (all[0] !== "") console.log("rejected:", this.cachedDataRejected); }
     };`;
   writeFileSync(report, hook);
-  // A copy that reads NODE_OPTIONS. The setting follows the magic number and the flags in the head of Node's blob.
+  // A copy that reads NODE_OPTIONS. The setting follows the magic number and the flags in the head
+  // of Node's blob.
   const program = readFileSync(executable);
   program[program.lastIndexOf(BLOB_MAGIC, program.indexOf("bin/launch.cjs")) + 8] = 1;
   const copy = join(root, "with-options");

@@ -9,7 +9,11 @@ import { run } from "../harness/index.ts";
 
 const CHART = fileURLToPath(new URL("../../packaging/helm", import.meta.url));
 
-/** Returns a function that finds the objects of a kind. @throws the error of Helm */
+/**
+ * Returns a function that finds the objects of a kind.
+ *
+ * @throws the error of Helm
+ */
 async function render(values: string): Promise<(kind: string) => readonly object[]> {
   const flags = ["--kube-version=1.30.0", `--set=${values}`];
   const { code, stdout, stderr } = await run(["helm", "template", "r", CHART, ...flags]);

@@ -1,4 +1,7 @@
-/** The archive of the container image, without an engine. The tests in interop/platforms/ run it on Docker and Kubernetes. */
+/**
+ * The archive of the container image, without an engine. The tests in interop/platforms/ run it on
+ * Docker and Kubernetes.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -14,7 +17,10 @@ interface ImageConfig {
   };
 }
 
-/** Runs the other arguments with the directory `$0` as their root. All its processes and mounts end with `unshare`. */
+/**
+ * Runs the other arguments with the directory `$0` as their root. All its processes and mounts end
+ * with `unshare`.
+ */
 const IN_ROOT = [
   ..."unshare --mount --net --pid --fork --kill-child sh -ec".split(" "),
   `cd "$0"; mkdir dev proc; touch dev/null; mount --bind /dev/null dev/null; mount -t proc proc proc; ip link set lo up

@@ -1,6 +1,7 @@
 /**
  * The deb and the rpm, in a minimal Debian root: installation beside Consul, upgrade and removal.
  * debootstrap downloads the root from a Debian mirror. interop/platforms/ runs their unit.
+ *
  * @module-tag root-namespaces
  * @module-tag debootstrap
  * @module-tag dpkg-deb
@@ -46,7 +47,9 @@ beforeAll(async () => {
   expect(built.code, built.stderr).toBe(0);
 });
 
-/** The parts of a package `consul` that, like HashiCorp's and Debian's, contains /usr/bin/consul. */
+/**
+ * The parts of a package `consul` that, like HashiCorp's and Debian's, contains /usr/bin/consul.
+ */
 const CONSUL_PACKAGE = {
   program: `mkdir -p usr/bin; printf '#!/bin/sh\\necho original\\n' >usr/bin/consul; chmod +x usr/bin/consul`,
   control: "Package: consul\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n",
@@ -89,7 +92,7 @@ const FORMATS = {
   },
 };
 
-for (const name of ["deb", "rpm"] as const)
+for (const name of ["deb", "rpm"] as const) {
   test(
     `the ${name} sets owners and modes, keeps the data, and provides the command consul unless Consul does`,
     { tags: name === "rpm" ? ["rpmbuild"] : [] },
@@ -136,3 +139,4 @@ for (const name of ["deb", "rpm"] as const)
       }
     },
   );
+}

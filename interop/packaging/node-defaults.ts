@@ -1,4 +1,7 @@
-/** Tests that the command behaves as a Go program does, where Node has other defaults: signals, variables and flags. */
+/**
+ * Tests that the command behaves as a Go program does, where Node has other defaults: signals,
+ * variables and flags.
+ */
 import { readFileSync } from "node:fs";
 import { constants, totalmem } from "node:os";
 import { expect, test } from "vitest";
@@ -70,8 +73,9 @@ export function testNodeDefaults(getProgram: () => string): void {
     await waitForRegistration(agent);
     await using watch = new Program([program, "watch", httpAddr, "-type=key", "-key=a", "cat"]);
     await waitFor(watch, "null");
-    for (const signal of HARMLESS_SIGNALS)
+    for (const signal of HARMLESS_SIGNALS) {
       for (const { child } of [agent.program, watch]) child.kill(signal);
+    }
     await waitFor(agent, "[G] 'consul.runtime.alloc_bytes': ");
     await run([program, "kv", "put", httpAddr, "a", "b"]);
     await waitFor(watch, '"Key":"a"');

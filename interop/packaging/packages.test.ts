@@ -1,4 +1,7 @@
-/** Tests the npm packages: packs them, installs them into an empty project, and uses them there as users would. */
+/**
+ * Tests the npm packages: packs them, installs them into an empty project, and uses them there as
+ * users would.
+ */
 import {
   mkdirSync,
   readdirSync,
@@ -74,7 +77,8 @@ beforeAll(async () => {
 test.each([rollcall, client])("publint accepts $name", async (manifest) => {
   const { buffer } = Uint8Array.from(readFileSync(join(tarballs, tarballOf(manifest))));
   const { messages } = await publint({ level: "warning", pack: { tarball: buffer } });
-  // Node and TypeScript 5.8 load the ES module with `require`, so the types of the ES module are right for it.
+  // Node and TypeScript 5.8 load the ES module with `require`, so the types of the ES module are
+  // right for it.
   const others = messages.filter(({ code }) => code !== "EXPORTS_TYPES_INVALID_FORMAT");
   expect(others.map((message) => formatMessage(message, manifest))).toEqual([]);
 });
@@ -93,8 +97,9 @@ test("the example of the README runs", async () => {
   const blocks = parsePage(readFileSync(join(root, "README.md"), "utf8"));
   const at = blocks.findIndex((block) => block.kind === "file" && block.name === "embedded.mjs");
   const [example, use] = blocks.slice(at);
-  if (example?.kind !== "file" || use?.kind !== "command")
+  if (example?.kind !== "file" || use?.kind !== "command") {
     throw new Error("README.md has no example embedded.mjs with a command after it");
+  }
   write(example.name, example.text);
   const result = await inProject(use.command);
   expect(result).toEqual({ code: 0, stdout: `${use.output}\n`, stderr: "" });

@@ -1,6 +1,6 @@
 /**
- * Files of a release, built from the present bundle of the checkout. They stay in .cache/release until their inputs change,
- * so that all test files share them.
+ * Files of a release, built from the present bundle of the checkout. They stay in .cache/release
+ * until their inputs change, so that all test files share them.
  */
 import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -25,7 +25,10 @@ const executableInputs = (): string[] => [
   "scripts/build/node-programs.mjs",
 ];
 
-/** Returns the directory that a shell command has filled. The command gets the directory as `$out`, and `args` as `$1` …. */
+/**
+ * Returns the directory that a shell command has filled. The command gets the directory as `$out`,
+ * and `args` as `$1` ….
+ */
 async function buildOnce(
   name: string,
   inputs: readonly string[],
@@ -63,7 +66,10 @@ const imageInputs = (): string[] => [
   ...filesIn("packaging/image"),
 ];
 
-/** A program for `node -e` that takes the path of oci-image.mjs, an executable, a version and the path of the archive. */
+/**
+ * A program for `node -e` that takes the path of oci-image.mjs, an executable, a version and the
+ * path of the archive.
+ */
 const BUILD_IMAGE = `
   const [script, executable, version, output] = process.argv.slice(-4);
   (await import(script)).buildOciImage({ executable, version, output, level: 0 });`;
@@ -75,7 +81,10 @@ export async function buildImageArchive(): Promise<string> {
   return join(await buildOnce("archive", imageInputs(), [command, ...args]), "image.tar");
 }
 
-/** Files of the previous release, which its own scripts have built with the packages that are installed now. */
+/**
+ * Files of the previous release, which its own scripts have built with the packages that are
+ * installed now.
+ */
 export interface PreviousFiles {
   /** The directory with its sources, including its chart and the scripts for its packages. */
   readonly sources: string;
@@ -84,7 +93,10 @@ export interface PreviousFiles {
   readonly imageArchive: string;
 }
 
-/** Builds the files of the previous release, without its web UI. A test needs the tag `previous-release`. */
+/**
+ * Builds the files of the previous release, without its web UI. A test needs the tag
+ * `previous-release`.
+ */
 export async function buildPreviousFiles(): Promise<PreviousFiles> {
   const command = `git archive ${PREVIOUS_RELEASE.commit} | tar -x -C "$out"
     mkdir "$out/.cache"; ln -s "$PWD/.cache/node" "$out/.cache/"; ln -s "$PWD/node_modules" "$out/"; cd "$out"

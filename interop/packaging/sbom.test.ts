@@ -1,5 +1,6 @@
 /**
  * The SBOM of a release, for the present bundle.
+ *
  * @module-tag executable-node
  */
 import { readFileSync } from "node:fs";

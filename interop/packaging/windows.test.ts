@@ -1,5 +1,7 @@
 /**
- * The executable for Windows, under Wine. It contains Node 20 here, because Node 24 crashes in Debian's Wine 8.
+ * The executable for Windows, under Wine. It contains Node 20 here, because Node 24 crashes in
+ * Debian's Wine 8.
+ *
  * @module-tag wine
  * @module-tag root-namespaces
  */
@@ -16,7 +18,10 @@ const PORTS = { first: 8500, second: 9500 };
 
 describe("the executable for Windows", () => {
   let directory = "";
-  /** Wine sends all datagrams on the loopback interface from 127.0.0.1, so it runs on a machine of its own. */
+  /**
+   * Wine sends all datagrams on the loopback interface from 127.0.0.1, so it runs on a machine of
+   * its own.
+   */
   let machines: Machines;
   let address = "";
   const environment = (): readonly string[] => [

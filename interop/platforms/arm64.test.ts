@@ -1,5 +1,6 @@
 /**
- * The executable for Linux on arm64, under qemu's emulation of single programs. That needs neither root nor `binfmt_misc`.
+ * The executable for Linux on arm64, under qemu's emulation of single programs. That needs neither
+ * root nor `binfmt_misc`.
  *
  * @module-tag long
  * @module-tag arm64-emulator

@@ -1,4 +1,6 @@
-/** A Linux machine of a test, on which container engines, Kubernetes and systemd can run as root. */
+/**
+ * A Linux machine of a test, on which container engines, Kubernetes and systemd can run as root.
+ */
 import { mkdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -12,12 +14,16 @@ const SCRIPT = fileURLToPath(new URL("box.sh", import.meta.url));
 export const BOX_ADDRESS = "10.77.0.1";
 
 /**
- * Namespaces and cgroups that confine all programs of a platform. The box sees the files of the machine, but its changes to /etc,
- * /opt, /run, /usr and /var are its own. It can change no setting of the kernel except those of its network, which has no route
- * out. A test needs the tags `root-namespaces`, `cgroups` and `long`, and the tag of each tree.
+ * Namespaces and cgroups that confine all programs of a platform. The box sees the files of the
+ * machine, but its changes to /etc, /opt, /run, /usr and /var are its own. It can change no setting
+ * of the kernel except those of its network, which has no route out. A test needs the tags
+ * `root-namespaces`, `cgroups` and `long`, and the tag of each tree.
  */
 export class Box implements AsyncDisposable {
-  /** An empty directory, which has the same path inside and outside. Commands start there, and have it as `HOME`. */
+  /**
+   * An empty directory, which has the same path inside and outside. Commands start there, and have
+   * it as `HOME`.
+   */
   readonly home: string;
   readonly #name: string;
   readonly #owner: Program;
@@ -37,8 +43,11 @@ export class Box implements AsyncDisposable {
   }
 
   /**
-   * Starts a box. On a busy machine, all its programs together get the CPU time of `cpuWeight` processes.
-   * @param trees names of unpacked packages from scripts/test/peers.sh, which the box has in its /usr
+   * Starts a box. On a busy machine, all its programs together get the CPU time of `cpuWeight`
+   * processes.
+   *
+   * @param trees names of unpacked packages from scripts/test/peers.sh, which the box has in its
+   *   /usr
    */
   static async start(trees: readonly string[] = [], { cpuWeight = 1 } = {}): Promise<Box> {
     const box = new Box(trees, cpuWeight);
@@ -51,7 +60,10 @@ export class Box implements AsyncDisposable {
     throw new Error(`the box did not start: ${owner.output}`);
   }
 
-  /** Returns the command line that runs a program inside. The programs of the trees precede those of the machine. */
+  /**
+   * Returns the command line that runs a program inside. The programs of the trees precede those of
+   * the machine.
+   */
   command(argv: readonly string[]): string[] {
     const enter = ["bash", SCRIPT, "enter", this.#name, String(this.#owner.child.pid)];
     const environment = [`HOME=${this.home}`, `PATH=/usr/sbin:/usr/bin:${process.env["PATH"]}`];
@@ -65,7 +77,10 @@ export class Box implements AsyncDisposable {
     ];
   }
 
-  /** Starts a program that runs until the box ends. Its `kill` does not reach the program, because `nsenter` is between them. */
+  /**
+   * Starts a program that runs until the box ends. Its `kill` does not reach the program, because
+   * `nsenter` is between them.
+   */
   startProgram(argv: readonly string[]): Program {
     return new Program(this.command(argv));
   }
@@ -75,7 +90,11 @@ export class Box implements AsyncDisposable {
     return run(this.command(["bash", "-eo", "pipefail", "-c", script]), stdin);
   }
 
-  /** Like `run`, but returns the trimmed standard output. @throws if the script fails */
+  /**
+   * Like `run`, but returns the trimmed standard output.
+   *
+   * @throws if the script fails
+   */
   async output(script: string, stdin = ""): Promise<string> {
     const { code, stdout, stderr } = await this.run(script, stdin);
     if (code !== 0) throw new Error(`exit code ${code} of: ${script}\n${stdout}${stderr}`);

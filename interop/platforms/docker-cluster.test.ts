@@ -1,4 +1,7 @@
-/** The life of a secure cluster on Docker, by the commands of docs/deploy/image.md and docs/runbooks/containers.md. */
+/**
+ * The life of a secure cluster on Docker, by the commands of docs/deploy/image.md and
+ * docs/runbooks/containers.md.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { blocksOf, type Block } from "../docs/page-blocks.ts";
@@ -12,7 +15,11 @@ const RUNBOOK = "runbooks/containers.md";
 
 const read = (page: string): string => readFileSync(new URL(page, DOCS), "utf8");
 
-/** Returns the commands below a heading. @param image takes the place of the one in the page */
+/**
+ * Returns the commands below a heading.
+ *
+ * @param image takes the place of the one in the page
+ */
 function sectionOf(page: string, heading: string, image = IMAGE): readonly Block[] {
   const section = read(page)
     .split(/^## /m)
@@ -25,7 +32,10 @@ const prints = (command: string, output: string): Block => {
   return { kind: "command", command, output, until: "output matches", order: "same" };
 };
 
-/** Writes new keys to one server after the other, and appends the acknowledged ones to the file `acknowledged`. */
+/**
+ * Writes new keys to one server after the other, and appends the acknowledged ones to the file
+ * `acknowledged`.
+ */
 const WRITER = `
   for ((key = 0; ; key++)); do
     [ ! -e stop-writer ] || exec touch writer-stopped

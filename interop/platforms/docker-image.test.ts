@@ -1,4 +1,7 @@
-/** The image of a release on Docker, with the inputs of compose files and Dockerfiles that are written for Consul's image. */
+/**
+ * The image of a release on Docker, with the inputs of compose files and Dockerfiles that are
+ * written for Consul's image.
+ */
 import {
   mkdtempSync,
   chmodSync,

@@ -1,6 +1,6 @@
 /**
- * A container of Consul is replaced by one of the release's image, on the same volume, and back. Consul's program runs in
- * place of /bin/consul, as the user of the official image.
+ * A container of Consul is replaced by one of the release's image, on the same volume, and back.
+ * Consul's program runs in place of /bin/consul, as the user of the official image.
  */
 import { chmodSync, chownSync, mkdirSync, realpathSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,7 +22,10 @@ const SETTINGS = {
   performance: { raft_multiplier: 1, leave_drain_time: "100ms" },
 };
 
-/** Each prepares an empty volume, and returns the flags and the command of a container at an address. */
+/**
+ * Each prepares an empty volume, and returns the flags and the command of a container at an
+ * address.
+ */
 const DEPLOYMENTS = {
   /** Without `hostname`, each container has another name. */
   compose(volume: string, settings: object) {

@@ -1,4 +1,6 @@
-/** An agent in the image registers the containers of a real engine (docs/services/containers.md). */
+/**
+ * An agent in the image registers the containers of a real engine (docs/services/containers.md).
+ */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { blocksOf } from "../docs/page-blocks.ts";
@@ -13,14 +15,21 @@ import {
   waitForOutput,
 } from "./docker.ts";
 
-/** Without an event, the agent compares every 30 seconds. A change that takes less time has followed from its event. */
+/**
+ * Without an event, the agent compares every 30 seconds. A change that takes less time has followed
+ * from its event.
+ */
 const BEFORE_NEXT_COMPARISON_MS = 20_000;
 
 const HTTPD = "-f -p 80 -h /tmp";
 const labelsOf = (name: string): string =>
   `--label SERVICE_NAME=${name} --label SERVICE_PORT=80 --entrypoint httpd`;
 
-/** Returns a command that prints `address:port` of the instances. @param service can be followed by a query */
+/**
+ * Returns a command that prints `address:port` of the instances.
+ *
+ * @param service can be followed by a query
+ */
 const instancesOf = (service: string): string =>
   `curl -fsS 'localhost:8500/v1/health/service/${service}' | jq -r '.[].Service | "\\(.Address):\\(.Port)"'`;
 
@@ -56,7 +65,8 @@ for (const engine of ENGINES) {
       });
 
       test("a container that is killed loses its service before the next comparison", async () => {
-        // Docker 20.10 updates its list a moment after the event, so one attempt could succeed by chance.
+        // Docker 20.10 updates its list a moment after the event, so one attempt could succeed by
+        // chance.
         for (const port of [8091, 8092, 8093]) {
           await using killed = await Container.start(box, `-p ${port}:80 ${labelsOf("k")}`, HTTPD);
           await waitForOutput(box, instancesOf("k"), `:${port}`);

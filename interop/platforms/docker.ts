@@ -23,7 +23,10 @@ export const dockerTags = (engine: Engine): string[] => [
   engine,
 ];
 
-/** Returns a box in which the command `docker` works, and `docker compose` for a test with the tag `docker-compose`. */
+/**
+ * Returns a box in which the command `docker` works, and `docker compose` for a test with the tag
+ * `docker-compose`.
+ */
 export async function startDocker(engine: Engine): Promise<Box> {
   const archive = await buildImageArchive();
   // A cluster has four agents.
@@ -35,7 +38,8 @@ export async function startDocker(engine: Engine): Promise<Box> {
     if (compose !== undefined) {
       await box.output(`ln -sf ${realpathSync(compose)} ${PLUGINS}/docker-compose`);
     }
-    // Version 20.10 lowers its own score for the OOM killer by default, which needs a privilege of the machine.
+    // Version 20.10 lowers its own score for the OOM killer by default, which needs a privilege of
+    // the machine.
     const flags = engine === "docker-20" ? ["--oom-score-adjust=0"] : [];
     box.startProgram(["dockerd", "--storage-driver=overlay2", `--group=${SOCKET_GROUP}`, ...flags]);
     await waitForOutput(box, "docker version");
@@ -82,12 +86,19 @@ export class Container implements AsyncDisposable {
     return new Container(box, await box.output(`docker run -d ${flags} ${IMAGE} ${command}`));
   }
 
-  /** Runs a script in the container, and returns its output. @throws if the script fails */
+  /**
+   * Runs a script in the container, and returns its output.
+   *
+   * @throws if the script fails
+   */
   exec(script: string): Promise<string> {
     return this.#box.output(`docker exec ${this.id} sh -ec ${quote(script)}`);
   }
 
-  /** Repeats a script in the container until it succeeds with the expected output. The error contains the container's log. */
+  /**
+   * Repeats a script in the container until it succeeds with the expected output. The error
+   * contains the container's log.
+   */
   async waitFor(script: string, expected?: string | RegExp): Promise<string> {
     const command = `docker exec ${this.id} sh -ec ${quote(script)}`;
     try {
@@ -97,7 +108,10 @@ export class Container implements AsyncDisposable {
     }
   }
 
-  /** Runs a command of Docker, such as `stop`, for this container. Returns its standard output and standard error. */
+  /**
+   * Runs a command of Docker, such as `stop`, for this container. Returns its standard output and
+   * standard error.
+   */
   docker(command: string): Promise<string> {
     return this.#box.output(`docker ${command} ${this.id} 2>&1`);
   }

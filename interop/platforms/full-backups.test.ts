@@ -1,6 +1,7 @@
 /**
- * Servers in cgroups with little memory, filled to their quota with values that cannot be compressed, save and restore their state.
- * The commands run in the cgroup of an agent, as with `docker exec`. The test prints the peaks of memory.
+ * Servers in cgroups with little memory, filled to their quota with values that cannot be
+ * compressed, save and restore their state. The commands run in the cgroup of an agent, as with
+ * `docker exec`. The test prints the peaks of memory.
  *
  * @module-tag root-namespaces
  * @module-tag cgroups
@@ -22,7 +23,10 @@ const VALUE_BYTES = 100_000;
 const MINUTE_MS = 60_000;
 const CGROUPS = "cd /sys/fs/cgroup; [ ! -d memory ] || cd memory";
 
-/** An agent in a cgroup of its own. Its API is a socket in the home of the box, which the test reaches from outside. */
+/**
+ * An agent in a cgroup of its own. Its API is a socket in the home of the box, which the test
+ * reaches from outside.
+ */
 class LimitedAgent {
   readonly #box: Box;
   readonly #name: string;
@@ -79,7 +83,10 @@ class LimitedAgent {
       ${script}`);
   }
 
-  /** Expects that the kernel has killed nothing, and that the agent has refused nothing. Prints the peak since the last call. */
+  /**
+   * Expects that the kernel has killed nothing, and that the agent has refused nothing. Prints the
+   * peak since the last call.
+   */
   async expectUnharmed(step: string): Promise<void> {
     const name = this.#name;
     const kills = `${CGROUPS}; cd ${name}; grep -hs '^oom_kill ' memory.events memory.oom_control || true`;

@@ -1,4 +1,7 @@
-/** A real Kubernetes cluster with one node in a `Box`, and the shell of an operator in each of its namespaces. */
+/**
+ * A real Kubernetes cluster with one node in a `Box`, and the shell of an operator in each of its
+ * namespaces.
+ */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -14,7 +17,9 @@ const CHECKOUT = fileURLToPath(new URL("../..", import.meta.url));
 /** The image of the checkout, which is also the default of the chart. */
 export const IMAGE = `rollcall:${VERSION}`;
 
-/** Starts a box with Kubernetes and the program `rollcall`. The node has no image of Rollcall yet. */
+/**
+ * Starts a box with Kubernetes and the program `rollcall`. The node has no image of Rollcall yet.
+ */
 export async function startKubernetes(): Promise<Box> {
   const executable = await buildExecutable();
   const box = await Box.start(["container-runtime", "kubernetes"]);
@@ -41,7 +46,10 @@ export class NamespaceShell {
     this.#directory = join(box.home, namespace);
   }
 
-  /** Creates the namespace if necessary, and lets it admit only pods of the Pod Security Standard `restricted`. */
+  /**
+   * Creates the namespace if necessary, and lets it admit only pods of the Pod Security Standard
+   * `restricted`.
+   */
   static async create(box: Box, namespace: string): Promise<NamespaceShell> {
     const shell = new NamespaceShell(box, namespace);
     const directory = shell.#directory;
@@ -56,7 +64,11 @@ export class NamespaceShell {
     return shell;
   }
 
-  /** Runs a script of bash, and returns its trimmed standard output. @throws if a command fails */
+  /**
+   * Runs a script of bash, and returns its trimmed standard output.
+   *
+   * @throws if a command fails
+   */
   output(script: string): Promise<string> {
     // The variables of bash itself have capital letters, and some of them cannot be set.
     return this.#box.output(`cd ${this.#directory}; . ./state.sh; set +o pipefail
@@ -72,7 +84,10 @@ export class NamespaceShell {
     await eventually(`${script} prints ${expected}`, read, (output) => output === expected);
   }
 
-  /** Runs each command below a heading of a page once, and compares its output. The next heading of any level ends the section. */
+  /**
+   * Runs each command below a heading of a page once, and compares its output. The next heading of
+   * any level ends the section.
+   */
   async follow(page: string, heading: string): Promise<void> {
     const sections = readFileSync(join(CHECKOUT, page), "utf8").split(/^#+ /m);
     const blocks = parsePage(sections.find((text) => text.startsWith(`${heading}\n`)) ?? "");

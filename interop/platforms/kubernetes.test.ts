@@ -1,6 +1,7 @@
 /**
- * Runs the Helm chart on a real Kubernetes cluster, with the commands of docs/deploy/kubernetes.md and docs/runbooks/kubernetes.md.
- * Three installations share the cluster, and run at the same time. The tests of one installation build on each other.
+ * Runs the Helm chart on a real Kubernetes cluster, with the commands of docs/deploy/kubernetes.md
+ * and docs/runbooks/kubernetes.md. Three installations share the cluster, and run at the same time.
+ * The tests of one installation build on each other.
  *
  * @module-tag long
  * @module-tag root-namespaces
@@ -45,7 +46,10 @@ afterAll(() => box?.[Symbol.asyncDispose]());
 
 type Step = (title: string, run: (shell: NamespaceShell) => Promise<void>) => void;
 
-/** Defines tests that run one after the other in a namespace, at the same time as those of other namespaces. */
+/**
+ * Defines tests that run one after the other in a namespace, at the same time as those of other
+ * namespaces.
+ */
 function describeInstallation(
   title: string,
   { namespace, tags = [] }: { readonly namespace: string; readonly tags?: string[] },
@@ -70,7 +74,10 @@ async function connect(shell: NamespaceShell): Promise<void> {
   await shell.output(DEFINE_CALL);
 }
 
-/** Returns a command that fails unless a command prints the addresses of the pods of a role, in any order. */
+/**
+ * Returns a command that fails unless a command prints the addresses of the pods of a role, in any
+ * order.
+ */
 const printsPods = (command: string, role: "server" | "client"): string =>
   `diff <(${command} | sort) <(kubectl get pods -l app.kubernetes.io/component=${role} -o json | jq -r '.items[].status.podIP' | sort)`;
 const DNS_HAS_SERVERS = printsPods(`${LOOK_UP} consul.service.consul`, "server");
@@ -80,7 +87,10 @@ async function waitForServers(shell: NamespaceShell): Promise<void> {
   await shell.waitFor(`${DNS_HAS_SERVERS}; ${COUNT_VOTERS}`, "3");
 }
 
-/** Repeats a command during the steps, with a counter in `$n`. Returns the lines that it has printed. */
+/**
+ * Repeats a command during the steps, with a counter in `$n`. Returns the lines that it has
+ * printed.
+ */
 async function repeatDuring(
   shell: NamespaceShell,
   command: string,
@@ -97,7 +107,10 @@ async function repeatDuring(
   return (await shell.output(`cat ${file}`)).split("\n");
 }
 
-/** Writes new keys during the steps, and expects all acknowledged ones afterward. Returns the number of failed writes. */
+/**
+ * Writes new keys during the steps, and expects all acknowledged ones afterward. Returns the number
+ * of failed writes.
+ */
 async function writeDuring(shell: NamespaceShell, steps: () => Promise<unknown>): Promise<number> {
   const prefix = crypto.randomUUID();
   const write = `[ "$(call kv/${prefix}/$n -X PUT)" = true ] && echo ${prefix}/$n || echo failed`;
@@ -224,7 +237,8 @@ describeInstallation(
   (step) => {
     step("upgrades without the loss of an acknowledged write", async (shell) => {
       const { sources, imageArchive } = await buildPreviousFiles();
-      // The test builds that release without the web UI, to which the path of the probes would redirect.
+      // The test builds that release without the web UI, to which the path of the probes would
+      // redirect.
       await shell.output(`ctr -n k8s.io images import ${imageArchive}
       helm install rollcall ${sources}/packaging/helm --wait --wait-for-jobs ${SMALL_REQUESTS} \\
         --set image=rollcall:previous,clients.enabled=true,servers.config.node_meta.role=server \\

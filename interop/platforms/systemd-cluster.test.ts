@@ -1,6 +1,7 @@
 /**
- * The life of a cluster from the Debian package on a real systemd, with the default timings. The commands are those of
- * docs/deploy/installing.md, docs/deploy/upgrading.md, docs/services/forward-dns.md and docs/runbooks.
+ * The life of a cluster from the Debian package on a real systemd, with the default timings. The
+ * commands are those of docs/deploy/installing.md, docs/deploy/upgrading.md,
+ * docs/services/forward-dns.md and docs/runbooks.
  *
  * @module-tag long
  * @module-tag root-namespaces
@@ -32,7 +33,10 @@ const SPARE = "10.0.0.4";
 const CLIENT = "10.0.0.11";
 const ALL = [...SERVERS, SPARE, CLIENT];
 
-/** Writes new keys through the client agent until the file `stop` exists, and lists those that were acknowledged. */
+/**
+ * Writes new keys through the client agent until the file `stop` exists, and lists those that were
+ * acknowledged.
+ */
 const WRITER = `for ((n = 0; ; n++)); do
   [ ! -e /root/stop ] || exit 0
   [ "$(curl -s -m 20 -X PUT -H "X-Consul-Token: $TOKEN" localhost:8500/v1/kv/written/$n)" != true ] || echo written/$n >>/root/acknowledged
@@ -54,7 +58,10 @@ class Operator implements Disposable {
     return this.#shell.runBlocks(commands.map(prepare));
   }
 
-  /** Runs the commands of a page, and compares their output. A hidden command that ends a server must also wait for its end. */
+  /**
+   * Runs the commands of a page, and compares their output. A hidden command that ends a server
+   * must also wait for its end.
+   */
   follow(blocks: readonly Block[]): Promise<void> {
     return this.#shell.runBlocks(
       blocks.map((block) =>
@@ -99,7 +106,9 @@ class Operator implements Disposable {
     );
   }
 
-  /** Waits until an unprivileged unit on the client's machine resolves a name to these addresses. */
+  /**
+   * Waits until an unprivileged unit on the client's machine resolves a name to these addresses.
+   */
   async expectAddresses(name: string, addresses: readonly string[]): Promise<void> {
     const script = `systemd-run --quiet --pipe --collect -p DynamicUser=yes getent ahostsv4 ${name} </dev/null | cut -d ' ' -f 1 | sort -u`;
     await eventually(
@@ -137,7 +146,8 @@ async function upgrade(machines: SystemdMachines, operator: Operator, packages: 
   const isLeader = (address: string): number => Number(leader.includes(`${address}:`));
   for (const address of SERVERS.toSorted((a, b) => isLeader(a) - isLeader(b))) {
     await machines.output(address, restart);
-    // The verdict of autopilot can be from before the restart, so the server must also answer a read itself.
+    // The verdict of autopilot can be from before the restart, so the server must also answer a
+    // read itself.
     await operator.do(`ssh ${address} curl -fsS localhost:8500/v1/catalog/nodes?consistent`);
     await operator.waitUntilHealthy();
   }
@@ -200,7 +210,8 @@ test("a cluster is installed, upgraded, maintained, restored elsewhere and unins
   await operator.expectAllWrites();
   await operator.expectAddresses("web.service.consul", [CLIENT]);
 
-  // The next backup of the leader is due in an hour, so a snapshot with the name of a backup has the latest writes.
+  // The next backup of the leader is due in an hour, so a snapshot with the name of a backup has
+  // the latest writes.
   await operator.do(
     "rollcall snapshot save saved/dc1-20990101T000000Z-999999-aaaaaaaa.snap",
     "first_token=$CONSUL_HTTP_TOKEN && mv secure first-secure",
@@ -208,7 +219,8 @@ test("a cluster is installed, upgraded, maintained, restored elsewhere and unins
   await machines.output(SERVERS[1], "rm -r /var/lib/rollcall.*");
   await Promise.all(ALL.map((address) => uninstall(machines, address)));
 
-  // Each server has the name of another one in the backup, and two of them have another address under that name.
+  // Each server has the name of another one in the backup, and two of them have another address
+  // under that name.
   const newServers = [SERVERS[0], SERVERS[2], SPARE];
   for (const address of [...newServers, CLIENT]) await machines.install(address, packages);
   await operator.createCluster(newServers);

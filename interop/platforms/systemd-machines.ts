@@ -16,13 +16,17 @@ const SCRIPT = fileURLToPath(new URL("systemd-machines.sh", import.meta.url));
 /** The name of the package in the guides. */
 const DEB = `rollcall_${VERSION}_amd64.deb`;
 
-/** Answers the questions of apt, which has no mirror. Lets dpkg write without `fsync`, which only costs time here. */
+/**
+ * Answers the questions of apt, which has no mirror. Lets dpkg write without `fsync`, which only
+ * costs time here.
+ */
 const PREPARE_APT = `echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes; : >/etc/apt/sources.list
   echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/fast`;
 
 /**
- * Containers of systemd-nspawn in a box, with addresses of 10.0.0.0/24 on one bridge. The box is the machine of the operator:
- * there, `ssh` and `scp` reach the others, without a server for SSH. A test needs the tags of a box, `nspawn` and `debian-root`.
+ * Containers of systemd-nspawn in a box, with addresses of 10.0.0.0/24 on one bridge. The box is
+ * the machine of the operator: there, `ssh` and `scp` reach the others, without a server for SSH. A
+ * test needs the tags of a box, `nspawn` and `debian-root`.
  */
 export class SystemdMachines implements AsyncDisposable {
   readonly box: Box;
@@ -62,7 +66,11 @@ export class SystemdMachines implements AsyncDisposable {
     return run(this.box.command(["ssh", address, `set -eo pipefail\n${script}`]));
   }
 
-  /** Like `run`, but returns the trimmed standard output. @throws with the end of the journal if the script fails */
+  /**
+   * Like `run`, but returns the trimmed standard output.
+   *
+   * @throws with the end of the journal if the script fails
+   */
   async output(address: string, script: string): Promise<string> {
     const { code, stdout, stderr } = await this.run(address, script);
     if (code === 0) return stdout.trim();
@@ -72,7 +80,11 @@ export class SystemdMachines implements AsyncDisposable {
     );
   }
 
-  /** Installs or upgrades the deb with the command of docs/deploy/installing.md. @param packages a result of `buildPackages` */
+  /**
+   * Installs or upgrades the deb with the command of docs/deploy/installing.md.
+   *
+   * @param packages a result of `buildPackages`
+   */
   async install(address: string, packages: string): Promise<void> {
     await this.box.output(`scp ${packages}/*.deb ${address}:/root/${DEB}`);
     const [install = ""] = commandsOf("deploy/installing", "Debian, Ubuntu, RHEL, Fedora");
@@ -90,7 +102,10 @@ export const commandsOf = (page: string, heading: string): string[] =>
     block.kind === "command" && block.until !== "exit code 0" ? [block.command] : [],
   );
 
-/** A program for `node -e` that builds the packages without compression, which would take most of a test's time. */
+/**
+ * A program for `node -e` that builds the packages without compression, which would take most of a
+ * test's time.
+ */
 const BUILD_PACKAGES = `
   import { execFileSync } from "node:child_process";
   import { readFileSync, writeFileSync } from "node:fs";
@@ -110,13 +125,19 @@ async function build(script: string, executable: string, version: string, tools:
   return directory;
 }
 
-/** Returns a directory with the package of the checkout. Its version is higher than that of the previous release. */
+/**
+ * Returns a directory with the package of the checkout. Its version is higher than that of the
+ * previous release.
+ */
 export async function buildPackages(tool: "dpkg-deb" | "rpmbuild" = "dpkg-deb"): Promise<string> {
   const script = new URL("../../scripts/release/linux-packages.mjs", import.meta.url).href;
   return build(script, await buildExecutable(), `${VERSION}+checkout`, tool);
 }
 
-/** Returns a directory with the deb of the previous release. A test needs the tag `previous-release`. */
+/**
+ * Returns a directory with the deb of the previous release. A test needs the tag
+ * `previous-release`.
+ */
 export async function buildPreviousPackages(): Promise<string> {
   const { sources, executable } = await buildPreviousFiles();
   const script = join(sources, "scripts/release/linux-packages.mjs");

@@ -1,6 +1,7 @@
 /**
- * The unit of the packages on a real systemd: its start, stop and reload, each feature that needs something from the system, and the
- * move from Consul's unit. The commands are those of docs/deploy/installing.md and docs/migrate/moving-from-consul.md.
+ * The unit of the packages on a real systemd: its start, stop and reload, each feature that needs
+ * something from the system, and the move from Consul's unit. The commands are those of
+ * docs/deploy/installing.md and docs/migrate/moving-from-consul.md.
  *
  * @module-tag long
  * @module-tag root-namespaces
@@ -187,7 +188,8 @@ describe("the unit of the deb", () => {
   });
 
   test("opens the socket of a container engine with SupplementaryGroups", async () => {
-    // The socket has the owner and the mode of Docker's. systemd accepts each connection, and counts it.
+    // The socket has the owner and the mode of Docker's. systemd accepts each connection, and
+    // counts it.
     await write(
       "/etc/systemd/system/engine.socket",
       "[Socket]\nListenStream=/run/docker.sock\nSocketGroup=docker\nSocketMode=0660\nAccept=yes",
@@ -251,7 +253,10 @@ describe("other ways to install", () => {
   });
 });
 
-/** The parts that matter in Consul's package: its own user and directories, a unit without NotifyAccess, and a removal that stops it. */
+/**
+ * The parts that matter in Consul's package: its own user and directories, a unit without
+ * NotifyAccess, and a removal that stops it.
+ */
 const CONSUL_PACKAGE = {
   "DEBIAN/control":
     "Package: consul\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none",
@@ -303,7 +308,8 @@ test(
     await waitFor("journalctl -u consul", "imported the data of Consul");
     await waitFor("consul kv get a", "before");
 
-    // The command of the other guides must not leave a second agent behind, which would get the ports at the next restart.
+    // The command of the other guides must not leave a second agent behind, which would get the
+    // ports at the next restart.
     expect(await fails("systemctl restart rollcall")).toBe(true);
     expect(await show("ActiveState")).toBe("failed");
 
@@ -317,8 +323,9 @@ test(
 
     await changeProgram("rollcall");
     await shell(restart);
-    for (const command of commandsOf("migrate/moving-from-consul", "Change to Rollcall's unit"))
+    for (const command of commandsOf("migrate/moving-from-consul", "Change to Rollcall's unit")) {
       await shell(command);
+    }
     await shell("systemctl restart rollcall; systemctl reload rollcall");
     await waitFor("consul kv get a", "later");
     expect(await shell(readNodeId)).toBe(nodeId);

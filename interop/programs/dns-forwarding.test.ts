@@ -1,5 +1,7 @@
 /**
- * The resolvers of docs/services/forward-dns.md, with the files of that page, and dnsmasq as the agent's recursor.
+ * The resolvers of docs/services/forward-dns.md, with the files of that page, and dnsmasq as the
+ * agent's recursor.
+ *
  * @module-tag dnsmasq
  */
 import { createSocket } from "node:dgram";
@@ -137,7 +139,10 @@ test("the agent forwards other names to dnsmasq, including those that are addres
   expect([own.flag_aa, own.flag_ra]).toEqual([true, true]);
 });
 
-/** The name server that the page shows for all other names, and the one that stands for it in the test. */
+/**
+ * The name server that the page shows for all other names, and the one that stands for it in the
+ * test.
+ */
 const USUAL_SERVER = { shown: "192.0.2.53", actual: "127.0.0.53" };
 /** In this mode, dnsmasq keeps its user, which a user namespace could not change. */
 const DNSMASQ = "dnsmasq --no-daemon --no-hosts";

@@ -1,4 +1,7 @@
-/** A program with a token of its own that fills the KV store: first with plain keys, then with locks. */
+/**
+ * A program with a token of its own that fills the KV store: first with plain keys, then with
+ * locks.
+ */
 import { expect } from "vitest";
 
 /** A setting of the servers. */

@@ -1,6 +1,7 @@
 /**
- * The official Go client writes and reads each kind of record, with every field that it knows. go-client/ lists what a read
- * record lacks. The first build downloads the modules.
+ * The official Go client writes and reads each kind of record, with every field that it knows.
+ * go-client/ lists what a read record lacks. The first build downloads the modules.
+ *
  * @module-tag go
  */
 import { join } from "node:path";

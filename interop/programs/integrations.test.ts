@@ -1,6 +1,8 @@
 /**
- * Runs Nomad, Traefik, OpenTofu and Vault with the files and the policies of docs/develop/integrations.md. They use a client agent of a cluster
- * with only TLS, and with ACLs that deny. scripts/test/peers.sh installs them.
+ * Runs Nomad, Traefik, OpenTofu and Vault with the files and the policies of
+ * docs/develop/integrations.md. They use a client agent of a cluster with only TLS, and with ACLs
+ * that deny. scripts/test/peers.sh installs them.
+ *
  * @module-tag root-namespaces
  * @module-tag curl
  */
@@ -16,7 +18,11 @@ const JOB_ENVOYS = { newest: "envoy", oldest: ENVOYS.at(-1) ?? "" };
 
 let machine: SecureMachine;
 
-/** No agent of Nomad has the address of another one. @param port the first of its three ports */
+/**
+ * No agent of Nomad has the address of another one.
+ *
+ * @param port the first of its three ports
+ */
 function startNomad(port: number, token: ProgramToken, settings: string): void {
   const name = `nomad-${port}`;
   const common = `

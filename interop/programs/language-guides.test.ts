@@ -1,6 +1,7 @@
 /**
- * Runs the guides for Spring, Go, Python and Node as their pages show them: once without ACLs, and once with only the policy of the page.
- * The shell of a page has no network, so each test first downloads the packages of its guide.
+ * Runs the guides for Spring, Go, Python and Node as their pages show them: once without ACLs, and
+ * once with only the policy of the page. The shell of a page has no network, so each test first
+ * downloads the packages of its guide.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -22,8 +23,9 @@ interface Guide {
   readonly name: string;
   readonly tags: readonly string[];
   /**
-   * Returns a script that runs with network access, in a directory with the files of the page. The script downloads the packages,
-   * and prints the variables with which the shell of the page finds them.
+   * Returns a script that runs with network access, in a directory with the files of the page. The
+   * script downloads the packages, and prints the variables with which the shell of the page finds
+   * them.
    */
   readonly download: (page: string) => string;
 }
@@ -71,7 +73,10 @@ async function downloadPackages({ download }: Guide, page: string): Promise<Bloc
   return prepare(`export ${stdout.replaceAll("\n", " ")}`);
 }
 
-/** Returns the blocks of a page for an agent with ACLs. The commands have all permissions, and the example only those of its policy. */
+/**
+ * Returns the blocks of a page for an agent with ACLs. The commands have all permissions, and the
+ * example only those of its policy.
+ */
 function withAcls(steps: string, aclSection: string): readonly Block[] {
   const [agent, ...others] = parsePage(
     steps
@@ -96,7 +101,8 @@ for (const guide of GUIDES) {
       const packages = await downloadPackages(guide, page);
       using shell = new PageShell();
       await shell.runBlocks([packages, ...blocks()]);
-      // The stopped instance has deregistered itself. A failed check alone would also hide it from the lookups of the page.
+      // The stopped instance has deregistered itself. A failed check alone would also hide it from
+      // the lookups of the page.
       const registered = `curl -H 'X-Consul-Token: '$CONSUL_HTTP_TOKEN localhost:8500/v1/agent/services`;
       await shell.runBlocks([prepare(`${registered} | jq -e 'map(.Port) == [8082]'`)]);
     });

@@ -1,5 +1,7 @@
 /**
- * Tests the Grafana dashboard and the alert rules of packaging/monitoring with Prometheus and a cluster.
+ * Tests the Grafana dashboard and the alert rules of packaging/monitoring with Prometheus and a
+ * cluster.
+ *
  * @module-tag consul-1_8
  * @module-tag prometheus
  * @module-tag promtool
@@ -30,7 +32,10 @@ const dashboard = JSON.parse(readFileSync(`${FILES}grafana-dashboard.json`, "utf
 const queries = dashboard.panels.flatMap(({ title, targets }) =>
   targets.map(({ expr }) => [title, expr.replaceAll("$__rate_interval", "30s")] as const),
 );
-/** The alert expressions without their comparison: the cluster is healthy, but the compared value must exist. */
+/**
+ * The alert expressions without their comparison: the cluster is healthy, but the compared value
+ * must exist.
+ */
 const alerts = [
   ...readFileSync(`${FILES}prometheus-alerts.yml`, "utf8").matchAll(
     /alert: (\S+)\n\s+expr: (.*) [<>] \S+\n/g,
@@ -48,7 +53,10 @@ let cluster: Cluster;
 let load: Promise<void> | undefined;
 const loadState = { isStopped: false };
 
-/** Sends writes, refused writes, reads and DNS queries until the tests end, so that every metric has a value. */
+/**
+ * Sends writes, refused writes, reads and DNS queries until the tests end, so that every metric has
+ * a value.
+ */
 async function generateLoad(): Promise<void> {
   for (let i = 0; !loadState.isStopped; i += 1) {
     for (const server of cluster.servers) {

@@ -1,6 +1,12 @@
-/** A job of Nomad with the service mesh: the ingress gateway `edge` → `web` → `api`. Each group has its own network namespace. */
+/**
+ * A job of Nomad with the service mesh: the ingress gateway `edge` → `web` → `api`. Each group has
+ * its own network namespace.
+ */
 
-/** Nomad's default needs Docker. The path of the socket in the bootstrap file is relative to the directory of the allocation. */
+/**
+ * Nomad's default needs Docker. The path of the socket in the bootstrap file is relative to the
+ * directory of the allocation.
+ */
 const envoyTask = (envoy: string): string => `
 sidecar_task {
   driver = "raw_exec"

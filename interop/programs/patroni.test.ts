@@ -1,8 +1,9 @@
 /**
- * Tests Rollcall as the store of Patroni (Debian's package), which manages two PostgreSQL servers. The primary holds a lock
- * in the key/value store, and has a DNS name. When all processes of its machine are killed, the other one becomes primary,
- * although another token has filled the store.
+ * Tests Rollcall as the store of Patroni (Debian's package), which manages two PostgreSQL servers.
+ * The primary holds a lock in the key/value store, and has a DNS name. When all processes of its
+ * machine are killed, the other one becomes primary, although another token has filled the store.
  * Patroni's token has the policy of docs/develop/integrations.md.
+ *
  * @module-tag patroni
  * @module-tag dig
  * @module-tag root-namespaces
@@ -34,7 +35,9 @@ const SERVER = nextAddress();
 const MACHINES = { pg1: nextAddress(), pg2: nextAddress() } as const;
 type Name = keyof typeof MACHINES;
 
-/** PostgreSQL does not run as root, but the programs may be in directories that only root can read. */
+/**
+ * PostgreSQL does not run as root, but the programs may be in directories that only root can read.
+ */
 const NOBODY = 65534;
 const AS_NOBODY = [
   "setpriv",

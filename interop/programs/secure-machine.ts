@@ -1,6 +1,7 @@
 /**
- * A machine for the programs of docs/develop/integrations.md, with three servers and a client agent from `rollcall secure init`. It has its own
- * namespaces: its programs reach no other network, create no cgroups, and end together with it. Needs the tags `root-namespaces` and `curl`.
+ * A machine for the programs of docs/develop/integrations.md, with three servers and a client agent
+ * from `rollcall secure init`. It has its own namespaces: its programs reach no other network,
+ * create no cgroups, and end together with it. Needs the tags `root-namespaces` and `curl`.
  */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -37,7 +38,10 @@ const PAGE = parsePage(
 
 export interface ProgramToken {
   readonly secret: string;
-  /** Fails if the agents have denied a request of the token, or if it has not used a kind of permission in its policy. */
+  /**
+   * Fails if the agents have denied a request of the token, or if it has not used a kind of
+   * permission in its policy.
+   */
   expectLeastPolicy(): Promise<void>;
 }
 
@@ -107,7 +111,11 @@ export class SecureMachine implements AsyncDisposable {
     return run([...this.#prefix, ...argv]);
   }
 
-  /** Returns the output of a command. @throws {Error} if it fails */
+  /**
+   * Returns the output of a command.
+   *
+   * @throws {Error} if it fails
+   */
   async succeed(...argv: readonly string[]): Promise<string> {
     const { code, stdout, stderr } = await this.run(...argv);
     if (code !== 0) throw new Error(`${argv.join(" ")}: ${stdout}${stderr}`);
@@ -142,7 +150,11 @@ export class SecureMachine implements AsyncDisposable {
     return `${stdout.slice(-3)} ${stdout.slice(0, -3)}`;
   }
 
-  /** Sends a request with the management token to the client agent; with a body, a PUT. @throws {Error} if it fails */
+  /**
+   * Sends a request with the management token to the client agent; with a body, a PUT.
+   *
+   * @throws {Error} if it fails
+   */
   async api<T>(path: string, body?: object | string): Promise<T> {
     const text = typeof body === "object" ? JSON.stringify(body) : body;
     const response = await this.#send(path, this.#managementToken, text);

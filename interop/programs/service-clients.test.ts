@@ -1,4 +1,7 @@
-/** A service that uses the npm package `consul` registers itself, finds instances, and reads its configuration from keys. */
+/**
+ * A service that uses the npm package `consul` registers itself, finds instances, and reads its
+ * configuration from keys.
+ */
 import { expect, test } from "vitest";
 import { eventually, Program, startDevAgent, type AgentProcess } from "../harness/index.ts";
 

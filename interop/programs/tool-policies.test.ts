@@ -1,6 +1,7 @@
 /**
- * Runs client libraries and the `consul` command with the policies of docs/develop/integrations.md, on agents of Rollcall and Consul:
- * each tool works, and needs every rule. tools-prometheus, tools-haproxy and patroni test the policies of these tools.
+ * Runs client libraries and the `consul` command with the policies of docs/develop/integrations.md,
+ * on agents of Rollcall and Consul: each tool works, and needs every rule. tools-prometheus,
+ * tools-haproxy and patroni test the policies of these tools.
  */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
@@ -111,7 +112,7 @@ const OUTPUT: Readonly<Record<string, string>> = {
 for (const [title, implementation] of [
   ["Rollcall", "rollcall"],
   ["Consul", "consul-1.8"],
-] as const)
+] as const) {
   describe(`with an agent of ${title}`, { tags: tagsOf(implementation) }, () => {
     const address = nextAddress();
     let agent: AgentProcess;
@@ -127,7 +128,7 @@ for (const [title, implementation] of [
     });
     afterAll(() => agent[Symbol.asyncDispose]());
 
-    for (const { library, program } of LIBRARIES)
+    for (const { library, program } of LIBRARIES) {
       test(library, { tags: [library] }, async () => {
         const token = await ToolToken.create(address, "worker");
         const file = join(createDirectory(), library);
@@ -148,6 +149,7 @@ for (const [title, implementation] of [
         child.stdin.end();
         await once(child, "close");
       });
+    }
 
     /** Runs `consul`, and returns whether it succeeds with this text in its output. */
     const prints = async (
@@ -201,3 +203,4 @@ for (const [title, implementation] of [
       },
     );
   });
+}

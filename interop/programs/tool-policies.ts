@@ -1,4 +1,7 @@
-/** The policies of docs/develop/integrations.md. Tests give a tool a token with one of them, and take single rules away. */
+/**
+ * The policies of docs/develop/integrations.md. Tests give a tool a token with one of them, and
+ * take single rules away.
+ */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parsePage } from "../docs/page-blocks.ts";
@@ -60,8 +63,9 @@ const RULES: ReadonlyMap<string, readonly Rule[]> = new Map(
 
 export function rulesOnPage(policy: string): readonly Rule[] {
   const rules = RULES.get(`${policy}.hcl`);
-  if (rules === undefined)
+  if (rules === undefined) {
     throw new Error(`docs/develop/integrations.md has no policy ${policy}.hcl`);
+  }
   return rules;
 }
 

@@ -1,7 +1,8 @@
 /**
- * Tests HAProxy's service discovery over DNS (`resolvers`, `server-template`): SRV and address records, over UDP and TCP,
- * with the policy of docs/develop/integrations.md.
- * HAProxy's stats socket lists the servers of each backend, and requests to its frontend reach them.
+ * Tests HAProxy's service discovery over DNS (`resolvers`, `server-template`): SRV and address
+ * records, over UDP and TCP, with the policy of docs/develop/integrations.md. HAProxy's stats
+ * socket lists the servers of each backend, and requests to its frontend reach them.
+ *
  * @module-tag haproxy
  */
 import { once } from "node:events";
@@ -95,7 +96,10 @@ const register = (Name: string, instance: { ID: string; Address: string; Port: n
     Check: { CheckID: instance.ID, TTL: "1h", Status: "passing" },
   });
 
-/** Sends a request through the frontend. Returns the ID of the instance that responded, or the error status. */
+/**
+ * Sends a request through the frontend. Returns the ID of the instance that responded, or the error
+ * status.
+ */
 async function requestThroughProxy(): Promise<string> {
   const response = await fetch(`http://${HAPROXY}:${FRONTEND_PORT}/`);
   return response.status === 200 ? response.text() : String(response.status);

@@ -1,6 +1,8 @@
 /**
- * Tests Prometheus's service discovery (`consul_sd_configs`) with a Rollcall agent and the policy of docs/develop/integrations.md:
- * Prometheus scrapes registered services with labels from the catalog, and drops deregistered ones.
+ * Tests Prometheus's service discovery (`consul_sd_configs`) with a Rollcall agent and the policy
+ * of docs/develop/integrations.md: Prometheus scrapes registered services with labels from the
+ * catalog, and drops deregistered ones.
+ *
  * @module-tag prometheus
  */
 import { once } from "node:events";

@@ -1,5 +1,6 @@
 /**
  * A Rollcall client of a Consul server with ACLs and `default_policy = "deny"`.
+ *
  * @module-tag consul-1_8
  */
 import { beforeAll, expect, test } from "vitest";
@@ -82,7 +83,8 @@ test("syncs a service with the token of its registration request", async () => {
   const { SecretID } = made.json() as { readonly SecretID: string };
   const register = (name: string): Promise<HttpResponse> =>
     send("/v1/agent/service/register", SecretID, { Name: name, Port: 1 });
-  // The agent's own token has all permissions, so only the request's token can make the first one fail.
+  // The agent's own token has all permissions, so only the request's token can make the first one
+  // fail.
   await register("not-db");
   await register("db");
   await eventually(

@@ -1,6 +1,6 @@
 /**
- * Access control in two datacenters: a primary one of Consul with secondary ones of Rollcall, and the reverse. One secondary
- * replicates tokens, the other asks the primary.
+ * Access control in two datacenters: a primary one of Consul with secondary ones of Rollcall, and
+ * the reverse. One secondary replicates tokens, the other asks the primary.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -169,7 +169,8 @@ function defineTests(primary: Implementation, secondary: Implementation): void {
       (await dc1(`/v1/event/fire/${event}`, { method: "PUT", token })).status;
     expect(await fire("deploy?dc=replicating", withoutPermission.SecretID)).toBe(403);
     expect(await fire("other?dc=replicating", deployer.SecretID)).toBe(403);
-    // The primary datacenter does not know the token. Consul returns 500 for events with such a token.
+    // The primary datacenter does not know the token. Consul returns 500 for events with such a
+    // token.
     expect(await fire("deploy", deployer.SecretID)).toBe(primary.startsWith("consul") ? 500 : 403);
     expect(await fire("deploy?dc=replicating", deployer.SecretID)).toBe(200);
     const events = await eventually(

@@ -1,6 +1,7 @@
 /**
- * Sends the same logins to a Consul server and to a Rollcall server, which use the same identity providers: key sets, an
- * OpenID Connect issuer, and a stand-in for the Kubernetes API.
+ * Sends the same logins to a Consul server and to a Rollcall server, which use the same identity
+ * providers: key sets, an OpenID Connect issuer, and a stand-in for the Kubernetes API.
+ *
  * @module-tag consul-1_8
  */
 import { once } from "node:events";

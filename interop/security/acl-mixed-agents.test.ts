@@ -113,7 +113,8 @@ function defineTests(clientProgram: Implementation, serverProgram: Implementatio
       (status) => status !== 200,
     );
     expect(await statusOf("/v1/agent/self", TOKEN)).toBe(200);
-    if (clientProgram !== "consul-1.8")
+    if (clientProgram !== "consul-1.8") {
       expect(await statusOf("/v1/agent/self", UNKNOWN.replace("9", "8"))).toBe(403);
+    }
   });
 }

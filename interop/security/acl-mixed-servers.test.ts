@@ -1,6 +1,8 @@
 /**
- * Access control in one cluster of Consul and Rollcall servers: with either as the leader, tokens that any server creates work on all,
- * and an anonymous request gets the same response from all. A snapshot of that cluster keeps its tokens in a new one.
+ * Access control in one cluster of Consul and Rollcall servers: with either as the leader, tokens
+ * that any server creates work on all, and an anonymous request gets the same response from all. A
+ * snapshot of that cluster keeps its tokens in a new one.
+ *
  * @module-tag consul-1_8
  */
 import { beforeAll, describe, expect, test } from "vitest";
@@ -15,7 +17,10 @@ import { MANAGEMENT, sendWithToken as send, waitForAcls } from "./send-with-toke
 
 const ACL = `-hcl=acl { enabled = true default_policy = "deny" tokens { master = "${MANAGEMENT}" agent = "${MANAGEMENT}" } }`;
 
-/** Paths of every kind of response to a request without permission: refused, filtered, or open to all. */
+/**
+ * Paths of every kind of response to a request without permission: refused, filtered, or open to
+ * all.
+ */
 const PATHS = [
   "/v1/kv/a",
   "/v1/kv/?recurse",

@@ -1,5 +1,7 @@
 /**
- * A leader that cannot restore a policy with its ID refuses the undo with a reason. src/cli/history/acl-undo.test.ts has the other cases.
+ * A leader that cannot restore a policy with its ID refuses the undo with a reason.
+ * src/cli/history/acl-undo.test.ts has the other cases.
+ *
  * @module-tag linux
  */
 import { Client } from "@rollcall/client";

@@ -1,6 +1,6 @@
 /**
- * Client agents that get their configuration from the servers (`auto_config`): each program is the client, the server that it
- * asks, and the leader to which that server forwards the request.
+ * Client agents that get their configuration from the servers (`auto_config`): each program is the
+ * client, the server that it asks, and the leader to which that server forwards the request.
  */
 import { generateKeyPairSync, sign } from "node:crypto";
 import { copyFileSync } from "node:fs";
@@ -110,7 +110,10 @@ ${publicKey}PEM
       Promise.all([...servers, ...Object.values(clients)].map((agent) => agent.kill("SIGKILL")));
   });
 
-  /** Waits until the client accepts tokens: its own calls then have a certificate that the servers accept. */
+  /**
+   * Waits until the client accepts tokens: its own calls then have a certificate that the servers
+   * accept.
+   */
   async function describeClient(pair: Pair): Promise<object> {
     const { body } = await eventually(
       `${pair} accepts a token`,

@@ -1,6 +1,7 @@
 /**
- * Client agents without certificate files (`auto_encrypt`): servers of both programs issue certificates to client agents of
- * both, and accept no other connections.
+ * Client agents without certificate files (`auto_encrypt`): servers of both programs issue
+ * certificates to client agents of both, and accept no other connections.
+ *
  * @module-tag consul-1_8
  */
 import { connect } from "node:tls";
@@ -64,7 +65,11 @@ test.each(PAIRS)(
   },
 );
 
-/** Returns the names in the certificate of an HTTPS port. @param ca the only trusted authorities */
+/**
+ * Returns the names in the certificate of an HTTPS port.
+ *
+ * @param ca the only trusted authorities
+ */
 function namesOfHttps(host: string, ca: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const stream = connect({ host, port: 8501, ca }, () => {

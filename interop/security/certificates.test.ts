@@ -1,5 +1,6 @@
 /**
  * `rollcall tls` beside `consul tls`: the same output, files and certificates.
+ *
  * @module-tag consul-1_8
  * @module-tag openssl
  */

@@ -1,6 +1,7 @@
 /**
- * Checks the files of `rollcall secure init` and the rendered Helm chart against each sentence of the checklist in SECURITY.md.
- * src/cli/secure/running-cluster.test.ts and interop/platforms/kubernetes.test.ts run these files.
+ * Checks the files of `rollcall secure init` and the rendered Helm chart against each sentence of
+ * the checklist in SECURITY.md. src/cli/secure/running-cluster.test.ts and
+ * interop/platforms/kubernetes.test.ts run these files.
  */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -38,7 +39,10 @@ interface KubernetesObject {
 }
 
 type Check = (installation: Installation) => void;
-/** A text is the reason why the files cannot meet the sentence. The guides list these points for the operator. */
+/**
+ * A text is the reason why the files cannot meet the sentence. The guides list these points for the
+ * operator.
+ */
 type Verdict = Check | string;
 
 const eachAgent =

@@ -1,6 +1,8 @@
 /**
- * A running cluster without encryption encrypts all its connections in the steps of `rollcall secure init -existing`, and then
- * replaces its authority and all certificates. Clients read and write through all agents meanwhile, and no request fails.
+ * A running cluster without encryption encrypts all its connections in the steps of `rollcall
+ * secure init -existing`, and then replaces its authority and all certificates. Clients read and
+ * write through all agents meanwhile, and no request fails.
+ *
  * @module-tag long
  */
 import { Resolver } from "node:dns/promises";
@@ -24,7 +26,10 @@ import {
 const SERVERS = ["s1", "s2", "s3"];
 const CLIENTS = ["c1", "c2"];
 const NAMES = [...SERVERS, ...CLIENTS];
-/** On a busy machine the leader stays, no member fails, and requests wait for the end of an election. */
+/**
+ * On a busy machine the leader stays, no member fails, and requests wait for the end of an
+ * election.
+ */
 const LONG_TIMEOUTS =
   '-hcl=performance { raft_multiplier = 5 rpc_hold_timeout = "2m" } gossip_lan { suspicion_mult = 100 }';
 /** Between two requests of each kind. */
@@ -129,7 +134,9 @@ async function waitForReplacement(old: ReadonlySet<string>): Promise<void> {
   );
 }
 
-/** Copies a file or directory of `rollcall secure init` to the configuration directory of an agent. */
+/**
+ * Copies a file or directory of `rollcall secure init` to the configuration directory of an agent.
+ */
 function copy(from: string, agent: string, to: string): void {
   cpSync(files(from), join(configOf(agent), to), { recursive: true });
 }
@@ -236,8 +243,9 @@ test("a running cluster requires encryption after three steps, and no request fa
 
   useStep(3);
   await reloadAll();
-  for (const { address } of cluster.servers)
+  for (const { address } of cluster.servers) {
     expect(await answerTo(address, "\u0004")).toBe("closed");
+  }
   expect(await operate("secure")).toMatchObject({ code: 0, stdout: "a\n" });
   const before = traffic.count;
   await eventually(

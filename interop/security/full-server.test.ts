@@ -1,6 +1,6 @@
 /**
- * A server with 512 MB of memory, filled until it refuses. `FULL_SIZE=1` keeps the default quota, a quarter of the memory limit, and
- * takes minutes.
+ * A server with 512 MB of memory, filled until it refuses. `FULL_SIZE=1` keeps the default quota, a
+ * quarter of the memory limit, and takes minutes.
  */
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -25,7 +25,10 @@ interface Limited extends Disposable {
   readonly method: string;
 }
 
-/** Uses a control group below that of this process. Without the permission for one, limits only the heap, as the group would. */
+/**
+ * Uses a control group below that of this process. Without the permission for one, limits only the
+ * heap, as the group would.
+ */
 function limitMemory(): Limited {
   const groups = readFileSync("/proc/self/cgroup", "utf8");
   const [, v1] = /^\d+:memory:(.*)/m.exec(groups) ?? [];
@@ -103,7 +106,11 @@ const KINDS = {
 };
 type Kind = (typeof KINDS)[keyof typeof KINDS];
 
-/** Writes batches until the server refuses. @returns the number of an unwritten batch */
+/**
+ * Writes batches until the server refuses.
+ *
+ * @returns the number of an unwritten batch
+ */
 async function fill({ write }: Kind): Promise<number> {
   let next = 0;
   const writeAll = async (): Promise<void> => {
@@ -169,10 +176,11 @@ test.each(Object.entries<Kind>(TESTED_KINDS))(
 
     const peaks = [filledPeakBytes, peakBytesOf(server.program)];
     const peaksMb = peaks.map((bytes) => Math.round(bytes / 2 ** 20)).join(" and ");
-    if (IS_FULL_SIZE)
+    if (IS_FULL_SIZE) {
       console.log(
         `${name}, ${limited.method}: ${unwritten} batches in ${quota} bytes; peaks of ${peaksMb} MB`,
       );
+    }
     expect(Math.max(...peaks)).toBeLessThan(MEMORY_BYTES);
   },
 );

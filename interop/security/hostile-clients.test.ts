@@ -1,7 +1,7 @@
 /**
- * Tests an agent under attack: thousands of connections that send nothing or half a request, or never read the response,
- * and a flood of invalid DNS packets. Other clients still get responses, memory stays bounded, and the agent closes all
- * sockets when the attackers disconnect.
+ * Tests an agent under attack: thousands of connections that send nothing or half a request, or
+ * never read the response, and a flood of invalid DNS packets. Other clients still get responses,
+ * memory stays bounded, and the agent closes all sockets when the attackers disconnect.
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -20,7 +20,10 @@ import {
 
 const AGENT = nextAddress();
 const SOURCES = Array.from({ length: 5 }, nextAddress);
-/** File descriptors that are not for the attack. Client and agent are two processes, each with its own limit. */
+/**
+ * File descriptors that are not for the attack. Client and agent are two processes, each with its
+ * own limit.
+ */
 const RESERVED_FILES = 500;
 const CONNECTIONS = Math.min(10_000, openFilesMax() - RESERVED_FILES);
 const SECOND_WAVE = 2000;
@@ -30,7 +33,10 @@ const PIPELINED_REQUESTS = 200;
 const DNS_CONNECTIONS = 2000;
 const DATAGRAMS = 30_000;
 
-/** Maximum growth of the agent's memory, caused by all connections together. An idle agent uses about 100 MB. */
+/**
+ * Maximum growth of the agent's memory, caused by all connections together. An idle agent uses
+ * about 100 MB.
+ */
 const GROWTH_MAX_MB = 400;
 
 let agent: AgentProcess;

@@ -1,6 +1,8 @@
 /**
- * Runs `scripts/hostile/hostile-inputs.mjs`: a cluster of three servers receives mutated inputs on all ports, while a client reads and writes.
- * `FUZZ_RUNS` sets the number of inputs of each kind, `SEED` selects them.
+ * Runs `scripts/hostile/hostile-inputs.mjs`: a cluster of three servers receives mutated inputs on
+ * all ports, while a client reads and writes. `FUZZ_RUNS` sets the number of inputs of each kind,
+ * `SEED` selects them.
+ *
  * @module-tag user-namespaces
  * @module-tag ip
  */

@@ -1,6 +1,7 @@
 /**
- * The files of `rollcall secure init` start a cluster with a Consul server and Rollcall agents, in which all connections are
- * encrypted. Rollcall's commands manage it over HTTPS.
+ * The files of `rollcall secure init` start a cluster with a Consul server and Rollcall agents, in
+ * which all connections are encrypted. Rollcall's commands manage it over HTTPS.
+ *
  * @module-tag consul-1_8
  */
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";

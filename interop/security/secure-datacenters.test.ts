@@ -1,6 +1,8 @@
 /**
- * A datacenter of Consul 1.16 and one of Rollcall, each as the primary one, with TLS only and ACLs that deny. The secondary one has a
- * server of each program, and a client of each that gets its certificate through `auto_encrypt`.
+ * A datacenter of Consul 1.16 and one of Rollcall, each as the primary one, with TLS only and ACLs
+ * that deny. The secondary one has a server of each program, and a client of each that gets its
+ * certificate through `auto_encrypt`.
+ *
  * @module-tag consul-1_8
  * @module-tag consul-1_16
  */
@@ -11,7 +13,11 @@ import { Certificates, Cluster, eventually, type AgentProcess } from "../harness
 import { MANAGEMENT, sendWithToken, waitForAcls } from "./send-with-token.ts";
 import { waitForCa } from "./wait-for-ca.ts";
 
-/** Returns the JSON of a response. @throws {Error} unless its status is 200 */
+/**
+ * Returns the JSON of a response.
+ *
+ * @throws {Error} unless its status is 200
+ */
 async function send<T>(
   agent: AgentProcess,
   request: string,
@@ -24,7 +30,11 @@ async function send<T>(
   return JSON.parse(response.body || "null") as T;
 }
 
-/** Returns the certificate of a port. @param ca the only trusted authority */
+/**
+ * Returns the certificate of a port.
+ *
+ * @param ca the only trusted authority
+ */
 const certificateOf = (
   { address: host }: AgentProcess,
   port: number,
@@ -119,7 +129,10 @@ describe.each([
     return () => Promise.all([dc1, dc2].map((cluster) => cluster[Symbol.asyncDispose]()));
   });
 
-  /** Waits until both clients have a certificate of the active root, and write to the other datacenter with it. */
+  /**
+   * Waits until both clients have a certificate of the active root, and write to the other
+   * datacenter with it.
+   */
   async function expectWorkingClients(): Promise<void> {
     const root = await activeRootAt(primary);
     for (const client of dc2.clients) {

@@ -1,5 +1,7 @@
 /**
- * Thousands of clients begin a TLS handshake and do not complete it. Others are still served, and memory stays bounded.
+ * Thousands of clients begin a TLS handshake and do not complete it. Others are still served, and
+ * memory stays bounded.
+ *
  * @module-tag consul-1_8
  * @module-tag long
  */
@@ -21,7 +23,10 @@ const PORTS = [8501, 8300] as const;
 const HANDSHAKES = 10_000;
 /** Each client address can have 100 connections to port 8300, and 200 to port 8501. */
 const CLIENTS = Array.from({ length: 100 }, nextAddress);
-/** Enough memory for 2,000 handshakes. The agent closes none for being slow, so other clients cannot just wait for that. */
+/**
+ * Enough memory for 2,000 handshakes. The agent closes none for being slow, so other clients cannot
+ * just wait for that.
+ */
 const LIMITS =
   'limits { memory_max_bytes = 340000000 https_handshake_timeout = "1h" rpc_handshake_timeout = "1h" }';
 const GROWTH_MAX_MB = 200;

@@ -1,5 +1,7 @@
 /**
- * HTTPS checks of both programs have the same results, and use the agent's certificates only if `enable_agent_tls_for_checks` is set.
+ * HTTPS checks of both programs have the same results, and use the agent's certificates only if
+ * `enable_agent_tls_for_checks` is set.
+ *
  * @module-tag consul-1_8
  */
 import { once } from "node:events";

@@ -1,6 +1,8 @@
 /**
- * Client agents with wrong TLS settings: one log line of a Rollcall agent names the cause, the address of the other side, and what
- * to change, whether the agent is the server or the client. The other side is Consul.
+ * Client agents with wrong TLS settings: one log line of a Rollcall agent names the cause, the
+ * address of the other side, and what to change, whether the agent is the server or the client. The
+ * other side is Consul.
+ *
  * @module-tag consul-1_8
  */
 import { beforeAll, expect, test } from "vitest";
@@ -97,7 +99,10 @@ beforeAll(async () => {
   );
 });
 
-/** Waits until an agent warns about a peer. Returns that line, and those that follow within `QUIET_MS`. */
+/**
+ * Waits until an agent warns about a peer. Returns that line, and those that follow within
+ * `QUIET_MS`.
+ */
 async function waitForWarnings(agent: AgentProcess, peer: string): Promise<readonly string[]> {
   const isWarning = (line: string): boolean =>
     line.includes("[WARN]  agent.tls: ") && line.includes(peer);

@@ -1,5 +1,6 @@
 /**
  * Handshakes of `openssl s_client` and `curl` on the ports 8501 and 8300 agree with the settings.
+ *
  * @module-tag consul-1_8
  */
 import { once } from "node:events";
@@ -34,7 +35,9 @@ beforeAll(async () => {
 
 const RELAY_PORT = 8399;
 
-/** Forwards connections to port 8300, after the byte that selects TLS, which `openssl` cannot send. */
+/**
+ * Forwards connections to port 8300, after the byte that selects TLS, which `openssl` cannot send.
+ */
 async function forwardToRpc(host: string): Promise<void> {
   const server = createServer((near) => {
     const far = connect({ host, port: 8300 });
@@ -73,8 +76,9 @@ test.each<[agent: keyof typeof AGENTS, flags: string, outcome: RegExp]>([
   "the %s agent accepts %s as configured, on both ports",
   { tags: ["openssl"] },
   async (agent, flags, outcome) => {
-    for (const port of [8501, RELAY_PORT])
+    for (const port of [8501, RELAY_PORT]) {
       expect(await handshake(AGENTS[agent].address, port, flags)).toMatch(outcome);
+    }
   },
 );
 

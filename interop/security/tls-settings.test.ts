@@ -1,6 +1,8 @@
 /**
- * Servers of both programs with every combination of TLS settings: which connections they accept on the ports 8300 and 8501,
- * and which of them a client agent can call. The expected results are those of Consul 1.8.7.
+ * Servers of both programs with every combination of TLS settings: which connections they accept on
+ * the ports 8300 and 8501, and which of them a client agent can call. The expected results are
+ * those of Consul 1.8.7.
+ *
  * @module-tag consul-1_8
  */
 import { connect } from "node:net";

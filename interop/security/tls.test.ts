@@ -1,7 +1,8 @@
 /**
- * Mutual TLS and access control in a datacenter of Rollcall and Consul: each program leads, follows, and is a client with a
- * certificate from the servers (`auto_encrypt`), and each calls the other in another datacenter. The certificates of the servers are
- * those of `consul tls`.
+ * Mutual TLS and access control in a datacenter of Rollcall and Consul: each program leads,
+ * follows, and is a client with a certificate from the servers (`auto_encrypt`), and each calls the
+ * other in another datacenter. The certificates of the servers are those of `consul tls`.
+ *
  * @module-tag consul-1_8
  */
 import { connect } from "node:net";

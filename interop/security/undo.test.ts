@@ -1,6 +1,8 @@
 /**
- * A team deletes 5,000 keys and an intention through a client agent, in a cluster with only HTTPS and with ACLs that deny. After a
- * Raft snapshot and a restart of all servers, the history names the author, and the team reverts both.
+ * A team deletes 5,000 keys and an intention through a client agent, in a cluster with only HTTPS
+ * and with ACLs that deny. After a Raft snapshot and a restart of all servers, the history names
+ * the author, and the team reverts both.
+ *
  * @module-tag linux
  */
 import { readdirSync, readFileSync } from "node:fs";

@@ -1,6 +1,7 @@
 /**
- * Opens pages of the web UI in Chromium. Every page fails its test if it writes to the console, violates its security policy,
- * sends a request to another origin, or breaks an accessibility rule that axe checks. Tests that use it need the tag `chromium`.
+ * Opens pages of the web UI in Chromium. Every page fails its test if it writes to the console,
+ * violates its security policy, sends a request to another origin, or breaks an accessibility rule
+ * that axe checks. Tests that use it need the tag `chromium`.
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -68,7 +69,9 @@ interface AxeResult {
 }
 
 /**
- * Returns the accessibility rules that the page breaks, with the elements. The page needs the option `bypassCSP`.
+ * Returns the accessibility rules that the page breaks, with the elements. The page needs the
+ * option `bypassCSP`.
+ *
  * @param rules of axe; default: all
  */
 export async function accessibilityFaults(

@@ -1,4 +1,7 @@
-/** A datacenter with 300 services and long names everywhere, with ACLs that deny, for the tests of the web UI. */
+/**
+ * A datacenter with 300 services and long names everywhere, with ACLs that deny, for the tests of
+ * the web UI.
+ */
 import type { Browser, Page } from "playwright-core";
 import { expect } from "vitest";
 import type { AgentProcess } from "../harness/index.ts";
@@ -56,10 +59,11 @@ export class LargeCluster implements AsyncDisposable {
   async fill(): Promise<void> {
     const others = SERVICES.filter((name) => name !== BIG);
     await Promise.all(Array.from({ length: 40 }, (_, at) => this.#register(BIG, at)));
-    for (let start = 0; start < others.length; start += 40)
+    for (let start = 0; start < others.length; start += 40) {
       await Promise.all(
         others.slice(start, start + 40).map((name, at) => this.#register(name, at)),
       );
+    }
     await this.writeKeys(Array.from({ length: 30 }, (_, at) => FOLDER + keyName(at)));
   }
 
@@ -115,7 +119,10 @@ const cutNames = (page: Page): Promise<readonly string[]> =>
     return isCut ? ["cut: " + cell.textContent] : [];
   }).slice(0, 3)`);
 
-/** Saves screenshots in both themes, and returns the faults of the page: cut names, sideways scrolling and rules of accessibility. */
+/**
+ * Saves screenshots in both themes, and returns the faults of the page: cut names, sideways
+ * scrolling and rules of accessibility.
+ */
 export async function faultsOfLooks({ page, faults }: CheckedPage, name: string) {
   const found = [...(await cutNames(page))];
   for (const [look, viewport, colorScheme, rules] of [
@@ -126,8 +133,9 @@ export async function faultsOfLooks({ page, faults }: CheckedPage, name: string)
     await page.setViewportSize(viewport);
     await page.emulateMedia({ colorScheme });
     await screenshot(page, `${name}-${look}`);
-    if (await page.evaluate("document.documentElement.scrollWidth > innerWidth"))
+    if (await page.evaluate("document.documentElement.scrollWidth > innerWidth")) {
       found.push(`scrolls sideways: ${look}`);
+    }
     if (rules?.length !== 0) found.push(...(await accessibilityFaults(page, rules)));
   }
   return [...found, ...faults];

@@ -1,6 +1,6 @@
 /**
- * The edges that the web UI draws, on random meshes: their verdicts are those of `/v1/agent/connect/authorize`. The agent runs in
- * this process. `FULL_SIZE=1` tests 200 meshes.
+ * The edges that the web UI draws, on random meshes: their verdicts are those of
+ * `/v1/agent/connect/authorize`. The agent runs in this process. `FULL_SIZE=1` tests 200 meshes.
  */
 import { Client, type Intention } from "@rollcall/client";
 import { expect, test } from "vitest";
@@ -30,7 +30,10 @@ function clientOf(agent: TestAgent): Client {
   return new Client({ address: "http://agent", token: "", runtime: { ...systemRuntime, fetch } });
 }
 
-/** Registers five services and an ingress gateway, and writes their intentions. Returns their names, and `source destination` of each upstream. */
+/**
+ * Registers five services and an ingress gateway, and writes their intentions. Returns their names,
+ * and `source destination` of each upstream.
+ */
 async function writeMesh(api: Client, random: SimRandom, prefix: string) {
   const names = ["a", "b", "c", "d", "e"].map((letter) => prefix + letter);
   const gateway = `${prefix}gateway`;
@@ -85,8 +88,9 @@ async function writeMesh(api: Client, random: SimRandom, prefix: string) {
       ...some([`${prefix}b`, "*"]).map((name) => source(name, "east")),
     ];
     const extra = Name !== "*" && random.chance(0.15) ? { JWT } : {};
-    if (Sources.length > 0 && random.chance(0.8))
+    if (Sources.length > 0 && random.chance(0.8)) {
       await api.config.set({ Kind, Name, Sources, ...extra });
+    }
   }
   return { names: [...names, gateway], registered };
 }
@@ -107,7 +111,8 @@ async function authorize(
   if (value.Authorized) return `allowed ${rule}`;
   if (value.Reason.startsWith("Matched L7")) return `per request ${rule}`;
   if (!value.Reason.includes("JWT needs Envoy")) return `denied ${rule}`;
-  // The endpoint refuses every connection to a service that needs a JWT, and Envoy only those that an intention denies.
+  // The endpoint refuses every connection to a service that needs a JWT, and Envoy only those that
+  // an intention denies.
   const entry = await api.config.get("service-intentions", Target);
   const isDenied = entry?.Sources?.some(
     ({ Name, Peer, Action }) => !Peer && Name === from && Action === "deny",

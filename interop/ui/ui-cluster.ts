@@ -4,11 +4,19 @@ import { eventually, startCluster, type AgentProcess } from "../harness/index.ts
 export interface UiCluster {
   /** Such as `http://127.1.1.101:8500`. */
   readonly origin: string;
-  /** Sends a request with a JSON body to the server. @throws {Error} for another status than 200 */
+  /**
+   * Sends a request with a JSON body to the server.
+   *
+   * @throws {Error} for another status than 200
+   */
   put(path: string, body?: unknown): Promise<void>;
   /** Like `put`. */
   post(path: string, body: unknown): Promise<void>;
-  /** Returns the body of a response. @param path after `/v1/` */
+  /**
+   * Returns the body of a response.
+   *
+   * @param path after `/v1/`
+   */
   read(path: string): Promise<string>;
 }
 
@@ -26,7 +34,10 @@ interface ServiceSpec {
 const USUAL: readonly string[] =
   "api billing catalog gateway images login mail metrics queue".split(" ");
 
-/** Starts a server, which runs until the test file ends. Development mode would mark a slow client agent as failed too early. */
+/**
+ * Starts a server, which runs until the test file ends. Development mode would mark a slow client
+ * agent as failed too early.
+ */
 export async function startUiCluster(): Promise<UiCluster> {
   const agents = await startCluster({ clients: [{ name: "web-17" }], serverFlags: ["-ui"] });
   const server = agents.agent("s1");

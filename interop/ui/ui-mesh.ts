@@ -1,4 +1,7 @@
-/** A service mesh with gateways, a peer and Prometheus, for the tests of the web UI. Its default policy denies. */
+/**
+ * A service mesh with gateways, a peer and Prometheus, for the tests of the web UI. Its default
+ * policy denies.
+ */
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";

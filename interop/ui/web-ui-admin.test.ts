@@ -1,5 +1,7 @@
 /**
- * The pages for config entries, peerings, servers and tokens, in a cluster from `secure init` and in an empty one.
+ * The pages for config entries, peerings, servers and tokens, in a cluster from `secure init` and
+ * in an empty one.
+ *
  * @module-tag chromium
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -104,8 +106,9 @@ describe("web UI for administrators", () => {
   async function visit(path: string, token = root): Promise<CheckedPage> {
     const origin = `http://${path.startsWith("west/") ? WEST : SECURE}:8500`;
     const opened = await openPage(browser, origin, { bypassCSP: true });
-    if (token !== "")
+    if (token !== "") {
       await opened.page.addInitScript(`sessionStorage.setItem("rollcall-token", "${token}")`);
+    }
     await opened.page.goto(`${origin}/ui/${path}`);
     return opened;
   }

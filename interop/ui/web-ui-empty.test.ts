@@ -1,5 +1,6 @@
 /**
  * The web UI of a new cluster: the commands that its empty pages offer, and the manual.
+ *
  * @module-tag chromium
  */
 import { dirname } from "node:path";
@@ -11,7 +12,10 @@ import { accessibilityFaults, openBrowser, openPage, screenshot } from "./browse
 
 const ACLS = 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }';
 
-/** Each empty page, the rules for the permission that it names, and the row that its command creates. */
+/**
+ * Each empty page, the rules for the permission that it names, and the row that its command
+ * creates.
+ */
 const PAGES = [
   ["services", 'service_prefix "" { policy = "write" }', "web"],
   ["kv/", 'key_prefix "" { policy = "write" }', "greeting"],

@@ -1,5 +1,7 @@
 /**
- * The web UI names the reasons of failures: those that agents report through gossip, and the results of checks.
+ * The web UI names the reasons of failures: those that agents report through gossip, and the
+ * results of checks.
+ *
  * @module-tag chromium
  */
 import { createServer } from "node:http";

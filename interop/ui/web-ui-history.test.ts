@@ -1,5 +1,7 @@
 /**
- * The history in the web UI, with ACLs that deny: the timeline of a service, the page Changes, and Undo.
+ * The history in the web UI, with ACLs that deny: the timeline of a service, the page Changes, and
+ * Undo.
+ *
  * @module-tag chromium
  */
 import type { Browser, Page } from "playwright-core";

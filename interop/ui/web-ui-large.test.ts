@@ -1,5 +1,7 @@
 /**
- * The web UI with 300 services and long names: names are whole, each list has a filter, and a filter searches all that it claims to.
+ * The web UI with 300 services and long names: names are whole, each list has a filter, and a
+ * filter searches all that it claims to.
+ *
  * @module-tag chromium
  */
 import type { Browser, Page } from "playwright-core";
@@ -27,8 +29,9 @@ describe("web UI with real names and numbers", () => {
     cluster = await LargeCluster.start(browser);
     await cluster.send("PUT kv/early/feature-flag", "on");
     // With the registrations, these writes push the first key out of the latest 1,000 changes.
-    for (let at = 0; at < 12; at++)
+    for (let at = 0; at < 12; at++) {
       await cluster.writeKeys(Array.from({ length: 60 }, (_, i) => `many/${at}/${i}`));
+    }
     await cluster.fill();
     await cluster.send("PUT acl/policy", { Name: LONGEST, Rules: 'key "" { policy = "write" }' });
     for (const name of SERVICES.slice(200, 225)) {

@@ -1,5 +1,6 @@
 /**
  * The pages Routing and "Why can't A reach B?" in a browser, and the same answer from the command.
+ *
  * @module-tag chromium
  */
 import type { Browser, Page } from "playwright-core";

@@ -1,5 +1,6 @@
 /**
  * The web UI with invalid tokens, a lost quorum or a stopped agent, and behind a reverse proxy.
+ *
  * @module-tag chromium
  */
 import { createServer, request } from "node:http";

@@ -1,5 +1,7 @@
 /**
- * Topologies, intentions with permissions, sidecars and failing nodes in the web UI. `SCREENSHOTS=directory` saves pictures.
+ * Topologies, intentions with permissions, sidecars and failing nodes in the web UI.
+ * `SCREENSHOTS=directory` saves pictures.
+ *
  * @module-tag chromium
  * @module-tag prometheus
  */
@@ -94,7 +96,8 @@ describe("web UI of the service mesh", () => {
   ])(
     "shows a node with a %s check and eight services as one row",
     async (Status, words, effect) => {
-      // With the service consul, these are eight. The agent repeats the failure in the alias check of each sidecar.
+      // With the service consul, these are eight. The agent repeats the failure in the alias check
+      // of each sidecar.
       const names = Array.from({ length: 7 }, (_, at) => `job-${at}`);
       for (const Name of names) {
         const Connect = { SidecarService: { Checks: [{ Name: "alias", AliasService: Name }] } };

@@ -1,6 +1,8 @@
 /**
- * Usage in the web UI, with 300 services and ACLs that deny: "Used by", the last use of tokens, the filter "unused", the graph of
- * lookups, and the dialogs that delete. The record is only seconds old, so nothing can be unused for days: the tests ask about 1 second.
+ * Usage in the web UI, with 300 services and ACLs that deny: "Used by", the last use of tokens, the
+ * filter "unused", the graph of lookups, and the dialogs that delete. The record is only seconds
+ * old, so nothing can be unused for days: the tests ask about 1 second.
+ *
  * @module-tag chromium
  */
 import type { UsageReport } from "@rollcall/client";
@@ -21,7 +23,9 @@ const TARGETS = [BIG, ...SERVICES.slice(20, 24)];
 const UNUSED_COUNT = SERVICES.length - 1 - TARGETS.length;
 const READ = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
 
-/** A write is a use, so no key of this young cluster is unused. This makes two real verdicts older. */
+/**
+ * A write is a use, so no key of this young cluster is unused. This makes two real verdicts older.
+ */
 async function markOldKeysUnused(page: Page): Promise<void> {
   await page.route(/v1\/usage\/list/, async (route) => {
     const report = (await (await route.fetch()).json()) as UsageReport;
@@ -57,8 +61,9 @@ describe("usage in the web UI", () => {
     idle = await createToken("Importer that was retired last spring", { Policies });
     await cluster.send(`GET kv/${FOLDER}${keyName(1)}`, "", reader.SecretID);
     await cluster.send(`GET catalog/service/${BIG}`, "", reader.SecretID);
-    for (let at = 0; at < CALLERS.length; at += 40)
+    for (let at = 0; at < CALLERS.length; at += 40) {
       await Promise.all(CALLERS.slice(at, at + 40).map((name) => lookUp(name, [HUB])));
+    }
     await lookUp(HUB, TARGETS);
   });
   afterAll(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]));

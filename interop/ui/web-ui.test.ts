@@ -1,5 +1,7 @@
 /**
- * The web UI in a browser, against a real agent. `SCREENSHOTS=directory` saves a picture of each page.
+ * The web UI in a browser, against a real agent. `SCREENSHOTS=directory` saves a picture of each
+ * page.
+ *
  * @module-tag chromium
  */
 import { readFile } from "node:fs/promises";

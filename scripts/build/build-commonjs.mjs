@@ -1,6 +1,7 @@
 /**
- * Builds CommonJS files of the npm packages, for programs that cannot load ES modules with `require`, such as Jest on Node
- * 20. Node itself loads the ES modules (condition `module-sync` in package.json), so that each class exists once.
+ * Builds CommonJS files of the npm packages, for programs that cannot load ES modules with
+ * `require`, such as Jest on Node 20. Node itself loads the ES modules (condition `module-sync` in
+ * package.json), so that each class exists once.
  */
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";

@@ -1,14 +1,15 @@
 /**
- * `npm run build:exe`: builds a single executable application: a copy of Node that contains the bundle, its V8 code
- * cache and the licenses. Its entry point is bin/launch.cjs.
+ * `npm run build:exe`: builds a single executable application: a copy of Node that contains the
+ * bundle, its V8 code cache and the licenses. Its entry point is bin/launch.cjs.
  *
- *   node scripts/build/build-exe.mjs [TARGET [OUTPUT]]
+ * node scripts/build/build-exe.mjs [TARGET [OUTPUT]]
  *
- *   TARGET: default: this machine; node-programs.mjs lists the targets
- *   OUTPUT: path of the executable; default: dist/rollcall, or dist/rollcall.exe for Windows
+ * TARGET: default: this machine; node-programs.mjs lists the targets OUTPUT: path of the
+ * executable; default: dist/rollcall, or dist/rollcall.exe for Windows
  *
- *   NODE_BINARY: Node program to embed instead of the one for the target. It must run on this machine.
- *   NODE_VERSION_TO_EMBED: version to download instead of the one that node-programs.mjs lists. node-hashes.txt must have it.
+ * NODE_BINARY: Node program to embed instead of the one for the target. It must run on this
+ * machine. NODE_VERSION_TO_EMBED: version to download instead of the one that node-programs.mjs
+ * lists. node-hashes.txt must have it.
  */
 import { execFileSync } from "node:child_process";
 import {
@@ -33,8 +34,8 @@ const { DIR } = createRequire(import.meta.url)("../../bin/launch.cjs");
 const path = (name) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
 
 /**
- * Name of the injected blob, and the marker that postject changes to enable it (Node docs: "Single executable
- * applications").
+ * Name of the injected blob, and the marker that postject changes to enable it (Node docs: "Single
+ * executable applications").
  */
 const BLOB = "NODE_SEA_BLOB";
 const FUSE = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2";
@@ -91,10 +92,12 @@ function blobIn(directory) {
     execArgv: [
       // Of the memory of the container or machine. By default, the heap ends at 4 GiB.
       "--max-old-space-size-percentage=75",
-      // With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms. With 16 MB, a busy agent needs
-      // 10 to 50 MB more memory, and a server saves 5 to 10 % of its time at the highest rate of writes.
+      // With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms.
+      // With 16 MB, a busy agent needs 10 to 50 MB more memory, and a server saves 5 to 10 % of its
+      // time at the highest rate of writes.
       "--max-semi-space-size=8",
-      // One thread less than there are cores, instead of four. On two cores, the threads of V8 would displace the event loop.
+      // One thread less than there are cores, instead of four. On two cores, the threads of V8
+      // would displace the event loop.
       "--v8-pool-size=0",
       // See bin/rollcall. With `--disable-sigusr1`, the agent would not receive the signal either.
       "--inspect-port=..:0",
@@ -117,7 +120,10 @@ function blobIn(directory) {
   return readFileSync(config.output);
 }
 
-/** Removes the signature of a program for Windows, which embedding would make invalid ("PE Format", certificate table). */
+/**
+ * Removes the signature of a program for Windows, which embedding would make invalid ("PE Format",
+ * certificate table).
+ */
 function withoutSignature(program) {
   if (program.toString("latin1", 0, 2) !== "MZ") return program;
   const entry = program.readUInt32LE(0x3c) + 168;

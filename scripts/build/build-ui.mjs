@@ -1,4 +1,7 @@
-/** Builds the web UI (ui/) and its manual into one JSON file: the compressed content of each file, in base64. src/http/web-ui.ts serves it. */
+/**
+ * Builds the web UI (ui/) and its manual into one JSON file: the compressed content of each file,
+ * in base64. src/http/web-ui.ts serves it.
+ */
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
@@ -41,7 +44,10 @@ export async function buildUi() {
   };
 }
 
-/** Returns the names of the start page, the entry, the chunks that it imports statically, and their styles. */
+/**
+ * Returns the names of the start page, the entry, the chunks that it imports statically, and their
+ * styles.
+ */
 function filesOfFirstPage(output) {
   const byName = new Map(output.map((file) => [file.fileName, file]));
   const entries = output.filter((file) => file.isEntry).map((file) => file.fileName);

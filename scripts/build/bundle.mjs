@@ -1,7 +1,7 @@
 /**
- * Bundles the sources into a few files in dist/bin, so that a command starts about as fast as Node itself. Each command
- * and the code that commands share are separate chunks. Also adds the web UI (build-ui.mjs), and records the V8 code cache (code-cache.mjs).
- * bin/launch.cjs runs the bundle.
+ * Bundles the sources into a few files in dist/bin, so that a command starts about as fast as Node
+ * itself. Each command and the code that commands share are separate chunks. Also adds the web UI
+ * (build-ui.mjs), and records the V8 code cache (code-cache.mjs). bin/launch.cjs runs the bundle.
  */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +14,10 @@ import { checkoutNode } from "./node-programs.mjs";
 
 const path = (name) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
 
-/** Escapes other characters than ASCII: V8 needs half the memory for ASCII sources, and does not decode them. */
+/**
+ * Escapes other characters than ASCII: V8 needs half the memory for ASCII sources, and does not
+ * decode them.
+ */
 function toAscii(code) {
   return code.replace(
     /[^\0-\x7f]/g,
@@ -22,20 +25,29 @@ function toAscii(code) {
   );
 }
 
-/** Changes the static imports of a chunk, so that a module is loaded only if one of its exports is used. */
+/**
+ * Changes the static imports of a chunk, so that a module is loaded only if one of its exports is
+ * used.
+ */
 const withDeferredImports = (code) =>
   code.replace(/^(?:(?:const|let) ([\w$]+) = )?require\(("[^"]+")\);$/gm, (_, name, id) =>
     name === undefined ? "" : `const ${name} = requireAtFirstUse(${id});`,
   );
 
-/** Replaces the getter of each export with its value, which is faster to define and to read. No module assigns an export after it has loaded. */
+/**
+ * Replaces the getter of each export with its value, which is faster to define and to read. No
+ * module assigns an export after it has loaded.
+ */
 const withPlainExports = (code) =>
   code.replace(
     /^Object\.defineProperty\(exports, "([\w$]+)", {\s+enumerable: true,\s+get: function\(\) {\s+return ([\w$]+);\s+}\s+}\);$/gm,
     "exports.$1 = $2;",
   );
 
-/** Chunks with code that an agent does not need until it answers its first request. The exceptions are needed earlier. */
+/**
+ * Chunks with code that an agent does not need until it answers its first request. The exceptions
+ * are needed earlier.
+ */
 const DEFERRED_CHUNKS = {
   re2js: /node_modules.re2js./,
   protobuf: /src.model.schema.protobuf-wire|node_modules.(protobufjs|long)./,
@@ -51,7 +63,10 @@ const DEFERRED_CHUNKS = {
     /src.rpc.(wire.|connections.)?(yamux|client-connection|server-stream|snapshot-stream|rpc-frames)/,
 };
 
-/** Small files that every agent needs at its start. As chunks of their own, each would cost more time than its code. */
+/**
+ * Small files that every agent needs at its start. As chunks of their own, each would cost more
+ * time than its code.
+ */
 const MERGED_CHUNKS = {
   base: /src.(collections.|errors.|go\W|platform.(?!node|sim|conformance|log.(?!logger|log-timestamp|repeat-limit)))/,
   records:

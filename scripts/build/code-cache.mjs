@@ -1,8 +1,8 @@
 /**
- * Records the V8 code cache of the bundled command, for bin/launch.cjs: starts a server and a client agent, sends them
- * typical requests, and saves the functions that V8 has compiled.
+ * Records the V8 code cache of the bundled command, for bin/launch.cjs: starts a server and a
+ * client agent, sends them typical requests, and saves the functions that V8 has compiled.
  *
- *   node scripts/build/code-cache.mjs [FOLDER]     default: where bin/launch.cjs looks for it
+ * node scripts/build/code-cache.mjs [FOLDER] default: where bin/launch.cjs looks for it
  */
 import { createSocket } from "node:dgram";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +14,8 @@ import { join } from "node:path";
 
 const require = createRequire(import.meta.url);
 const { CACHE_DIR, DIR, load, loaded } = require("../../bin/launch.cjs");
-// V8 accepts a code cache only under the flags with which it was recorded, and a busy agent changes them.
+// V8 accepts a code cache only under the flags with which it was recorded, and a busy agent changes
+// them.
 require("node:v8").setFlagsFromString = () => {};
 const [, , output = CACHE_DIR] = process.argv;
 
@@ -150,6 +151,7 @@ await sendRequests(ROUNDS + 1);
 // For the other commands, cache the code that runs when they are loaded.
 for (const name of readdirSync(DIR)) if (name.endsWith(".cjs")) load(name);
 mkdirSync(output, { recursive: true });
-for (const [name, { script }] of loaded)
+for (const [name, { script }] of loaded) {
   writeFileSync(join(output, name), script.createCachedData());
+}
 process.exit(0);

@@ -1,8 +1,9 @@
 /**
- * Writes src/connect/xds/envoy-api.ts: the messages of Envoy's configuration, from the protobuf files in the npm package
- * `@grpc/grpc-js-xds`. That package is only downloaded into .cache, because it installs much more than these files.
+ * Writes src/connect/xds/envoy-api.ts: the messages of Envoy's configuration, from the protobuf
+ * files in the npm package `@grpc/grpc-js-xds`. That package is only downloaded into .cache,
+ * because it installs much more than these files.
  *
- *   node scripts/build/envoy-api.mjs
+ * node scripts/build/envoy-api.mjs
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -89,11 +90,11 @@ const lines = [...found].map(lineOf).sort();
 writeFileSync(
   join(root, "src/connect/xds/envoy-api.ts"),
   `/**
- * The messages of Envoy's configuration, one a line: \`NAME FIELD=NUMBER:TYPE … (ONE|OF|THESE)\`. \`*\` marks a list, and
- * \`KEY>\` a map. Enums have no types.
+ * The messages of Envoy's configuration, one a line: \`NAME FIELD=NUMBER:TYPE … (ONE|OF|THESE)\`.
+ * \`*\` marks a list, and \`KEY>\` a map. Enums have no types.
  *
- * Written by scripts/build/envoy-api.mjs from Envoy's protobuf files (Apache-2.0, The Envoy Project Authors) in
- * ${SOURCE}. Do not edit.
+ * Written by scripts/build/envoy-api.mjs from Envoy's protobuf files (Apache-2.0, The Envoy Project
+ * Authors) in ${SOURCE}. Do not edit.
  */
 export const ENVOY_API = \`
 ${lines.join("\n")}

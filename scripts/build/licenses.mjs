@@ -15,15 +15,19 @@ function licenseOf(directory) {
   const file = readdirSync(directory).find((entry) => /^licen[cs]e/i.test(entry));
   const title = `${name} ${version} (${license})`;
   if (file !== undefined) return chapter(title, readFileSync(join(directory, file), "utf8"));
-  if (license !== "MIT" || typeof author !== "string")
+  if (license !== "MIT" || typeof author !== "string") {
     throw new Error(`${name} has no license file`);
+  }
   return chapter(
     title,
     `Copyright ${author}\n\nLicensed under the MIT License, like the package \`jose\` in this list.`,
   );
 }
 
-/** Returns the directory of the package that contains a bundled module, or undefined for modules of Rollcall. */
+/**
+ * Returns the directory of the package that contains a bundled module, or undefined for modules of
+ * Rollcall.
+ */
 function packageOf(moduleId) {
   // A helper of the bundler.
   if (moduleId.startsWith("\0")) return join(root, "node_modules/rolldown");
@@ -43,7 +47,10 @@ export function bundleLicenses(moduleIds) {
   return [...[root, ...sorted].map(licenseOf), ENVOY_API].join("\n");
 }
 
-/** Returns the parts that a text of `bundleLicenses` names, Rollcall first. A part that is no package has no version. */
+/**
+ * Returns the parts that a text of `bundleLicenses` names, Rollcall first. A part that is no
+ * package has no version.
+ */
 export function listLicensedParts(text) {
   const titles = new RegExp(`^${RULE}\\n(.+?)(?: (\\d\\S*))? \\((.+)\\)\\n${RULE}$`, "gm");
   return Array.from(text.matchAll(titles), ([, name, version, license]) => ({
@@ -54,8 +61,9 @@ export function listLicensedParts(text) {
 }
 
 /**
- * Returns the license of Node, which includes those of its dependencies. Searches the paths of Node's archives,
- * Debian's packages and Homebrew; NODE_LICENSE overrides them.
+ * Returns the license of Node, which includes those of its dependencies. Searches the paths of
+ * Node's archives, Debian's packages and Homebrew; NODE_LICENSE overrides them.
+ *
  * @param version for example v24.24.0
  */
 export function nodeLicense(nodeBinary, version) {

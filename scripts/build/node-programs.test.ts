@@ -1,5 +1,7 @@
 /**
- * node-programs.mjs in an empty checkout, with a program that imitates `npm pack`, so that it needs no network.
+ * node-programs.mjs in an empty checkout, with a program that imitates `npm pack`, so that it needs
+ * no network.
+ *
  * @module-tag linux
  */
 import { spawnSync } from "node:child_process";

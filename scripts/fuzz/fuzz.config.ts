@@ -1,4 +1,7 @@
-/** The Vitest configuration of `fuzz.mjs`: the usual one, and a report of each test's time and memory. */
+/**
+ * The Vitest configuration of `fuzz.mjs`: the usual one, and a report of each test's time and
+ * memory.
+ */
 import { mergeConfig } from "vitest/config";
 import tests from "../../vitest.config.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Runs the fuzz tests with many more inputs than the test suite, one kind after the other. Prints the number of inputs,
- * the duration, and the memory of the process before and after. `hostile-inputs.mjs` attacks running servers.
+ * Runs the fuzz tests with many more inputs than the test suite, one kind after the other. Prints
+ * the number of inputs, the duration, and the memory of the process before and after.
+ * `hostile-inputs.mjs` attacks running servers.
  *
  *     nice -n 10 node scripts/fuzz/fuzz.mjs [count] [kind …]          default: 1000000 of each kind
  */

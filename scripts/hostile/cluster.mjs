@@ -1,4 +1,7 @@
-/** A cluster of three server processes, and what an operator sees of them: memory, exits, elections and log lines. */
+/**
+ * A cluster of three server processes, and what an operator sees of them: memory, exits, elections
+ * and log lines.
+ */
 import { spawn } from "node:child_process";
 import { createReadStream, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -62,8 +65,9 @@ export class Cluster {
       this.#servers.push(server);
     }
     this.#sampling = setInterval(() => {
-      for (const server of this.#servers)
+      for (const server of this.#servers) {
         server.peakBytes = Math.max(server.peakBytes, residentBytes(server));
+      }
     }, SAMPLE_MS);
     await this.#waitForCatalog();
   }
@@ -108,7 +112,10 @@ export class Cluster {
     if (!isFailed) rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  /** Waits until each server has a leader, and all servers in its catalog: the client resolves their names. */
+  /**
+   * Waits until each server has a leader, and all servers in its catalog: the client resolves their
+   * names.
+   */
   async #waitForCatalog() {
     for (const end = performance.now() + DEADLINE_MS; performance.now() < end; await sleep(100)) {
       if (this.exits.length > 0) break;

@@ -6,14 +6,18 @@ import { connect } from "node:net";
 const RETRY_MS = 250;
 const TEXT_MAX = 300;
 
-/** Sources of the connections: each address has its own ports, and a server limits the connections of one address. */
+/**
+ * Sources of the connections: each address has its own ports, and a server limits the connections
+ * of one address.
+ */
 const SOURCES = Array.from({ length: 40 }, (_, i) => `127.0.1.${i + 1}`);
 
 /**
  * Sends bytes on a new connection, and resolves with the response when the server has closed it.
  *
  * @param worker receives a fault if the connection stays open
- * @param isComplete called with all received bytes; ends the connection when it returns true. By default it ends at once.
+ * @param isComplete called with all received bytes; ends the connection when it returns true. By
+ *   default it ends at once.
  */
 export function exchange(worker, port, bytes, isComplete) {
   return new Promise((resolve) => {
@@ -43,7 +47,10 @@ export function exchange(worker, port, bytes, isComplete) {
   });
 }
 
-/** Sends datagrams in batches. After each, waits for the response to a valid query: faster datagrams would be lost. */
+/**
+ * Sends datagrams in batches. After each, waits for the response to a valid query: faster datagrams
+ * would be lost.
+ */
 export class DatagramSender {
   #worker;
   #port;

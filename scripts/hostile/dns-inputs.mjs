@@ -4,7 +4,10 @@ import { DatagramSender, exchange } from "./connections.mjs";
 
 const PORT = 8600;
 const DATAGRAMS = 100;
-/** Few, because a server closes the connection after an invalid message, and does not read the later ones. */
+/**
+ * Few, because a server closes the connection after an invalid message, and does not read the later
+ * ones.
+ */
 const MESSAGES_PER_CONNECTION = 4;
 
 const NAMES = [

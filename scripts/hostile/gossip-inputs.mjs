@@ -1,6 +1,7 @@
 /**
- * Gossip with mutated values, in valid and in damaged packets and streams. No valid packet says that a server leaves: the members of a pool
- * without encryption must accept that, and remove the server.
+ * Gossip with mutated values, in valid and in damaged packets and streams. No valid packet says
+ * that a server leaves: the members of a pool without encryption must accept that, and remove the
+ * server.
  */
 import { decodeSerfMessage } from "../../dist/gossip/serf/wire/index.js";
 import {

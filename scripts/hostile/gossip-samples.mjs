@@ -16,7 +16,11 @@ const DEPLOY_EVENT = {
   Payload: Buffer.from("81a44e616d65a178", "hex"),
 };
 
-/** Samples of packets and streams. @param servers names of the servers in this pool */
+/**
+ * Samples of packets and streams.
+ *
+ * @param servers names of the servers in this pool
+ */
 export function gossipSamples(servers) {
   const names = [...servers, STRANGER];
   const serf = serfMessages(names).map((message) => Buffer.from(encodeSerfMessage(message)));

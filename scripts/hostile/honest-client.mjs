@@ -1,6 +1,7 @@
 /**
- * A client that writes and reads keys and resolves a name, during an attack. A process of its own, so that its response times
- * do not depend on the attacker. After a message from its parent, it finishes its call and sends its counters.
+ * A client that writes and reads keys and resolves a name, during an attack. A process of its own,
+ * so that its response times do not depend on the attacker. After a message from its parent, it
+ * finishes its call and sends its counters.
  */
 import { createSocket } from "node:dgram";
 import { Agent, request } from "node:http";
@@ -62,11 +63,12 @@ async function lookUp(host, name) {
       const answer = new Promise((resolve) => socket.once("message", resolve));
       socket.send(query, 8600, host);
       const bytes = await Promise.race([answer, sleep(DNS_TIMEOUT_MS)]);
-      if (bytes !== undefined)
+      if (bytes !== undefined) {
         return dnsPacket
           .decode(bytes)
           .answers.map(({ data }) => data)
           .join();
+      }
     }
     return "no answer";
   } finally {
@@ -81,8 +83,9 @@ async function expectResult(name, expected, call) {
   counters.slowestMs = Math.max(counters.slowestMs, performance.now() - startedAt);
   if (result !== expected) {
     counters.failed += 1;
-    if (counters.failures.length < FAILURES_MAX)
+    if (counters.failures.length < FAILURES_MAX) {
       counters.failures.push(`${name}: ${String(result)}`);
+    }
   }
   if (!isReportDue) return;
   isReportDue = false;

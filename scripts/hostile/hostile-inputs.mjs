@@ -1,14 +1,17 @@
 /**
- * Sends mutated inputs to each port of a cluster of three server processes, while a client reads and writes. Fails if a server
- * exits, a leader is lost, memory or logs grow without bound, an input gets no answer, or a call of the client fails.
- * Needs Linux and `npm run build`: the cluster runs in a network namespace, since some inputs make servers connect to other hosts.
+ * Sends mutated inputs to each port of a cluster of three server processes, while a client reads
+ * and writes. Fails if a server exits, a leader is lost, memory or logs grow without bound, an
+ * input gets no answer, or a call of the client fails. Needs Linux and `npm run build`: the cluster
+ * runs in a network namespace, since some inputs make servers connect to other hosts.
  *
  *     node scripts/hostile/hostile-inputs.mjs [--port=8300,8600-udp,…] [--count=1000000] [--duration=SECONDS] [--deadline=SECONDS] [--seed=1] [--encrypt]
  *
- * `--count` is the number of inputs for each port and transport, `--duration` the maximum time for each. An input or a call fails without a
- * response within `--deadline` (default: 15). The same seed gives the same inputs. `--encrypt` encrypts gossip.
- * Well-formed inputs change the catalog, and keys that are not the client's. Inputs that an operator could send
- * to stop or restore a cluster are left out: leave, force-leave, reload, removal of Raft peers, keyring, Autopilot, valid archives.
+ * `--count` is the number of inputs for each port and transport, `--duration` the maximum time for
+ * each. An input or a call fails without a response within `--deadline` (default: 15). The same
+ * seed gives the same inputs. `--encrypt` encrypts gossip. Well-formed inputs change the catalog,
+ * and keys that are not the client's. Inputs that an operator could send to stop or restore a
+ * cluster are left out: leave, force-leave, reload, removal of Raft peers, keyring, Autopilot,
+ * valid archives.
  */
 import { fork, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -35,7 +38,10 @@ const TARGETS = {
 const WORKERS = 24;
 const FAULTS_MAX = 20;
 
-/** Limits of each server, and of all logs together. Servers log a thousand records of each component before they omit any. */
+/**
+ * Limits of each server, and of all logs together. Servers log a thousand records of each component
+ * before they omit any.
+ */
 const PEAK_MAX_BYTES = 1024 * 2 ** 20;
 const LOG_LINES_MAX = 15_000;
 const LOG_LINES_PER_SECOND_MAX = 100;

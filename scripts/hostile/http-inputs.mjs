@@ -1,6 +1,7 @@
 /**
- * Sends mutated HTTP requests. Most are valid except for their target or body, and are pipelined on few connections: each must
- * get a complete response. The others have mutations anywhere, and a connection each.
+ * Sends mutated HTTP requests. Most are valid except for their target or body, and are pipelined on
+ * few connections: each must get a complete response. The others have mutations anywhere, and a
+ * connection each.
  */
 import { readFileSync } from "node:fs";
 import { exchange, printable } from "./connections.mjs";
@@ -12,8 +13,8 @@ const PIPELINED = 32;
 const RAW_SHARE = 0.1;
 
 /**
- * Endpoints that stream without end, administrate the cluster, or delete the keys of others. The pattern also matches mutated
- * requests, so that no input can reach them.
+ * Endpoints that stream without end, administrate the cluster, or delete the keys of others. The
+ * pattern also matches mutated requests, so that no input can reach them.
  */
 const EXCLUDED =
   /monitor|metrics\/stream|\/join|leave|reload|operator\/(raft|keyring|autopilot)|snapshot|recurse.*DELETE|DELETE.*recurse|delete-tree/i;
@@ -132,7 +133,10 @@ const HEAD_PIECES = [
   `X: ${"a".repeat(9000)}\r\n`,
 ];
 
-/** Applies one to four random edits: insert a piece; delete, repeat or replace a slice; change a byte; truncate. */
+/**
+ * Applies one to four random edits: insert a piece; delete, repeat or replace a slice; change a
+ * byte; truncate.
+ */
 function mutate(random, text, pieces) {
   let mutated = text;
   for (let times = 1 + random.below(4); times > 0; times -= 1) {
@@ -222,7 +226,10 @@ const CLOSES = /^Connection: close\r?$/m;
 /** A status line and header fields. */
 const HEAD = /^HTTP\/1\.1 [1-5]\d\d [^\r\n]+\r\n(?:[A-Z][A-Za-z0-9-]*: [^\r\n]*\r\n)*\r\n/;
 
-/** @returns the offset after the response that starts at `start`; undefined while it is incomplete, or if it is malformed */
+/**
+ * @returns the offset after the response that starts at `start`; undefined while it is incomplete,
+ *   or if it is malformed
+ */
 function endOfResponse(text, start, isHead) {
   const headEnd = text.indexOf("\r\n\r\n", start);
   if (headEnd === -1) return undefined;
@@ -249,7 +256,11 @@ function endOfChunks(text, start) {
   }
 }
 
-/** Sends the requests on one connection. @returns the number of responses before the server closed it */
+/**
+ * Sends the requests on one connection.
+ *
+ * @returns the number of responses before the server closed it
+ */
 async function pipeline(worker, requests) {
   let text = "";
   let at = 0;
@@ -273,8 +284,8 @@ async function pipeline(worker, requests) {
 }
 
 /**
- * Expects a response to each request. After a malformed one the server closes the connection, and does not respond to
- * those behind it: they are sent again.
+ * Expects a response to each request. After a malformed one the server closes the connection, and
+ * does not respond to those behind it: they are sent again.
  */
 async function sendAll(worker, requests) {
   for (let at = 0; at < requests.length;) {

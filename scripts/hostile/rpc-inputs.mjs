@@ -1,8 +1,10 @@
 /**
- * Inputs for port 8300: RPC calls with mutated values on yamux streams, damaged yamux frames, Raft requests, and snapshot streams.
+ * Inputs for port 8300: RPC calls with mutated values on yamux streams, damaged yamux frames, Raft
+ * requests, and snapshot streams.
  *
- * Excluded are forged Raft requests that cause an election or change the log, and calls that remove servers, change the keyring
- * or delete all keys: without TLS, a server cannot distinguish them from requests of a real server or operator.
+ * Excluded are forged Raft requests that cause an election or change the log, and calls that remove
+ * servers, change the keyring or delete all keys: without TLS, a server cannot distinguish them
+ * from requests of a real server or operator.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { MsgpackWriter } from "../../dist/msgpack/index.js";
@@ -57,16 +59,22 @@ function ping() {
 }
 const PING = ping();
 
-/** Returns a mutated call that is none of the excluded ones, and fits into the window of a new stream. */
+/**
+ * Returns a mutated call that is none of the excluded ones, and fits into the window of a new
+ * stream.
+ */
 function mutatedCall(random) {
   for (;;) {
     const call = mutateSample(CALLS, random);
-    if (call.length <= YAMUX_WINDOW_BYTES && !EXCLUDED_CALLS.test(call.toString("latin1")))
+    if (call.length <= YAMUX_WINDOW_BYTES && !EXCLUDED_CALLS.test(call.toString("latin1"))) {
       return call;
+    }
   }
 }
 
-/** Sends each call on a stream of its own, and waits until the server answers a last, valid call. */
+/**
+ * Sends each call on a stream of its own, and waits until the server answers a last, valid call.
+ */
 async function sendCalls(worker, count) {
   const streams = Array.from({ length: count }, (_, i) => streamOf(i, mutatedCall(worker.random)));
   const bytes = Buffer.concat([
@@ -140,8 +148,9 @@ function isForged(bytes) {
     for (const { kind, body } of new RaftRequestDecoder().read(bytes)) {
       if (kind === "snapshotBytes" || (body.Term === 0 && kind !== "timeoutNow")) continue;
       const senders = [body.Addr, body.Leader, body.Candidate];
-      if (senders.some((name) => ADDRESSES.includes(Buffer.from(name ?? []).toString())))
+      if (senders.some((name) => ADDRESSES.includes(Buffer.from(name ?? []).toString()))) {
         return true;
+      }
     }
   } catch {
     // Malformed from here on: the server closes the connection.
@@ -180,7 +189,9 @@ const SNAPSHOT_SAMPLES = [
   snapshotRequest({ AllowStale: false, Op: 1, Datacenter: "dc1" }),
 ];
 
-/** A mutated request, and an archive that is always invalid: a valid one would replace all state. */
+/**
+ * A mutated request, and an archive that is always invalid: a valid one would replace all state.
+ */
 function snapshotStream(random) {
   const archive = Buffer.from(ARCHIVE);
   const at = 1000 + random.below(archive.length - 2000);

@@ -1,4 +1,7 @@
-/** Mutates msgpack by its structure: replaces, repeats or removes whole values, and changes their lengths and types. */
+/**
+ * Mutates msgpack by its structure: replaces, repeats or removes whole values, and changes their
+ * lengths and types.
+ */
 import { MsgpackReader } from "../../dist/msgpack/index.js";
 
 const bytesOf = (...parts) =>
@@ -7,7 +10,9 @@ const bytesOf = (...parts) =>
   );
 const U64_MAX = Buffer.alloc(8, 0xff);
 
-/** Values at the limits of their types, values that use much memory when decoded, and invalid ones. */
+/**
+ * Values at the limits of their types, values that use much memory when decoded, and invalid ones.
+ */
 const EXTREMES = [
   bytesOf(0xc0),
   bytesOf(0xc1),
@@ -44,7 +49,11 @@ const LENGTHS = [0, 1, 2, 16, 255, 65_535, 262_145, 2 ** 31 - 1, 2 ** 31, 2 ** 3
 /** How often a value is repeated. */
 const REPEATS = [1, 1, 2, 30, 500];
 
-/** Returns a message with the positions of its values. @param start offset of the first value */
+/**
+ * Returns a message with the positions of its values.
+ *
+ * @param start offset of the first value
+ */
 export function sampleOf(bytes, start = 0) {
   const values = [];
   const from = new MsgpackReader(bytes, start);
@@ -58,8 +67,8 @@ export function opaqueSample(bytes) {
 }
 
 /**
- * Adds the next value, then the values that it contains. `wide` is the first byte of a header with a 32-bit length, for lists,
- * maps and texts; 0 for other types.
+ * Adds the next value, then the values that it contains. `wide` is the first byte of a header with
+ * a 32-bit length, for lists, maps and texts; 0 for other types.
  */
 function addValue(from, values) {
   const start = from.offset;

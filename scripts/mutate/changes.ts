@@ -1,6 +1,7 @@
 /**
- * Finds the small changes that can be made to a source file, and puts them behind switches. The operators are the usual ones of
- * Stryker and PIT. Texts and assertions are not changed: a test should not repeat each text, and cannot detect a removed assertion.
+ * Finds the small changes that can be made to a source file, and puts them behind switches. The
+ * operators are the usual ones of Stryker and PIT. Texts and assertions are not changed: a test
+ * should not repeat each text, and cannot detect a removed assertion.
  */
 import type { ESTree } from "rolldown/utils";
 import { parseAst } from "rolldown/parseAst";
@@ -20,6 +21,7 @@ export interface Change extends Range {
   readonly after: string;
   /**
    * Returns the code that replaces the range.
+   *
    * @param isOn an expression that reports the change as reached, and says whether its switch is on
    * @param code returns the code of a range, with the switches of the other changes in it
    */
@@ -81,8 +83,9 @@ export function findChanges(file: string, source: string): Change[] {
     for (const { node: range, ...edit } of editsOf(node, returnType, text)) {
       const { start, end } = range;
       const line = source.slice(0, start).split("\n").length;
-      if (edit.after !== text(range))
+      if (edit.after !== text(range)) {
         changes.push({ ...edit, file, line, start, end, before: text(range) });
+      }
     }
     const inner = "params" in node ? returnTypeOf(node, text) : returnType;
     for (const child of Object.values(node).flat()) if (isNode(child)) visit(child, inner);
@@ -91,9 +94,12 @@ export function findChanges(file: string, source: string): Change[] {
   return changes;
 }
 
-/** Returns the source with a switch for each change. With all switches off, it behaves as before. */
+/**
+ * Returns the source with a switch for each change. With all switches off, it behaves as before.
+ */
 export function withSwitches(source: string, changes: ReadonlyMap<number, Change>): string {
-  // A boundary evaluates the operands of its comparison itself, so it must be inside of all other changes of the same range.
+  // A boundary evaluates the operands of its comparison itself, so it must be inside of all other
+  // changes of the same range.
   const depthOf = ({ operator }: Change): number => (operator === "boundary" ? 1 : 0);
   const sorted = [...changes].sort(
     ([, a], [, b]) => a.start - b.start || b.end - a.end || depthOf(a) - depthOf(b),
@@ -193,7 +199,8 @@ function editsOf(node: Node, returnType: string, text: (range: Range) => string)
   }
 }
 
-// The next three edits ask their switch only if they would change the value. So a test that cannot detect them does not count as reaching them.
+// The next three edits ask their switch only if they would change the value. So a test that cannot
+// detect them does not count as reaching them.
 
 function forceCondition(node: Range, value: boolean): Edit {
   const write: Edit["write"] = (isOn, code) =>

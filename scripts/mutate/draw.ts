@@ -1,4 +1,6 @@
-/** Selects the lines to change, from a path or from a diff, and draws changes from them by a seed. */
+/**
+ * Selects the lines to change, from a path or from a diff, and draws changes from them by a seed.
+ */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
@@ -32,7 +34,10 @@ export function filesOfPath(path: string): string[] {
     .sort();
 }
 
-/** Returns the lines of `src/` that the working tree has added or changed since it branched from the revision. */
+/**
+ * Returns the lines of `src/` that the working tree has added or changed since it branched from the
+ * revision.
+ */
 export function linesSince(revision: string): Lines[] {
   const options = ["--unified=0", "--no-prefix", "--no-color", "--no-ext-diff", "--merge-base"];
   return linesOfDiff(git("diff", ...options, revision, "--", "src"));
@@ -45,8 +50,9 @@ export function linesOfDiff(diff: string): Lines[] {
   for (const line of diff.split("\n")) {
     if (line.startsWith("+++ ")) file = line.slice("+++ ".length);
     const [, from, count = "1"] = /^@@ \S+ \+(\d+)(?:,(\d+))? @@/.exec(line) ?? [];
-    if (from !== undefined && count !== "0")
+    if (from !== undefined && count !== "0") {
       lines.push({ file, from: Number(from), to: Number(from) + Number(count) - 1 });
+    }
   }
   return lines;
 }
@@ -62,8 +68,9 @@ export function changesIn(lines: readonly Lines[]): Change[] {
 }
 
 /**
- * Draws changes with equal probability, and returns them in their original order. The rank of a change depends on its text
- * and not on its line, so a seed draws almost the same changes after the code around them was edited.
+ * Draws changes with equal probability, and returns them in their original order. The rank of a
+ * change depends on its text and not on its line, so a seed draws almost the same changes after the
+ * code around them was edited.
  */
 export function draw(changes: readonly Change[], seed: string, count: number): Change[] {
   const repetitions = new Map<string, number>();

@@ -1,4 +1,7 @@
-/** Makes small random changes to the code, and reports those that no test detects. docs/internals/testing.md explains the results. */
+/**
+ * Makes small random changes to the code, and reports those that no test detects.
+ * docs/internals/testing.md explains the results.
+ */
 import { matchesGlob } from "node:path";
 import { parseArgs } from "node:util";
 import type { TestUserConfig } from "vitest/node";
@@ -41,10 +44,12 @@ const [count, minimum] = [Number(options.count), Number(options.minimum)];
 if ((paths.length === 0 && options.diff === undefined) || !(count > 0 && minimum >= 0)) fail(USAGE);
 
 const samples = paths.map((path) => ({ name: path, possible: changesIn(linesOfPath(path)) }));
-for (const { name, possible } of samples)
+for (const { name, possible } of samples) {
   if (possible.length === 0) fail(`${name} has no code that can be changed`);
-if (options.diff !== undefined)
+}
+if (options.diff !== undefined) {
   samples.push({ name: `diff to ${options.diff}`, possible: changesIn(linesSince(options.diff)) });
+}
 const changes = samples.flatMap(({ name, possible }) =>
   draw(possible, options.seed, count).map((change) => ({ ...change, sample: name })),
 );
@@ -71,8 +76,9 @@ async function findVerdicts(): Promise<readonly Verdict[]> {
       const files = filesOf(undetected());
       const near = testsThatLoad(files, testsBeside(files, unitTests));
       await search.tryEachAlone(near, undetected());
-      for (const test of testsThatLoad(filesOf(undetected()), unitTests))
+      for (const test of testsThatLoad(filesOf(undetected()), unitTests)) {
         if (!near.includes(test)) untried.add(test);
+      }
     }
     if (options.near === true) return search.verdicts;
     for (const id of search.undetected) console.log(`so far    ${describe(changeOf(id))}`);
@@ -84,8 +90,9 @@ async function findVerdicts(): Promise<readonly Verdict[]> {
     return search.verdicts;
   } finally {
     await runner.close();
-    for (const { file, reason } of search.brokenFiles)
+    for (const { file, reason } of search.brokenFiles) {
       console.log(`ignored   ${file} fails without any change: ${snippet(reason)}`);
+    }
   }
 }
 
@@ -103,9 +110,11 @@ function testsOfProject(name: string): string[] {
 /** Prints the undetected changes and the sums, and returns the percentage of detected changes. */
 function report(verdicts: readonly Verdict[]): number {
   const results = changes.map((change, id) => ({ ...change, verdict: verdicts[id] ?? "" }));
-  for (const result of results)
-    if (result.verdict !== "detected")
+  for (const result of results) {
+    if (result.verdict !== "detected") {
       console.log(`${result.verdict.padEnd(9)} ${describe(result)}`);
+    }
+  }
   const summarize = (some: typeof results) => {
     const [detected = 0, survived, unreached] = ["detected", "survived", "unreached"].map(
       (type) => some.filter(({ verdict }) => verdict === type).length,

@@ -115,8 +115,9 @@ describe("the search", () => {
         const { reaches, durationMs = 1, fails } = tests[file] ?? expect.fail(file);
         if (request.switchedOn.length > 0) runs.push(`${file} with ${request.switchedOn.join()}`);
         ran.push({ id: file, file, name: file, reached: new Set(reaches), durationMs });
-        if (fails?.(request) === true)
+        if (fails?.(request) === true) {
           return { ...result, failure: { file, test: file, reason: file } };
+        }
       }
       return { ...result, failure: undefined };
     };

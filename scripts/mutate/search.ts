@@ -1,23 +1,33 @@
 /**
  * Searches for a test that detects each change, with as little CPU time as possible.
  *
- * 1. The tests of the changed folders run once with all switches off. That shows which tests reach which change.
- * 2. Each change runs alone, with the tests that reach it, the cheapest files first. Most changes are detected here.
- * 3. All other tests run once, with the switches of all survivors on together. If a test fails, a bisection finds the change
- *    that it detects, and steps 1 and 2 confirm that.
+ * 1. The tests of the changed folders run once with all switches off. That shows which tests reach
+ *    which change.
+ * 2. Each change runs alone, with the tests that reach it, the cheapest files first. Most changes are
+ *    detected here.
+ * 3. All other tests run once, with the switches of all survivors on together. If a test fails, a
+ *    bisection finds the change that it detects, and steps 1 and 2 confirm that.
  *
- * A change counts as detected only if a test fails with that change alone, and passes without it. In step 3 one survivor can hide
- * another, so the result can be too low, but not too high.
+ * A change counts as detected only if a test fails with that change alone, and passes without it.
+ * In step 3 one survivor can hide another, so the result can be too low, but not too high.
  */
 import type { Failure, RunRequest, RunResult, TestRun, TestRunner } from "./test-runner.ts";
 
-/** A change is unreached if no test runs its code, or if it would not have altered any value in a test. */
+/**
+ * A change is unreached if no test runs its code, or if it would not have altered any value in a
+ * test.
+ */
 export type Verdict = "detected" | "survived" | "unreached";
 
-/** A test whose duration is known counts as hung after this multiple of it, plus a margin for a busy machine. */
+/**
+ * A test whose duration is known counts as hung after this multiple of it, plus a margin for a busy
+ * machine.
+ */
 const HANG_FACTOR = 10;
 const HANG_MARGIN_MS = 10_000;
-/** In step 3, a test that runs for longer is only suspected to hang. Steps 1 and 2 then measure it. */
+/**
+ * In step 3, a test that runs for longer is only suspected to hang. Steps 1 and 2 then measure it.
+ */
 const SUSPECT_MS = 30_000;
 
 export class Search {
@@ -42,7 +52,11 @@ export class Search {
     return [...this.verdicts.keys()].filter((id) => this.verdicts[id] !== "detected");
   }
 
-  /** Steps 1 and 2. @param selected the IDs of the only tests to run */
+  /**
+   * Steps 1 and 2.
+   *
+   * @param selected the IDs of the only tests to run
+   */
   async tryEachAlone(
     files: readonly string[],
     changes: readonly number[],
@@ -57,7 +71,8 @@ export class Search {
         const failure = await this.#tryAlone(change, usable.filter(reaches));
         if (failure !== undefined) failures.set(change, failure);
       }
-      // A test can also fail because it depends on an earlier test that was not selected. It then fails without the change, too.
+      // A test can also fail because it depends on an earlier test that was not selected. It then
+      // fails without the change, too.
       const failed = [...failures.values()];
       const ids = failed.flatMap(({ test }) => test ?? []);
       await this.#runUnchanged([...new Set(failed.map(({ file }) => file))], ids);
@@ -82,8 +97,9 @@ export class Search {
       const { failure } = result;
       if (failure === undefined) return;
       const { file, test } = failure;
-      if (test !== undefined)
+      if (test !== undefined) {
         await this.tryEachAlone([file], await this.#bisect(result, file, test), [test]);
+      }
       const isExplained = this.undetected.length < undetected.length;
       if (!isExplained) await this.tryEachAlone([file], undetected);
       // After an explained failure, the later tests of the file have still to run.
@@ -117,8 +133,9 @@ export class Search {
   async #tryAlone(change: number, reaching: readonly TestRun[]): Promise<Failure | undefined> {
     if (reaching.length === 0) return undefined;
     const costs = new Map<string, number>();
-    for (const { file, durationMs } of reaching)
+    for (const { file, durationMs } of reaching) {
       costs.set(file, (costs.get(file) ?? 0) + durationMs);
+    }
     const longestMs = Math.max(...reaching.map(({ durationMs }) => durationMs));
     const { failure } = await this.#run({
       files: [...costs].sort(([, a], [, b]) => a - b).map(([file]) => file),
@@ -149,8 +166,9 @@ export class Search {
   async #run(request: RunRequest): Promise<RunResult> {
     const result = await this.#runner.run(request);
     for (const reached of [result.reachedAtLoad, ...result.tests.map((test) => test.reached)]) {
-      for (const change of reached)
+      for (const change of reached) {
         if (this.verdicts[change] === "unreached") this.verdicts[change] = "survived";
+      }
     }
     return result;
   }

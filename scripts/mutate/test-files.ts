@@ -2,7 +2,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** Static and dynamic imports of relative paths. A statement that imports only types has no effect when a test runs. */
+/**
+ * Static and dynamic imports of relative paths. A statement that imports only types has no effect
+ * when a test runs.
+ */
 const IMPORT = /(?:^(?:import|export) (?!type )[^;]*?from |^import |\bimport\(\s*)"(\.[^"]*)"/gm;
 
 const importsByFile = new Map<string, readonly string[]>();
@@ -12,7 +15,10 @@ export function testsBeside(files: readonly string[], tests: readonly string[]):
   return tests.filter((test) => files.some((file) => test.startsWith(`${dirname(file)}/`)));
 }
 
-/** Returns the tests that load one of the files. Tests that need fewer imports to get there come first, because they are more specific. */
+/**
+ * Returns the tests that load one of the files. Tests that need fewer imports to get there come
+ * first, because they are more specific.
+ */
 export function testsThatLoad(files: readonly string[], tests: readonly string[]): string[] {
   const targets = new Set(files);
   return tests

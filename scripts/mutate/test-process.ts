@@ -1,6 +1,7 @@
 /**
- * Runs in the test process, before each test file. Loads the sources with switches in place of those on disk, skips the tests that are
- * not selected, and writes a journal. The journal is written synchronously, because the process may hang or crash at any moment.
+ * Runs in the test process, before each test file. Loads the sources with switches in place of
+ * those on disk, skips the tests that are not selected, and writes a journal. The journal is
+ * written synchronously, because the process may hang or crash at any moment.
  */
 import { appendFileSync, readFileSync } from "node:fs";
 import * as nodeModule from "node:module";

@@ -1,6 +1,7 @@
 /**
- * Runs test files in a new process, with some switches on, until the first failure. Vitest itself starts only once. A new process for
- * each run costs about a second, but no change can leave state behind, and changes of constants take effect.
+ * Runs test files in a new process, with some switches on, until the first failure. Vitest itself
+ * starts only once. A new process for each run costs about a second, but no change can leave state
+ * behind, and changes of constants take effect.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -59,7 +60,10 @@ export interface RunRequest {
 
 export interface RunResult {
   readonly tests: readonly TestRun[];
-  /** Changes that were reached outside of a test, for example while a module was loaded. Any test may depend on them. */
+  /**
+   * Changes that were reached outside of a test, for example while a module was loaded. Any test
+   * may depend on them.
+   */
   readonly reachedAtLoad: ReadonlySet<number>;
   readonly failure: Failure | undefined;
 }
@@ -134,12 +138,14 @@ export class TestRunner {
       reporters: [
         {
           onTestCaseResult: (result) => {
-            if (result.result().state === "failed")
+            if (result.result().state === "failed") {
               this.#fail(result.module.moduleId, result.name, result.id);
+            }
           },
           onTestModuleEnd: (module) => {
-            if (module.state() === "failed")
+            if (module.state() === "failed") {
               this.#fail(module.moduleId, module.errors()[0]?.message ?? "a hook failed");
+            }
           },
           onTestRunEnd: (_modules, [error]) => {
             if (error !== undefined) this.#fail(undefined, error.message);
@@ -161,16 +167,20 @@ export class TestRunner {
       if (steps.length > stepCount) [stepCount, stepStartedAt] = [steps.length, performance.now()];
       const step = steps.at(-1);
       const isTest = step?.type === "test";
-      if (performance.now() - stepStartedAt > (isTest ? testMsMax : LOAD_MS_MAX))
+      if (performance.now() - stepStartedAt > (isTest ? testMsMax : LOAD_MS_MAX)) {
         this.#fail(
           undefined,
           `hangs: ${isTest ? step.name : "outside of a test"}`,
           isTest ? step.id : undefined,
         );
+      }
     }, POLL_MS);
   }
 
-  /** Records the first failure of a run, and ends its process. Without a path, the failure belongs to the current file. */
+  /**
+   * Records the first failure of a run, and ends its process. Without a path, the failure belongs
+   * to the current file.
+   */
   #fail(path: string | undefined, reason: string, test?: string): void {
     if (this.#failure !== undefined) return;
     const current = this.#readJournal().findLast((entry) => entry.type === "file");

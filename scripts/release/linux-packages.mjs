@@ -1,4 +1,7 @@
-/** Packages for Debian and RPM distributions: the executable with its user, systemd unit, configuration and completion. */
+/**
+ * Packages for Debian and RPM distributions: the executable with its user, systemd unit,
+ * configuration and completion.
+ */
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   chmodSync,

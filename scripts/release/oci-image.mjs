@@ -1,6 +1,6 @@
 /**
- * Builds the image of the Dockerfile as an archive in the OCI image layout, without a container engine: runs
- * packaging/image/files.sh, and then the instructions of the last stage.
+ * Builds the image of the Dockerfile as an archive in the OCI image layout, without a container
+ * engine: runs packaging/image/files.sh, and then the instructions of the last stage.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -21,7 +21,10 @@ function tar(folder, uid = 0, gid = 0) {
   return execFileSync("tar", argv, { cwd: folder, maxBuffer: 2 ** 30 });
 }
 
-/** Returns the time of `SOURCE_DATE_EPOCH`, else that of the last commit, so that a second build gives the same image. */
+/**
+ * Returns the time of `SOURCE_DATE_EPOCH`, else that of the last commit, so that a second build
+ * gives the same image.
+ */
 function creationTime() {
   const commit = spawnSync("git", ["log", "-1", "--format=%ct"], {
     cwd: source(""),
@@ -31,7 +34,10 @@ function creationTime() {
   return (seconds > 0 ? new Date(seconds * 1000) : new Date()).toISOString();
 }
 
-/** The forms of instructions that the last stage can have, and the part of the image's configuration that each sets. */
+/**
+ * The forms of instructions that the last stage can have, and the part of the image's configuration
+ * that each sets.
+ */
 const SETTINGS = [
   [/^ENV ([^\s"$]+=[^\s"$]+)$/, (variable, { Env = [] }) => ({ Env: [...Env, variable] })],
   [
@@ -51,7 +57,11 @@ const SETTINGS = [
 ];
 const COPY = /^COPY --from=build (?:--chown=(\d+):(\d+) )?\/image\/(\w+) \/$/;
 
-/** Returns the layers, the configuration and the history of the Dockerfile's last stage. @param files the output of files.sh */
+/**
+ * Returns the layers, the configuration and the history of the Dockerfile's last stage.
+ *
+ * @param files the output of files.sh
+ */
 function runLastStage(files) {
   const [, stage] = readFileSync(source("Dockerfile"), "utf8").split("\nFROM scratch\n");
   const layers = [];
@@ -62,8 +72,9 @@ function runLastStage(files) {
     const [form, read] = SETTINGS.find(([one]) => one.test(line)) ?? [];
     if (directory !== undefined) layers.push(tar(join(files, directory), uid, gid));
     else if (form !== undefined) Object.assign(settings, read(form.exec(line)[1], settings));
-    else
+    else {
       throw new Error(`the last stage of the Dockerfile has an unsupported instruction: ${line}`);
+    }
     history.push({ created_by: line, empty_layer: directory === undefined });
   }
   return { layers, settings, history };
@@ -110,7 +121,8 @@ export function buildOciImage({ executable, version, output, level = 6 }) {
     const name = `rollcall:${version}`;
     const annotations = {
       "org.opencontainers.image.ref.name": name,
-      // containerd imports the image under this name. The kubelet asks for the full name, with the default registry.
+      // containerd imports the image under this name. The kubelet asks for the full name, with the
+      // default registry.
       "io.containerd.image.name": `docker.io/library/${name}`,
     };
     const index = { schemaVersion: 2, manifests: [{ ...manifest, annotations }] };

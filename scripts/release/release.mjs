@@ -1,13 +1,13 @@
 /**
- * `npm run release`: builds the files of a release into release/: npm packages, executables, packages for Debian and RPM
- * distributions, a container image, a list of all dependencies (SBOM) and checksums. The same sources give the same bytes,
- * except for the recorded bytecode in the executable for this machine.
+ * `npm run release`: builds the files of a release into release/: npm packages, executables,
+ * packages for Debian and RPM distributions, a container image, a list of all dependencies (SBOM)
+ * and checksums. The same sources give the same bytes, except for the recorded bytecode in the
+ * executable for this machine.
  *
- *   npm run release                 all targets
- *   npm run release -- linux-x64    only this target
+ * npm run release all targets npm run release -- linux-x64 only this target
  *
- * node-programs.mjs lists the targets. The packages need dpkg-deb and rpmbuild, and the image needs apt-get. Without one of
- * these programs, its files are skipped with a message.
+ * node-programs.mjs lists the targets. The packages need dpkg-deb and rpmbuild, and the image needs
+ * apt-get. Without one of these programs, its files are skipped with a message.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";

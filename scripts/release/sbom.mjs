@@ -1,10 +1,12 @@
 /**
- * Prints the parts of a release in the format CycloneDX 1.5 (an SBOM): all that `rollcall licenses` names, the packages that npm
- * installs with Rollcall's, and the Node and OpenSSL of each target. It needs `npm run build` first.
+ * Prints the parts of a release in the format CycloneDX 1.5 (an SBOM): all that `rollcall licenses`
+ * names, the packages that npm installs with Rollcall's, and the Node and OpenSSL of each target.
+ * It needs `npm run build` first.
  *
- *   node scripts/release/sbom.mjs TARGET…
+ * node scripts/release/sbom.mjs TARGET…
  *
- * `npm sbom` omits each package that a development tool needs too, and does not know what the bundler adds.
+ * `npm sbom` omits each package that a development tool needs too, and does not know what the
+ * bundler adds.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -35,7 +37,8 @@ function describeLibrary({ name, version, license }) {
 /** Returns the Node program of a target, and its OpenSSL. Scanners find both by their CPE names. */
 function describeRuntime(target) {
   const { version } = TARGETS[target];
-  // A version of Node has the same OpenSSL on all systems, and this machine can run only its own program.
+  // A version of Node has the same OpenSSL on all systems, and this machine can run only its own
+  // program.
   const openssl = execFileSync(
     nodeProgram(HOST, version),
     ["--print", "process.versions.openssl"],

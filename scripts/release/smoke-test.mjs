@@ -1,6 +1,7 @@
 /**
- * Tests that an executable works on this system: a server stores a key and a service, answers by HTTP and DNS, and still has
- * both after it was killed. It needs only Node, so that it also runs on Windows and macOS.
+ * Tests that an executable works on this system: a server stores a key and a service, answers by
+ * HTTP and DNS, and still has both after it was killed. It needs only Node, so that it also runs on
+ * Windows and macOS.
  *
  *     node scripts/release/smoke-test.mjs EXECUTABLE [ADDRESS]     default address: 127.0.0.1
  */
@@ -32,7 +33,11 @@ async function request(method, target, body) {
   return text;
 }
 
-/** Repeats the function until it succeeds. @throws its last error, at the deadline */
+/**
+ * Repeats the function until it succeeds.
+ *
+ * @throws its last error, at the deadline
+ */
 async function eventually(attempt) {
   const deadline = performance.now() + DEADLINE_MS;
   for (;;) {

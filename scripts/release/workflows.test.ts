@@ -1,4 +1,7 @@
-/** The workflows run only code that a commit identifies, and publish only files that can be verified. */
+/**
+ * The workflows run only code that a commit identifies, and publish only files that can be
+ * verified.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse } from "yaml";

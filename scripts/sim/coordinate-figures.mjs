@@ -1,10 +1,10 @@
 /**
- * Measures the figures in docs/internals/gossip.md: compares the servers' estimated round-trip times with those of a
- * simulated network. Each server pings the others in turn, like gossip in the WAN pool. Takes seconds. Run `npx tsc
- * -b` first.
+ * Measures the figures in docs/internals/gossip.md: compares the servers' estimated round-trip
+ * times with those of a simulated network. Each server pings the others in turn, like gossip in the
+ * WAN pool. Takes seconds. Run `npx tsc -b` first.
  *
- *   node scripts/sim/coordinate-figures.mjs
- *   NODES=200 SEEDS=1,2,3 MINUTES=2,5,10,30 node scripts/sim/coordinate-figures.mjs
+ * node scripts/sim/coordinate-figures.mjs NODES=200 SEEDS=1,2,3 MINUTES=2,5,10,30 node
+ * scripts/sim/coordinate-figures.mjs
  */
 import { WAN_PROFILE } from "../../dist/gossip/index.js";
 import { SimRandom } from "../../dist/platform/sim/index.js";
@@ -38,7 +38,10 @@ const NETWORKS = {
 const LOCAL_MS = 1;
 /** Maximum additional round-trip time of each machine. */
 const ACCESS_MS = 2;
-/** A round trip takes up to JITTER longer than the minimum; one in SLOW_EVERY takes up to SLOW_MS more. */
+/**
+ * A round trip takes up to JITTER longer than the minimum; one in SLOW_EVERY takes up to SLOW_MS
+ * more.
+ */
 const JITTER = 0.1;
 const SLOW_EVERY = 50;
 const SLOW_MS = 200;
@@ -82,8 +85,9 @@ function simulate(seed, createNetwork) {
       const rttMs = minRttMs(a, b) * (1 + random.float() * JITTER) + slowMs;
       node.observe(String(b), nodes[b].coordinate, rttMs / 1000);
     }
-    if (round >= MINUTES[rows.length] * roundsPerMinute)
+    if (round >= MINUTES[rows.length] * roundsPerMinute) {
       rows.push(compareWithNetwork(nodes, typicalRttMs));
+    }
   }
   return rows;
 }
@@ -96,8 +100,8 @@ function shuffledOthers(own, random) {
 }
 
 /**
- * Returns relative errors: median of all pairs, median between datacenters, 90th percentile; and the share of
- * correctly ordered pairs.
+ * Returns relative errors: median of all pairs, median between datacenters, 90th percentile; and
+ * the share of correctly ordered pairs.
  */
 function compareWithNetwork(nodes, typicalRttMs) {
   const coordinates = nodes.map(({ coordinate }) => coordinate);

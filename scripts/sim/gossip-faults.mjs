@@ -1,9 +1,9 @@
 /**
- * Effects of network faults on simulated clusters, and the time until they recover: the table in docs/internals/gossip.md. Run
- * `npx tsc -b` first.
+ * Effects of network faults on simulated clusters, and the time until they recover: the table in
+ * docs/internals/gossip.md. Run `npx tsc -b` first.
  *
- *   node scripts/sim/gossip-faults.mjs
- *   MEMBERS=100 SEEDS=1,2,3 LOSS=0,0.05,0.3 node scripts/sim/gossip-faults.mjs
+ * node scripts/sim/gossip-faults.mjs MEMBERS=100 SEEDS=1,2,3 LOSS=0,0.05,0.3 node
+ * scripts/sim/gossip-faults.mjs
  */
 import { startJoinedPool, joinInTree, keepJoining, MINUTE_MS, printTitle } from "./gossip-pool.mjs";
 
@@ -12,8 +12,8 @@ const MEMBERS = (process.env.MEMBERS ?? "100").split(",").map(Number);
 const LOSS = (process.env.LOSS ?? "0,0.05,0.3").split(",").map(Number);
 
 /**
- * Each fault is injected and removed by `inject`. With `isCut`, unreachable members cannot be distinguished from
- * failed ones.
+ * Each fault is injected and removed by `inject`. With `isCut`, unreachable members cannot be
+ * distinguished from failed ones.
  */
 const FAULTS = [
   {
@@ -74,8 +74,9 @@ const FAULTS = [
       for (const { name, gossip } of pool.nodes) {
         if (name === taken.name) continue;
         const address = Buffer.from(gossip.member(taken.name).addr).join(".");
-        if (address !== taken.host)
+        if (address !== taken.host) {
           throw new Error(`${name} accepted the second member, at ${address}`);
+        }
       }
       await pool.kill(second);
     },
@@ -101,8 +102,8 @@ for (const { name, isCut, inject } of FAULTS) {
 }
 
 /**
- * @returns number of false deaths, ms from the end of the fault until all member lists are complete, and number of
- * wrong lists a minute later
+ * @returns number of false deaths, ms from the end of the fault until all member lists are
+ *   complete, and number of wrong lists a minute later
  */
 async function measure(inject, { members, lossRatio, seed }) {
   const pool = await startJoinedPool({ members, seed, lossRatio });

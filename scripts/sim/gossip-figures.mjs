@@ -1,11 +1,12 @@
 /**
- * Measures the figures in docs/internals/gossip.md with simulated clusters: medians of the seeds, and sums for counts. Takes
- * minutes. Run `npx tsc -b` first.
+ * Measures the figures in docs/internals/gossip.md with simulated clusters: medians of the seeds,
+ * and sums for counts. Takes minutes. Run `npx tsc -b` first.
  *
- *   node scripts/sim/gossip-figures.mjs [report ...]      reports: pools, large, join, slow, stalls; default: all
- *   MEMBERS=100,1000 SEEDS=1,2,3 LOSS=0,0.05,0.3 node scripts/sim/gossip-figures.mjs pools
- *   MEMBERS=10000 SEEDS=1 node --max-old-space-size=16000 scripts/sim/gossip-figures.mjs large
- *   MEMBERS=10000 SEEDS=1 LOSS=0.3 OF=join,event,death node --max-old-space-size=16000 scripts/sim/gossip-figures.mjs large
+ * node scripts/sim/gossip-figures.mjs [report ...] reports: pools, large, join, slow, stalls;
+ * default: all MEMBERS=100,1000 SEEDS=1,2,3 LOSS=0,0.05,0.3 node scripts/sim/gossip-figures.mjs
+ * pools MEMBERS=10000 SEEDS=1 node --max-old-space-size=16000 scripts/sim/gossip-figures.mjs large
+ * MEMBERS=10000 SEEDS=1 LOSS=0.3 OF=join,event,death node --max-old-space-size=16000
+ * scripts/sim/gossip-figures.mjs large
  */
 import { retransmitLimit, TransmitQueue } from "../../dist/gossip/index.js";
 import { noLogger } from "../../dist/platform/index.js";
@@ -51,8 +52,9 @@ for (const [name, report] of Object.entries(REPORTS)) {
 }
 
 /**
- * For each loss ratio, in one cluster: the time until an update of one member has reached 50 %, 99 % and all of the
- * others; then the time from a kill until the first, half and all members know of it.
+ * For each loss ratio, in one cluster: the time until an update of one member has reached 50 %, 99
+ * % and all of the others; then the time from a kill until the first, half and all members know of
+ * it.
  */
 async function pools() {
   const spread = "update at 50 % | at 99 % | at all | formula, 99 %";
@@ -125,9 +127,10 @@ function countOf(nodes, condition) {
 }
 
 /**
- * For each loss ratio: the time until 99 % and all members know of a join, an event or a death. Each measurement uses a
- * new cluster with complete member lists. A simulated second of a large cluster with much loss takes minutes, so
- * intermediate results are logged to stderr, in ms. `OF` selects the measurements.
+ * For each loss ratio: the time until 99 % and all members know of a join, an event or a death.
+ * Each measurement uses a new cluster with complete member lists. A simulated second of a large
+ * cluster with much loss takes minutes, so intermediate results are logged to stderr, in ms. `OF`
+ * selects the measurements.
  */
 async function large() {
   printTitle(
@@ -212,7 +215,9 @@ function logProgress({ nodes, nowMs }, startMs, text) {
   console.error(`  ${ms} ms: ${text()}; ${heapMiB} MiB, ${cpuS} s of CPU`);
 }
 
-/** A minimal delegate that spreads events: each node forwards an event when it receives it first. */
+/**
+ * A minimal delegate that spreads events: each node forwards an event when it receives it first.
+ */
 function createEventDelegates(members) {
   const received = new Set();
   let latest = 0;
@@ -282,8 +287,8 @@ async function join() {
 }
 
 /**
- * Members that receive everything ten seconds late for three minutes: how many healthy ones are marked dead, and by
- * which nodes.
+ * Members that receive everything ten seconds late for three minutes: how many healthy ones are
+ * marked dead, and by which nodes.
  */
 async function slow() {
   printTitle(

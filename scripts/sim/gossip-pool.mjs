@@ -4,7 +4,10 @@ import { PORT, SIM_PROFILE, SimCluster } from "../../dist/gossip/testkit.js";
 export const LATENCY = { kind: "uniform", minMs: 0.2, maxMs: 2 };
 export const MINUTE_MS = 60_000;
 
-/** Starts a cluster, joins its members without packet loss, and waits until all broadcasts were sent. */
+/**
+ * Starts a cluster, joins its members without packet loss, and waits until all broadcasts were
+ * sent.
+ */
 export async function startJoinedPool({
   members,
   seed,

@@ -1,14 +1,17 @@
 /**
- * Simulates a datacenter of thousands of agents in virtual time, and checks the catalog while agents join, leave and crash. Exits
- * with 1 if the catalog is wrong, the leader changes, or one of its steps takes more than 100 ms.
+ * Simulates a datacenter of thousands of agents in virtual time, and checks the catalog while
+ * agents join, leave and crash. Exits with 1 if the catalog is wrong, the leader changes, or one of
+ * its steps takes more than 100 ms.
  *
  *     node --max-old-space-size=8000 scripts/sim/large-datacenter.mjs [--agents 5000] [--rounds 10] [--seed 1]      after `npm run build`
  *
- * The three servers, and the clients that join and leave, are complete agents. The others run memberlist, relay Serf's messages, and
- * register a service by RPC: the member lists of 5,000 complete agents would have 25 million entries.
+ * The three servers, and the clients that join and leave, are complete agents. The others run
+ * memberlist, relay Serf's messages, and register a service by RPC: the member lists of 5,000
+ * complete agents would have 25 million entries.
  *
- * A step is a timer or a packet with all work that follows from it. Its time is real; with Node 24 it is CPU time, which other programs
- * disturb less. The limit does not count pauses of the garbage collector, since the heap contains all agents; the output shows both.
+ * A step is a timer or a packet with all work that follows from it. Its time is real; with Node 24
+ * it is CPU time, which other programs disturb less. The limit does not count pauses of the garbage
+ * collector, since the heap contains all agents; the output shows both.
  */
 import { PerformanceObserver } from "node:perf_hooks";
 import { parseArgs } from "node:util";
@@ -201,7 +204,10 @@ function poolAt(host) {
 const observe = poolAt("10.200.1.1");
 const sleep = (delayMs) => new Promise((resolve) => clock.after(delayMs, resolve));
 
-/** By node: the status of its `serfHealth` check. All of them but the servers have one instance of `web`. */
+/**
+ * By node: the status of its `serfHealth` check. All of them but the servers have one instance of
+ * `web`.
+ */
 const expected = new Map(members.map(({ name }) => [name, "passing"]));
 
 async function registerService({ name: Node, host }, at) {
@@ -252,7 +258,10 @@ async function findWrongNodes() {
   return [...wrong];
 }
 
-/** Resolves with the longest step since the last call. The reads of the whole catalog do not count as steps. */
+/**
+ * Resolves with the longest step since the last call. The reads of the whole catalog do not count
+ * as steps.
+ */
 async function waitForCatalog(title) {
   const startMs = clock.now();
   for (;;) {

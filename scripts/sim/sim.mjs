@@ -1,6 +1,6 @@
 /**
- * Runs one simulation for each seed. Prints the violations, with the failing run shrunk, and exits with 1 if there are
- * any.
+ * Runs one simulation for each seed. Prints the violations, with the failing run shrunk, and exits
+ * with 1 if there are any.
  *
  *     npm run sim -- --seeds 20000             Raft clusters, from a random seed on
  *     npm run sim -- --seeds 1 --from 4711     repeats one seed
@@ -118,6 +118,7 @@ function kindOf(values) {
 
 /**
  * Bundles the simulation into one file, because Node does not run TypeScript.
+ *
  * @param weakness replaces a line of the product by a wrong one
  */
 async function bundle(directory, weakness) {
@@ -131,21 +132,29 @@ async function bundle(directory, weakness) {
   return file;
 }
 
-/** @throws if the file does not contain the line exactly once: then `sim/security/hostile-weaknesses.ts` is outdated */
+/**
+ * @throws if the file does not contain the line exactly once: then
+ *   `sim/security/hostile-weaknesses.ts` is outdated
+ */
 function replaceLine({ name, file, line, replacement }) {
   return {
     name: "weakness",
     transform(code, id) {
       if (!id.endsWith(`/${file}`)) return undefined;
       const parts = code.split(line);
-      if (parts.length !== 2)
+      if (parts.length !== 2) {
         throw new Error(`${name}: ${file} has ${parts.length - 1} times ${line}`);
+      }
       return { code: parts.join(replacement) };
     },
   };
 }
 
-/** Fails if a simulation does not find its weakness. @param selected "hostile" or "certificates"; default: both */
+/**
+ * Fails if a simulation does not find its weakness.
+ *
+ * @param selected "hostile" or "certificates"; default: both
+ */
 async function runWeaknesses(program, directory, selected) {
   const { WEAKNESSES } = await import(program);
   for (const weakness of WEAKNESSES) {
@@ -198,7 +207,11 @@ async function runSeeds({ program, count, from, workers, stopAfter, kind, keepsL
   return sum;
 }
 
-/** Prints the first seed that detects each deliberate bug, for sim/cluster/mutants.ts. @param selected such as "damage"; default: all */
+/**
+ * Prints the first seed that detects each deliberate bug, for sim/cluster/mutants.ts.
+ *
+ * @param selected such as "damage"; default: all
+ */
 async function runMutants(program, selected) {
   const { MUTANTS, findDetectingSeed, violationOf } = await import(program);
   console.log("| bug | in | seeds | seconds | detected as |\n| --- | --- | --: | --: | --- |");

@@ -1,4 +1,7 @@
-/** Makes tests import the sources of the client, not its last build. vitest.config.ts loads it into each test process. */
+/**
+ * Makes tests import the sources of the client, not its last build. vitest.config.ts loads it into
+ * each test process.
+ */
 import { registerHooks } from "node:module";
 
 const SOURCES = new URL("../../client/src/index.ts", import.meta.url).href;

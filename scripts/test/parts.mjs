@@ -1,6 +1,6 @@
 /**
- * The parts of the scheduled suite. Together they run every test file at its full size, and each takes at most 20 minutes on two
- * cores. `npm run test:part NAME` runs one.
+ * The parts of the scheduled suite. Together they run every test file at its full size, and each
+ * takes at most 20 minutes on two cores. `npm run test:part NAME` runs one.
  *
  *     node scripts/test/parts.mjs     prints the parts as JSON
  */
@@ -28,7 +28,8 @@ const platformFiles = (prefix) => `interop/platforms/${prefix}`;
  *
  * - `except`: prefixes that another row has.
  * - `env`: the environment of its tests.
- * - `fileShards`, `inputShards`: divides the row into the parts NAME-1, NAME-2 …, which share its files, or the inputs of its tests.
+ * - `fileShards`, `inputShards`: divides the row into the parts NAME-1, NAME-2 …, which share its
+ *   files, or the inputs of its tests.
  */
 const ROWS = [
   {
@@ -82,7 +83,7 @@ export const PARTS = ROWS.flatMap(partsOf);
  * Returns the test files of a part. Vitest gets all their names, because it ignores `--exclude` in
  * a project that has exclusions of its own.
  *
- * @type {(part: { files: string[], except: string[] }) => string[]}
+ * @type {(part: { files: string[]; except: string[] }) => string[]}
  */
 export const testFilesOf = ({ files, except }) =>
   files

@@ -1,4 +1,7 @@
-/** No test file is left out of the scheduled suite, and no subject of that suite is left out of the gate. */
+/**
+ * No test file is left out of the scheduled suite, and no subject of that suite is left out of the
+ * gate.
+ */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,6 @@
 /**
  * peers.sh with programs that imitate `apt-get` and `dpkg`, so that it needs no network.
+ *
  * @module-tag apt-get
  * @module-tag slow
  */
@@ -24,8 +25,9 @@ function download(available: string): { programs: string[]; messages: string } {
   const directory = mkdtempSync(join(tmpdir(), "rollcall-peers-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   mkdirSync(join(directory, "path"));
-  for (const [name, text] of Object.entries(IMITATIONS))
+  for (const [name, text] of Object.entries(IMITATIONS)) {
     writeFileSync(join(directory, "path", name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  }
   const env = {
     PATH: `${join(directory, "path")}:${process.env["PATH"]}`,
     PEERS_CACHE: directory,

@@ -9,8 +9,8 @@ import { findPart, GATE_FOLDERS, PARTS, testFilesOf } from "./parts.mjs";
 import { Stages } from "./stages.mjs";
 import { printSummary } from "./summary.mjs";
 
-/** @import { Stage } from "./stages.mjs" */
-/** @import { Budget } from "./summary.mjs" */
+/** @import {Stage} from "./stages.mjs" */
+/** @import {Budget} from "./summary.mjs" */
 
 const USAGE = `usage: node scripts/test/run-suite.mjs SUITE
 

@@ -1,5 +1,6 @@
 /**
  * Each suite runs all its stages, and fails if one of them fails.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

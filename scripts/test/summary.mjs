@@ -9,8 +9,19 @@
 import { relative } from "node:path";
 import { ROOT } from "../run-program.mjs";
 
-/** @import { JsonAssertionResult, JsonTestResult } from "vitest/node" */
-/** @import { Stage, StageResult, Stages } from "./stages.mjs" */
+/**
+ * @import {
+ *   JsonAssertionResult,
+ *   JsonTestResult
+ * } from "vitest/node"
+ */
+/**
+ * @import {
+ *   Stage,
+ *   StageResult,
+ *   Stages
+ * } from "./stages.mjs"
+ */
 
 /**
  * @typedef {object} Outcome The result of a test, or a failure outside of the tests.
@@ -85,7 +96,7 @@ const printRow = (number, text) => console.log(`${number.toFixed(0).padStart(6)}
  * Prints the sum of the numbers of each text, with the largest first.
  *
  * @param {string} heading
- * @param {{ text?: string, number?: number }[]} rows A row without a number counts as 1.
+ * @param {{ text?: string; number?: number }[]} rows A row without a number counts as 1.
  */
 function printSums(heading, rows, rowsMax = Infinity) {
   /** @type {Map<string, number>} */

@@ -1,9 +1,10 @@
 /**
- * Checks that no answer understates its age: an answer of age A contains every write that took effect more than A and a
- * tolerance ago.
+ * Checks that no answer understates its age: an answer of age A contains every write that took
+ * effect more than A and a tolerance ago.
  *
- * A receiver cannot know how long a message was on its way, for example in a partition. So the time that the network has
- * actually needed is tolerated too. A link that is still cut delivers nothing, and adds no tolerance.
+ * A receiver cannot know how long a message was on its way, for example in a partition. So the time
+ * that the network has actually needed is tolerated too. A link that is still cut delivers nothing,
+ * and adds no tolerance.
  */
 import type { SimLinks } from "../../src/platform/sim/index.ts";
 import { Violation } from "./invariants.ts";

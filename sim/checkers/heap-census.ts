@@ -1,6 +1,6 @@
 /**
- * Measures all tables of this process without knowing them, from a snapshot of its heap: those of the state store, caches, queues,
- * listeners and timers.
+ * Measures all tables of this process without knowing them, from a snapshot of its heap: those of
+ * the state store, caches, queues, listeners and timers.
  */
 import { json } from "node:stream/consumers";
 import { getHeapSnapshot } from "node:v8";
@@ -21,8 +21,8 @@ const POINTER_BYTES = 8;
 const SMALLEST_STORE_BYTES = 152;
 
 /**
- * Returns the number of references in the Maps, Sets and arrays of each `Class.field` and `closure.variable`, including nested ones.
- * `Object` stands for all object literals.
+ * Returns the number of references in the Maps, Sets and arrays of each `Class.field` and
+ * `closure.variable`, including nested ones. `Object` stands for all object literals.
  */
 export async function takeHeapCensus(): Promise<ReadonlyMap<string, number>> {
   const heap = new Heap((await json(getHeapSnapshot())) as HeapSnapshot);

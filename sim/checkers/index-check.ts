@@ -4,7 +4,10 @@ import { Table } from "../../src/server/state/table.ts";
 import type { Tables } from "../../src/server/state/tables.ts";
 import { Violation } from "./invariants.ts";
 
-/** @throws {Violation} if an index, a count, a queue or the size of a table does not follow from its records */
+/**
+ * @throws {Violation} if an index, a count, a queue or the size of a table does not follow from its
+ *   records
+ */
 export function assertIndexesMatch(server: string, tables: Tables): void {
   for (const [name, table] of Object.entries(tables)) {
     const part = table instanceof Table ? table.findMismatch(isDeepStrictEqual) : undefined;

@@ -11,8 +11,8 @@ function appliedInTerm(ownTerm: number): Invariants {
   return invariants;
 }
 
-// Raft paper §5.4.3: "present in the logs of the leaders for all higher-numbered terms". That is, higher than the term
-// in which the entry was committed, which can be later than its own.
+// Raft paper §5.4.3: "present in the logs of the leaders for all higher-numbered terms". That is,
+// higher than the term in which the entry was committed, which can be later than its own.
 test("leader completeness: a leader of a later term must have committed entries", () => {
   expect(() => appliedInTerm(4).elected("b", 5, WITHOUT_IT)).toThrow(Violation);
 });

@@ -1,12 +1,14 @@
 /**
  * The invariants of Raft, which hold under all faults (Raft paper, figure 3):
  *
- *   1. Election safety: at most one leader per term.
- *   2. Log matching: entries with the same index and term are equal, and so are their predecessors.
- *   3. Leader completeness: a leader has all entries committed in earlier terms.
- *   4. State machine safety: all servers apply the same entry at an index, with the same resulting state.
- *   5. An acknowledged command is the one applied at its index.
- *   6. No snapshot replaces a committed entry of a later term. Only the backup of a failed restore could.
+ * 1. Election safety: at most one leader per term.
+ * 2. Log matching: entries with the same index and term are equal, and so are their predecessors.
+ * 3. Leader completeness: a leader has all entries committed in earlier terms.
+ * 4. State machine safety: all servers apply the same entry at an index, with the same resulting
+ *    state.
+ * 5. An acknowledged command is the one applied at its index.
+ * 6. No snapshot replaces a committed entry of a later term. Only the backup of a failed restore
+ *    could.
  *
  * Each event is checked once, when it occurs, against a summary of the earlier events.
  */
@@ -28,8 +30,8 @@ interface AppliedEntry {
   readonly term: number;
   readonly hash: number;
   /**
-   * The entry was committed in this term or earlier: the lowest current term of a server that applied it. An entry can be
-   * committed in a later term than its own.
+   * The entry was committed in this term or earlier: the lowest current term of a server that
+   * applied it. An entry can be committed in a later term than its own.
    */
   readonly committedByTerm: number;
 }
@@ -62,7 +64,9 @@ export class Invariants {
     }
   }
 
-  /** @param previousTerm term of the previous entry in the same log; undefined if it is compacted */
+  /**
+   * @param previousTerm term of the previous entry in the same log; undefined if it is compacted
+   */
   appended(id: string, { index, term, data }: SeenEntry, previousTerm: number | undefined): void {
     const place = `index ${index}, term ${term}`;
     const hash = fnv1a(0, index, data);
@@ -72,8 +76,9 @@ export class Invariants {
       return;
     }
     const isSamePrevious = previousTerm === undefined || known.previousTerm === previousTerm;
-    if (known.hash !== hash || !isSamePrevious)
+    if (known.hash !== hash || !isSamePrevious) {
       throw new Violation(`logs differ at ${place} on ${id}`);
+    }
   }
 
   /**
@@ -100,8 +105,9 @@ export class Invariants {
   /** Checks a log right before a snapshot replaces it. */
   replaced(id: string, snapshot: Omit<SeenEntry, "data">, termAt: LogView["termAt"]): void {
     for (const [index, entry] of this.#applied.slice(0, snapshot.index + 1).entries()) {
-      if (entry === undefined || entry.term <= snapshot.term || termAt(index) !== entry.term)
+      if (entry === undefined || entry.term <= snapshot.term || termAt(index) !== entry.term) {
         continue;
+      }
       throw new Violation(
         `${id} replaces committed entry ${index} of term ${entry.term} by a snapshot of term ${snapshot.term}`,
       );

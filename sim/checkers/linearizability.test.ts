@@ -7,8 +7,8 @@ import { REGISTER, type RegisterCall, type RegisterResult } from "./registers.ts
 type RegisterOperation = Operation<RegisterCall, RegisterResult>;
 
 /**
- * Parses operations: `set x 1..5` lasts from 1 to 5, `get 3..4 = x`, `cas x y 1..2 = true`; the return time `?` means
- * an unknown outcome.
+ * Parses operations: `set x 1..5` lasts from 1 to 5, `get 3..4 = x`, `cas x y 1..2 = true`; the
+ * return time `?` means an unknown outcome.
  */
 function history(...lines: string[]): RegisterOperation[] {
   return lines.map((line) => {
@@ -16,8 +16,9 @@ function history(...lines: string[]): RegisterOperation[] {
       /^(.*?) (\d+)\.\.(\d+|\?)(?: = (.*))?$/.exec(line) ?? [];
     const [kind, first = "", second = ""] = call.split(" ");
     const times = { calledAt: Number(from), returnedAt: to === "?" ? Infinity : Number(to) };
-    if (kind === "get")
+    if (kind === "get") {
       return { key: "k", call: { kind }, ...times, result: result === "-" ? "" : result };
+    }
     if (kind === "set") return { key: "k", call: { kind, value: first }, ...times, result: true };
     const cas = { kind: "compareAndSet", expected: first, value: second } as const;
     return { key: "k", call: cas, ...times, result: result === "true" };
@@ -124,8 +125,9 @@ test("agrees with a search of all orders", () => {
 function canBeOrdered(left: readonly RegisterOperation[], state: string): boolean {
   if (left.every(({ returnedAt }) => returnedAt === Infinity)) return true;
   return left.some((operation) => {
-    if (left.some((other) => other !== operation && other.returnedAt < operation.calledAt))
+    if (left.some((other) => other !== operation && other.returnedAt < operation.calledAt)) {
       return false;
+    }
     const { state: after, result } = REGISTER.apply(state, operation.call);
     if (operation.returnedAt !== Infinity && result !== operation.result) return false;
     return canBeOrdered(

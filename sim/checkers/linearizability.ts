@@ -1,13 +1,16 @@
 /**
- * Checks whether a history is linearizable: whether the operations can be ordered so that each takes effect at one
- * point between its call and its return.
+ * Checks whether a history is linearizable: whether the operations can be ordered so that each
+ * takes effect at one point between its call and its return.
  *
- * Uses the search by Wing and Gong ("Testing and Verifying Concurrent Objects", 1993) with Lowe's cache of visited
- * states ("Testing for Linearizability", 2016). Each key is checked separately, since linearizability is a local
- * property (Herlihy and Wing).
+ * Uses the search by Wing and Gong ("Testing and Verifying Concurrent Objects", 1993) with Lowe's
+ * cache of visited states ("Testing for Linearizability", 2016). Each key is checked separately,
+ * since linearizability is a local property (Herlihy and Wing).
  */
 
-/** An operation with an unknown outcome has `returnedAt` Infinity: it took effect at any time, or never. */
+/**
+ * An operation with an unknown outcome has `returnedAt` Infinity: it took effect at any time, or
+ * never.
+ */
 export interface Operation<Call, Result> {
   readonly key: string;
   readonly call: Call;
@@ -52,8 +55,9 @@ export function checkLinearizable<Call, Result>(
     history.sort((a, b) => a.calledAt - b.calledAt);
     const outcome = search(model, history, stepsMax);
     if (outcome === "unknown") return { kind: "unknown", key };
-    if (outcome === "refuted")
+    if (outcome === "refuted") {
       return { kind: "not linearizable", history: shortestPrefix(model, history, stepsMax) };
+    }
   }
   return { kind: "linearizable" };
 }
@@ -88,9 +92,9 @@ interface Choice {
 }
 
 /**
- * Depth-first search. The next operation is any that was called before the earliest return of the remaining ones. Only
- * the part of the history from the first remaining operation on is searched, so that the cost depends on overlaps, not
- * on the length.
+ * Depth-first search. The next operation is any that was called before the earliest return of the
+ * remaining ones. Only the part of the history from the first remaining operation on is searched,
+ * so that the cost depends on overlaps, not on the length.
  */
 function search<Call, Result>(
   model: Model<Call, Result>,
@@ -114,8 +118,9 @@ function search<Call, Result>(
       const last = choices.pop();
       if (last === undefined) return "refuted";
       done[last.position] = 0;
-      if (Number.isFinite((history[last.position] as Operation<Call, Result>).returnedAt))
+      if (Number.isFinite((history[last.position] as Operation<Call, Result>).returnedAt)) {
         pendingReturns += 1;
+      }
       state = last.stateBefore;
       first = Math.min(first, last.position);
       from = last.position + 1;

@@ -1,6 +1,6 @@
 /**
- * The state machine of the Raft simulations, with registers that support get, set and compare-and-set, and the history
- * of operations on them.
+ * The state machine of the Raft simulations, with registers that support get, set and
+ * compare-and-set, and the history of operations on them.
  */
 import { checkLinearizable, type Model, type Operation } from "./linearizability.ts";
 import { fnv1a, Violation } from "./invariants.ts";
@@ -97,7 +97,10 @@ export function backupOf(history: History): {
   return { operation, state: registers.save() };
 }
 
-/** Whether a read has returned the value of a backup. As in Consul, a server answers from a backup before it is committed. */
+/**
+ * Whether a read has returned the value of a backup. As in Consul, a server answers from a backup
+ * before it is committed.
+ */
 export function isFromBackup(result: RegisterResult): boolean {
   return typeof result === "string" && result.startsWith(BACKUP_VALUE);
 }
@@ -156,7 +159,9 @@ export class History {
   }
 
   /**
-   * Checks the history. An operation without a response counts if it was applied, which is known at the end.
+   * Checks the history. An operation without a response counts if it was applied, which is known at
+   * the end.
+   *
    * @throws {Violation} with the operations that are not linearizable
    */
   check(): void {

@@ -1,4 +1,7 @@
-/** Clients of a Raft cluster: each sends one request after the other, mostly to a leader, with a timeout. */
+/**
+ * Clients of a Raft cluster: each sends one request after the other, mostly to a leader, with a
+ * timeout.
+ */
 import type { SimClock, SimRandom } from "../../src/platform/sim/index.ts";
 import { isVoter, RaftError, type Raft } from "../../src/raft/index.ts";
 import type { Cluster } from "./cluster.ts";

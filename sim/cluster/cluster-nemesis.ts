@@ -82,7 +82,10 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
     }
   }
 
-  /** @param crashed servers that crash before. A target that keeps running usually restarts later, and only then reads its files */
+  /**
+   * @param crashed servers that crash before. A target that keeps running usually restarts later,
+   *   and only then reads its files
+   */
   #damageFile(target: SimServer, crashed: readonly SimServer[]): void {
     if (!this.#damaged.mayDamage(target)) return;
     for (const server of crashed) if (server.isUp) this.crash(server);
@@ -96,7 +99,10 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
     });
   }
 
-  /** Crashes a follower. When it returns, it needs the files of the others, and one of them is damaged just then. */
+  /**
+   * Crashes a follower. When it returns, it needs the files of the others, and one of them is
+   * damaged just then.
+   */
   #damageAfterLag(): void {
     const { servers, leader } = this.#cluster;
     const followers = servers.filter((server) => server.isUp && server !== leader);
@@ -165,8 +171,9 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
   }
 
   /**
-   * Corrupts one bit of the log. The server detects it at its start and recovers from the others. Only one server at a
-   * time may have something to recover: entries lost on a majority cannot be recovered.
+   * Corrupts one bit of the log. The server detects it at its start and recovers from the others.
+   * Only one server at a time may have something to recover: entries lost on a majority cannot be
+   * recovered.
    */
   async #flipBit(target: SimServer): Promise<void> {
     const { servers } = this.#cluster;

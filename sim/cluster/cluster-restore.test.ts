@@ -1,6 +1,7 @@
 /**
  * Restoring a snapshot in a cluster that continues to write, on a slow network: all servers end
  * with the restored state.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -43,7 +44,10 @@ async function startWithWrites(seed: number): Promise<{ cluster: Cluster; leader
   return { cluster, leader: cluster.leader as SimServer };
 }
 
-/** With an even seed, the leader installs the decoded state; with an odd one, it reads the stored snapshot. */
+/**
+ * With an even seed, the leader installs the decoded state; with an odd one, it reads the stored
+ * snapshot.
+ */
 test.each(Array.from({ length: SEEDS }, (_, seed) => [seed]))(
   "all servers have the restored snapshot and later writes (seed %i)",
   async (seed) => {
@@ -84,7 +88,8 @@ test("a restored snapshot survives a restart of all servers", async () => {
   for (const server of cluster.servers) server.crash();
   for (const server of cluster.servers) await cluster.clock.until(cluster.restart(server));
   await cluster.clock.run(20_000);
-  for (const { registers } of cluster.servers)
+  for (const { registers } of cluster.servers) {
     expect(registers.read("kept")).toBe("from the backup");
+  }
   await cluster.stop();
 });

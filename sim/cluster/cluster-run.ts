@@ -1,6 +1,6 @@
 /**
- * One run of a Raft cluster: a phase of faults, in which the invariants must hold, then a phase without faults, in
- * which a leader must be elected, a write succeed and all servers catch up.
+ * One run of a Raft cluster: a phase of faults, in which the invariants must hold, then a phase
+ * without faults, in which a leader must be elected, a write succeed and all servers catch up.
  */
 import { SimRandom, type SimRandom as Random } from "../../src/platform/sim/index.ts";
 import { AgeChecker } from "../checkers/age-checker.ts";
@@ -77,7 +77,10 @@ export async function runCluster({
   };
 }
 
-/** Runs a cluster whose clients read on followers and nonvoters. `operations` counts the reads that these have answered. */
+/**
+ * Runs a cluster whose clients read on followers and nonvoters. `operations` counts the reads that
+ * these have answered.
+ */
 export async function runReads({ seed, mutation = {} }: RunOptions): Promise<RunResult> {
   const swarm = drawReadSwarm(new SimRandom(seed).fork("swarm"));
   const result = await runCluster({ seed, mutation, swarm });
@@ -90,7 +93,10 @@ export function runDamagedCluster(options: RunOptions): Promise<RunResult> {
   return runCluster({ ...options, swarm: { ...swarm, ...options.swarm } });
 }
 
-/** Runs a cluster in which restores meet slow followers, changes of leaders, removals of dead servers, and damage. */
+/**
+ * Runs a cluster in which restores meet slow followers, changes of leaders, removals of dead
+ * servers, and damage.
+ */
 export function runRestores(options: RunOptions): Promise<RunResult> {
   const swarm = drawRestoreSwarm(new SimRandom(options.seed).fork("swarm"));
   return runCluster({ ...options, swarm: { ...swarm, ...options.swarm } });
@@ -227,8 +233,9 @@ class Scenario {
     const { clock, links, servers } = this.#cluster;
     const { heartbeatTimeoutMs, drift } = this.#swarm;
     for (const { name, host, raft, stateIndex } of servers) {
-      if (raft?.stateAgeMs === undefined || !raft.condition.hasState || links.isPaused(host))
+      if (raft?.stateAgeMs === undefined || !raft.condition.hasState || links.isPaused(host)) {
         continue;
+      }
       this.#ages.check({
         source: name,
         index: stateIndex,

@@ -1,4 +1,7 @@
-/** One server of a simulated Raft cluster: the real core, drivers, write-ahead log, snapshot store and transport on a simulated host. */
+/**
+ * One server of a simulated Raft cluster: the real core, drivers, write-ahead log, snapshot store
+ * and transport on a simulated host.
+ */
 import { RollcallError } from "../../src/errors/index.ts";
 import { DisposableScope, noLogger, type Disk, type Logger } from "../../src/platform/index.ts";
 import {
@@ -55,7 +58,10 @@ interface ServerOptions {
   readonly recentBytesMax: number;
   readonly segmentMaxBytes: number;
   readonly supportsPreVote: (id: string) => boolean;
-  /** Whether the state machine decodes a snapshot while it arrives, or reads it from the disk afterwards. */
+  /**
+   * Whether the state machine decodes a snapshot while it arrives, or reads it from the disk
+   * afterwards.
+   */
   readonly decodesSnapshots: boolean;
   readonly invariants: Invariants;
   readonly onApplied: (entry: Entry, result: RegisterResult) => void;

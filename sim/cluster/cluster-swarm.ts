@@ -1,7 +1,7 @@
 /**
- * The options of one run, selected by its seed: size of the cluster, network, disks, clocks, and kinds and frequency of
- * faults. Each run omits most kinds of faults (swarm testing: Groce et al., ISSTA 2012), so that each kind is tested
- * nearly alone as well as in combinations.
+ * The options of one run, selected by its seed: size of the cluster, network, disks, clocks, and
+ * kinds and frequency of faults. Each run omits most kinds of faults (swarm testing: Groce et al.,
+ * ISSTA 2012), so that each kind is tested nearly alone as well as in combinations.
  */
 import type { DamageScope } from "../harness/damaged-servers.ts";
 import { pick } from "../harness/pick.ts";
@@ -120,7 +120,10 @@ export function drawReadSwarm(random: SimRandom): Swarm {
   };
 }
 
-/** Short runs with many faults. The timeouts are those of real servers, since the deadline of a disk call does not depend on them. */
+/**
+ * Short runs with many faults. The timeouts are those of real servers, since the deadline of a disk
+ * call does not depend on them.
+ */
 export function drawDamageSwarm(random: SimRandom): Swarm {
   const swarm = drawSwarm(random);
   const heartbeatTimeoutMs = 1000;
@@ -155,7 +158,10 @@ export function drawDamageSwarm(random: SimRandom): Swarm {
   };
 }
 
-/** Runs like those with damage, in which backups are restored and dead servers are removed. A backup replaces the only key. */
+/**
+ * Runs like those with damage, in which backups are restored and dead servers are removed. A backup
+ * replaces the only key.
+ */
 export function drawRestoreSwarm(random: SimRandom): Swarm {
   const swarm = drawDamageSwarm(random);
   const usual = FAULTS.filter((kind) => kind !== "change" && kind !== "flipped bit");

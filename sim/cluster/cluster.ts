@@ -1,6 +1,6 @@
 /**
- * A simulated Raft cluster. Each server runs the real core, drivers, write-ahead log, snapshot store and transport on a
- * simulated host.
+ * A simulated Raft cluster. Each server runs the real core, drivers, write-ahead log, snapshot
+ * store and transport on a simulated host.
  */
 import {
   SimRandom,

@@ -1,4 +1,5 @@
-// Servers that are damaged or stalled; `npm run sim -- --damage` and `--damaged-datacenters` for more.
+// Servers that are damaged or stalled; `npm run sim -- --damage` and `--damaged-datacenters` for
+// more.
 import { expect, onTestFinished, test } from "vitest";
 import { SimRandom } from "../../src/platform/sim/index.ts";
 import { runDamagedCluster } from "./cluster-run.ts";

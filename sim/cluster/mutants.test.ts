@@ -1,4 +1,5 @@
-// Each deliberate bug is detected by a seed of its range, and that seed finds no violation without the bug.
+// Each deliberate bug is detected by a seed of its range, and that seed finds no violation without
+// the bug.
 import { assert, expect, test } from "vitest";
 import { findDetectingSeed } from "../harness/seed-range.ts";
 import { MUTANTS, seedsOf, violationOf } from "./mutants.ts";

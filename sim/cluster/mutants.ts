@@ -1,6 +1,6 @@
 /**
- * Deliberate bugs, as tests of the simulator. Each replaces a rule of the Raft core, or a part below the core or its
- * driver, with a faulty one; none is part of the product.
+ * Deliberate bugs, as tests of the simulator. Each replaces a rule of the Raft core, or a part
+ * below the core or its driver, with a faulty one; none is part of the product.
  */
 import type { Disk, DiskFile } from "../../src/platform/index.ts";
 import type { SnapshotStore, StateMachine } from "../../src/raft/index.ts";
@@ -16,7 +16,10 @@ import type { Swarm } from "./cluster-swarm.ts";
 
 export type Mutant = Readonly<{
   name: string;
-  /** The start of the range of seeds that must detect the bug. `npm run sim -- --mutants` prints the seeds that save most time. */
+  /**
+   * The start of the range of seeds that must detect the bug. `npm run sim -- --mutants` prints the
+   * seeds that save most time.
+   */
   seed: number;
   /** Other violations do not count. */
   expected?: RegExp;
@@ -108,7 +111,10 @@ export const MUTANTS: readonly Mutant[] = [
   },
 ];
 
-/** A run of bare cores is much cheaper than the others, and the rarest bug of the core needs thousands of runs. */
+/**
+ * A run of bare cores is much cheaper than the others, and the rarest bug of the core needs
+ * thousands of runs.
+ */
 export const seedsOf = ({ where, seed }: Mutant): SeedRange => ({
   from: seed,
   count: where === "cores" ? 10_000 : 500,
@@ -221,7 +227,9 @@ function oldSnapshots(machine: Machine): Machine {
   });
 }
 
-/** Checks only the snapshots that exist at the start. The leader reads later ones only to send them. */
+/**
+ * Checks only the snapshots that exist at the start. The leader reads later ones only to send them.
+ */
 function sendsUnchecked(snapshots: SnapshotStore, disk: Disk): SnapshotStore {
   const earlier = new Set(snapshots.all.map(({ id }) => id));
   return override(snapshots, {

@@ -1,4 +1,7 @@
-/** Carries the requests for read indexes between simulated Raft servers, as lines of JSON. Agents use `Status.ReadIndex` for this. */
+/**
+ * Carries the requests for read indexes between simulated Raft servers, as lines of JSON. Agents
+ * use `Status.ReadIndex` for this.
+ */
 import type { Duplex } from "node:stream";
 import type { Clock } from "../../src/platform/index.ts";
 import type { Peer, Raft, RaftOptions, ReadIndexRequest } from "../../src/raft/index.ts";

@@ -9,7 +9,10 @@ import type { SimServer } from "./cluster-server.ts";
 import type { FaultKind, Swarm } from "./cluster-swarm.ts";
 import type { Cluster } from "./cluster.ts";
 
-/** The disk calls at which a server can be slow to store a snapshot: before it exists, and while it comes to exist. */
+/**
+ * The disk calls at which a server can be slow to store a snapshot: before it exists, and while it
+ * comes to exist.
+ */
 const SLOW_CALLS = [
   ["write", "/state.bin"],
   ["sync", "/state.bin"],
@@ -46,7 +49,10 @@ export class RestoreNemesis extends ClusterNemesis {
     else super.inject(kind, target);
   }
 
-  /** Restores a backup with a value of its own. Half of the backups have an index beyond the log, as on new servers. */
+  /**
+   * Restores a backup with a value of its own. Half of the backups have an index beyond the log, as
+   * on new servers.
+   */
   #restore(): void {
     const { leader } = this.#cluster;
     const raft = leader?.raft;
@@ -69,7 +75,10 @@ export class RestoreNemesis extends ClusterNemesis {
     this.#track(raft.status.term, restored);
   }
 
-  /** The leader reaches only one server, which may be slow to store the backup, and is lost soon afterward. */
+  /**
+   * The leader reaches only one server, which may be slow to store the backup, and is lost soon
+   * afterward.
+   */
   #interruptRestore(): void {
     const { leader, servers } = this.#cluster;
     if (leader === undefined || this.#isRepairing()) return;
@@ -94,7 +103,10 @@ export class RestoreNemesis extends ClusterNemesis {
     });
   }
 
-  /** Does what autopilot does: removes a server that has failed, and adds it again some time after its return. */
+  /**
+   * Does what autopilot does: removes a server that has failed, and adds it again some time after
+   * its return.
+   */
   #removeDeadServer(dead: SimServer): void {
     const { heartbeatTimeoutMs } = this.#swarm;
     if (!dead.isUp || !this.mayFail()) return;
@@ -116,7 +128,8 @@ export class RestoreNemesis extends ClusterNemesis {
   #addLater(server: SimServer): void {
     this.#after(this.drawDurationMs() + this.#swarm.heartbeatTimeoutMs, () => {
       if (this.#voters().includes(server)) return;
-      // A server discards a backup only for a leader that it knows as a member. With another leader, it needs an operator.
+      // A server discards a backup only for a leader that it knows as a member. With another
+      // leader, it needs an operator.
       const isUnknown = [...this.#absentFromRestores].some((absent) => absent.includes(server));
       const mayAdd = !isUnknown || this.#swarm.damageScope === "any";
       if (server.isUp && mayAdd) this.#change({ kind: "addVoter", ...server.peer });
@@ -142,8 +155,9 @@ export class RestoreNemesis extends ClusterNemesis {
   }
 
   /**
-   * Whether the cluster must elect a leader after damage to this server. It need not if the damage meets a restore or a change that is not
-   * committed, or if one of two voters has not recorded its partner yet: then no server is known to have all entries.
+   * Whether the cluster must elect a leader after damage to this server. It need not if the damage
+   * meets a restore or a change that is not committed, or if one of two voters has not recorded its
+   * partner yet: then no server is known to have all entries.
    */
   #isRepairCertain(target: SimServer): boolean {
     const raft = this.#cluster.leader?.raft;
@@ -183,7 +197,8 @@ export class RestoreNemesis extends ClusterNemesis {
   #track(term: number, call: Promise<unknown>): void {
     this.#latestTerm = Math.max(this.#latestTerm, term);
     this.#pendingCount += 1;
-    // A call that has failed can still take effect, but only until the leader of a later term has committed an entry.
+    // A call that has failed can still take effect, but only until the leader of a later term has
+    // committed an entry.
     const onFailure = (): void => void (this.#latestTerm = Math.max(this.#latestTerm, term + 1));
     void call.catch(onFailure).finally(() => (this.#pendingCount -= 1));
   }

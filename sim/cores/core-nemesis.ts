@@ -1,6 +1,6 @@
 /**
- * Faults of simulated Raft cores: random ones (`CoreFaults`), and targeted ones during changes of the leader
- * (`LeaderChangeFaults`), which find the bugs that the papers describe.
+ * Faults of simulated Raft cores: random ones (`CoreFaults`), and targeted ones during changes of
+ * the leader (`LeaderChangeFaults`), which find the bugs that the papers describe.
  */
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import type { ServerId } from "../../src/raft/index.ts";
@@ -67,7 +67,10 @@ export class CoreFaults {
     return this.blockLinks((from, to) => from === id || to === id, timeouts);
   }
 
-  /** Partitions the cluster into two sides, isolates one server or separates a pair; some partitions are one-way. */
+  /**
+   * Partitions the cluster into two sides, isolates one server or separates a pair; some partitions
+   * are one-way.
+   */
   partition(): void {
     const random = this.#random;
     const { ids, leaders } = this.#cluster;
@@ -124,7 +127,10 @@ export class CoreFaults {
     });
   }
 
-  /** Whether one more server may fail. Usually a majority stays available, since nothing is committed without one. */
+  /**
+   * Whether one more server may fail. Usually a majority stays available, since nothing is
+   * committed without one.
+   */
   #mayFail(): boolean {
     const { ids } = this.#cluster;
     const out = ids.filter((id) => !this.#cluster.at(id).isUp || this.paused.has(id)).length;
@@ -177,8 +183,9 @@ export class LeaderChangeFaults {
     const { swarm, random } = this.#options;
     if (random.chance(swarm.powerCut)) this.#isPowerCutDue = true;
     if (random.chance(swarm.cutLeaderLink)) this.#cutLeaderLink(id);
-    if (this.#newLeader?.id === id && this.#newLeader.until === "committing")
+    if (this.#newLeader?.id === id && this.#newLeader.until === "committing") {
       this.#eventsUntilIsolation = 0;
+    }
   }
 
   onCandidate(id: ServerId): void {
@@ -221,8 +228,9 @@ export class LeaderChangeFaults {
     const { cluster, swarm, clients, random, faults, changeMembers } = this.#options;
     const { id, until } = this.#newLeader;
     const isRunning = cluster.at(id).isUp && !faults.paused.has(id);
-    if (isRunning && !this.#newLeader.isChecked && random.chance(swarm.changeMembersFirst))
+    if (isRunning && !this.#newLeader.isChecked && random.chance(swarm.changeMembersFirst)) {
       this.#changeMembersFirst(id);
+    }
     this.#newLeader.isChecked = true;
     if (until === "elected") this.#eventsUntilIsolation = 0;
     this.#eventsUntilIsolation -= 1;
@@ -236,7 +244,10 @@ export class LeaderChangeFaults {
     this.#healPrevious = faults.isolate(id, 6);
   }
 
-  /** Proposes a configuration that no other server has received yet; a removal also lowers the majority. */
+  /**
+   * Proposes a configuration that no other server has received yet; a removal also lowers the
+   * majority.
+   */
   #changeMembersFirst(leader: ServerId): void {
     const { cluster, random } = this.#options;
     const members = new Set(votersOf(cluster.at(leader).core.configuration).map(({ id }) => id));

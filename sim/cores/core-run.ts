@@ -1,10 +1,11 @@
 /**
  * Simulates clusters of bare Raft cores, without drivers and promises: hundreds per second.
  *
- * One event at a time: a message is delivered (in any order), lost or duplicated; a disk completes a write; time
- * advances and timers fire; a process crashes, pauses or starts; the network is partitioned; a client sends a request;
- * the configuration changes. The seed selects the weights and the size of the cluster (core-swarm.ts). After a phase of
- * faults, in which only safety is required, all faults end and the cluster must make progress.
+ * One event at a time: a message is delivered (in any order), lost or duplicated; a disk completes
+ * a write; time advances and timers fire; a process crashes, pauses or starts; the network is
+ * partitioned; a client sends a request; the configuration changes. The seed selects the weights
+ * and the size of the cluster (core-swarm.ts). After a phase of faults, in which only safety is
+ * required, all faults end and the cluster must make progress.
  */
 import type { Instant } from "../../src/platform/index.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
@@ -148,8 +149,9 @@ class CoreSimulation extends TestCluster {
     if (leader === undefined) throw new Violation("no leader after the end of all faults");
     const operation = this.#clients.write(leader);
     this.#advanceUntil(() => Number.isFinite(operation.returnedAt), HEALED_MS);
-    if (!Number.isFinite(operation.returnedAt))
+    if (!Number.isFinite(operation.returnedAt)) {
       throw new Violation("no response to a write after the end of all faults");
+    }
     this.#advanceUntil(() => this.#findLagging(leader) === undefined, HEALED_MS);
     const lagging = this.#findLagging(leader);
     if (lagging !== undefined) throw new Violation(`${lagging} does not catch up`);
@@ -172,8 +174,9 @@ class CoreSimulation extends TestCluster {
         return;
       case "role":
         if (effect.role === "leader") this.#onLeader(target);
-        else if (effect.role !== "follower" && !this.#isHealed)
+        else if (effect.role !== "follower" && !this.#isHealed) {
           this.#leaderChanges.onCandidate(target.id);
+        }
         return;
       case "accepted":
         this.#clients.accepted(target, effect);
@@ -185,8 +188,9 @@ class CoreSimulation extends TestCluster {
         this.#clients.done(target, effect);
         return;
       case "commit":
-        if (target.core.role === "leader" && !this.#isHealed)
+        if (target.core.role === "leader" && !this.#isHealed) {
           this.#leaderChanges.onCommit(target.id);
+        }
         return;
       case "send":
       case "reply":
@@ -296,8 +300,8 @@ class CoreSimulation extends TestCluster {
   }
 
   /**
-   * Delivers a random message, unless its receiver is paused. A request to start an election (`timeoutNow`) may be
-   * delayed.
+   * Delivers a random message, unless its receiver is paused. A request to start an election
+   * (`timeoutNow`) may be delayed.
    */
   #deliverAny(): void {
     const place = this.#anyMessage();
@@ -339,7 +343,10 @@ class CoreSimulation extends TestCluster {
     if (this.at(target).isUp && !this.#faults.paused.has(target)) this.#clients.callRandom(target);
   }
 
-  /** Reads from a deposed leader that does not know its successor: the most likely source of stale reads. */
+  /**
+   * Reads from a deposed leader that does not know its successor: the most likely source of stale
+   * reads.
+   */
   #readFromDeposedLeader(): void {
     const newest = this.#newestLeader;
     const deposed = this.leaders.find((id) => id !== newest);

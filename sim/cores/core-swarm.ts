@@ -32,22 +32,25 @@ export interface CoreSwarm {
   readonly keyCount: number;
   readonly clientCount: number;
   /**
-   * Isolates a new leader soon after its election and reconnects the previous one: each then has entries that the other
-   * lacks (Raft paper, figure 8; thesis, erratum of 2015).
+   * Isolates a new leader soon after its election and reconnects the previous one: each then has
+   * entries that the other lacks (Raft paper, figure 8; thesis, erratum of 2015).
    */
   readonly isolateNewLeader: number;
   /** Lets such a leader start with a configuration change. */
   readonly changeMembersFirst: number;
-  /** Cuts the link between a leader and another server after a commit, so that this server campaigns repeatedly. */
+  /**
+   * Cuts the link between a leader and another server after a commit, so that this server campaigns
+   * repeatedly.
+   */
   readonly cutLeaderLink: number;
   /**
-   * Isolates the leader when another server campaigns, completes the election and a write without any time passing,
-   * then reads from the old leader.
+   * Isolates the leader when another server campaigns, completes the election and a write without
+   * any time passing, then reads from the old leader.
    */
   readonly contestElection: number;
   /**
-   * Isolates a new leader before its first message and restarts all others: a lost vote would allow a second
-   * leader in the term.
+   * Isolates a new leader before its first message and restarts all others: a lost vote would allow
+   * a second leader in the term.
    */
   readonly restartVoters: number;
   /** Crashes all servers at once right after a commit. */
@@ -60,7 +63,10 @@ const COMMON = ["lose", "repeat", "crash", "partition", "pause", "snapshot", "ch
 
 export function drawCoreSwarm(random: SimRandom): CoreSwarm {
   const main = pick(random, COMMON);
-  /** One kind of fault is frequent; most others are omitted, so that each kind is also tested nearly alone. */
+  /**
+   * One kind of fault is frequent; most others are omitted, so that each kind is also tested nearly
+   * alone.
+   */
   const maybe = (kind: string, most: number): number => {
     if (kind === main) return most * (0.5 + 0.5 * random.float());
     return random.chance(0.3) ? random.float() * most : 0;

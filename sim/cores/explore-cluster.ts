@@ -1,8 +1,8 @@
 /**
- * A cluster state of the explorer, encoded as a short string so that millions of states can be compared exactly, and
- * the invariants of every state (Raft paper, figure 3): one leader per term; logs that share an entry are equal before
- * it; a leader has all entries committed in earlier terms; committed entries never change and are durable on a
- * majority.
+ * A cluster state of the explorer, encoded as a short string so that millions of states can be
+ * compared exactly, and the invariants of every state (Raft paper, figure 3): one leader per term;
+ * logs that share an entry are equal before it; a leader has all entries committed in earlier
+ * terms; committed entries never change and are durable on a majority.
  */
 import { strict as assert } from "node:assert";
 import type { Entry } from "../../src/raft/core/entry.ts";
@@ -74,7 +74,10 @@ export function decodeCluster(key: string): ClusterState {
   };
 }
 
-/** Properties of a server's state. Logs are strings with one character per entry, for its term and type. */
+/**
+ * Properties of a server's state. Logs are strings with one character per entry, for its term and
+ * type.
+ */
 export interface ServerFacts {
   readonly id: string;
   readonly isLeader: boolean;

@@ -1,10 +1,11 @@
 /**
- * A server of the explorer: a Raft core and its disk. A step returns a new state and does not change the given one.
+ * A server of the explorer: a Raft core and its disk. A step returns a new state and does not
+ * change the given one.
  *
- * There are no clocks: a timeout is a step like any other and possible at any time. Therefore, voters do not refuse
- * votes because of a current leader, there is no pre-vote, and leaders stay leaders without a quorum. This allows more
- * behavior than real timers, so the invariants also hold with them. Heartbeats are omitted, since they do not affect
- * logs.
+ * There are no clocks: a timeout is a step like any other and possible at any time. Therefore,
+ * voters do not refuse votes because of a current leader, there is no pre-vote, and leaders stay
+ * leaders without a quorum. This allows more behavior than real timers, so the invariants also hold
+ * with them. Heartbeats are omitted, since they do not affect logs.
  */
 import { strict as assert } from "node:assert";
 import type { Instant, Random } from "../../src/platform/index.ts";

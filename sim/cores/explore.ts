@@ -1,10 +1,11 @@
 /**
- * Explores all states of a cluster of three Raft cores within bounds, breadth first: all orders and losses of messages,
- * all times of timeouts, disk writes and crashes.
+ * Explores all states of a cluster of three Raft cores within bounds, breadth first: all orders and
+ * losses of messages, all times of timeouts, disk writes and crashes.
  *
- * A cluster state consists of numbers: those of the servers' states, of the messages in flight and of the history. Each
- * distinct value is stored once, and the result of a step on a server's state is computed once: there are thousands of
- * server states, but millions of cluster states. States are compared exactly, not by hashes.
+ * A cluster state consists of numbers: those of the servers' states, of the messages in flight and
+ * of the history. Each distinct value is stored once, and the result of a step on a server's state
+ * is computed once: there are thousands of server states, but millions of cluster states. States
+ * are compared exactly, not by hashes.
  */
 import { encodeConfiguration } from "../../src/raft/core/configuration.ts";
 import { NO_DATA, type Entry } from "../../src/raft/core/entry.ts";
@@ -40,8 +41,8 @@ export interface Bounds {
   readonly proposals: number;
   readonly crashes: number;
   /**
-   * "slow": writes become durable in separate steps, with any other steps between. "fast": writes become durable in the
-   * step that issues them, unless the server crashes in it.
+   * "slow": writes become durable in separate steps, with any other steps between. "fast": writes
+   * become durable in the step that issues them, unless the server crashes in it.
    */
   readonly disks: "slow" | "fast";
   /** Number of lost messages whose sender is notified. Any message may also stay undelivered. */
@@ -194,16 +195,18 @@ class Explorer {
       const sender = message.kind === "request" ? message.from : message.to;
       if (
         this.#states.at(from.servers[at(sender)] as number).state.startCount !== message.startCount
-      )
+      ) {
         continue;
+      }
       const after = { ...from, messages, losses: from.losses + 1 };
       this.#take(after, at(sender), { kind: "lose", message }, FIRST_MESSAGE_CODE + 2 * id + 1);
     }
   }
 
   /**
-   * Whether a message can still have an effect. Responses to requests from before a crash have none, nor have responses
-   * without new information for a server that left the term or is no longer a candidate: terms never decrease.
+   * Whether a message can still have an effect. Responses to requests from before a crash have
+   * none, nor have responses without new information for a server that left the term or is no
+   * longer a candidate: terms never decrease.
    */
   #isRelevant(id: number, servers: readonly number[]): boolean {
     const message = this.#messages.at(id);
@@ -214,8 +217,9 @@ class Explorer {
     if (message.kind === "response" && "term" in message.response) {
       if (message.response.term > durableTerm) return true;
     }
-    if (kind === "vote")
+    if (kind === "vote") {
       return message.kind === "response" && durableTerm <= term && state.core.role === "candidate";
+    }
     return durableTerm <= term;
   }
 

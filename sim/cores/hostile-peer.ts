@@ -1,8 +1,10 @@
 /**
- * A peer that sends well-formed but wrong Raft messages to one server, in the name of other servers: every type, with
- * terms, indexes and entries drawn from the seed. The server must never fail, and never store an implausible term.
+ * A peer that sends well-formed but wrong Raft messages to one server, in the name of other
+ * servers: every type, with terms, indexes and entries drawn from the seed. The server must never
+ * fail, and never store an implausible term.
  *
- * Such a peer can replace uncommitted entries, as every leader can. This simulation does not check the log's content.
+ * Such a peer can replace uncommitted entries, as every leader can. This simulation does not check
+ * the log's content.
  */
 import { TestServer, LIMITS, TIMINGS, server } from "../../src/raft/core/testkit.ts";
 import { encodeConfiguration } from "../../src/raft/core/configuration.ts";

@@ -1,4 +1,7 @@
-/** Clients that compare the age which stale and cached answers claim with their content. One client keeps changing a service. */
+/**
+ * Clients that compare the age which stale and cached answers claim with their content. One client
+ * keeps changing a service.
+ */
 import { headerOf } from "../../src/http/testkit.ts";
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import { AgeChecker } from "../checkers/age-checker.ts";
@@ -17,7 +20,10 @@ const REQUEST_TIMEOUT_MS = 3000;
 
 /** With `raft_multiplier = 1`. One heartbeat timeout, and the drift of clocks. */
 const STALE_TOLERANCE_MS = 1100;
-/** A cache has the age 0 until its agent notices that the server is silent or has old data (docs/services/agent-cache.md). */
+/**
+ * A cache has the age 0 until its agent notices that the server is silent or has old data
+ * (docs/services/agent-cache.md).
+ */
 const CACHED_TOLERANCE_MS = 15_000;
 
 export class AgeClients {

@@ -1,9 +1,9 @@
 /**
  * Checks the catalog while services are registered and deregistered at agents. In the end:
  *
- *   1. The catalog has one node per agent, with exactly the agent's services and checks.
- *   2. Every agent lists all others and the leader with their current addresses.
- *   3. No acknowledged registration is lost.
+ * 1. The catalog has one node per agent, with exactly the agent's services and checks.
+ * 2. Every agent lists all others and the leader with their current addresses.
+ * 3. No acknowledged registration is lost.
  *
  * At any time, only a leader that considers a node failed may mark its `serfHealth` as critical.
  */
@@ -66,7 +66,8 @@ export class CatalogChecker {
       return CheckID === SERF_HEALTH && Status === "critical";
     });
     if (!isCritical) return;
-    // A client agent that has lost its ID returns with a new one, which can only replace a failed node.
+    // A client agent that has lost its ID returns with a new one, which can only replace a failed
+    // node.
     const client = this.#datacenter.agents.find(({ name, isServer }) => name === Node && !isServer);
     if (client !== undefined && this.hasDamaged(client, /node-id/)) return;
     const leader = this.#settledLeader();
@@ -115,12 +116,14 @@ export class CatalogChecker {
   }
 
   /**
-   * Returns the first member or leader that an agent does not know at its current address; undefined if there is none.
+   * Returns the first member or leader that an agent does not know at its current address;
+   * undefined if there is none.
    */
   async #findUnknown({ host }: SimAgent, leader: string): Promise<string | undefined> {
     const reportedLeader = await this.#get<string>(host, "/v1/status/leader");
-    if (reportedLeader !== `${leader}:${RPC_PORT}`)
+    if (reportedLeader !== `${leader}:${RPC_PORT}`) {
       return `${reportedLeader} as the leader, which is at ${leader}`;
+    }
     const members = await this.#get<MemberJson[]>(host, "/v1/agent/members");
     for (const { name, host: address } of this.#datacenter.agents) {
       const member = members?.find(({ Name }) => Name === name);
@@ -143,8 +146,9 @@ export class CatalogChecker {
       leader,
       `/v1/catalog/node/${name}?consistent`,
     );
-    if (services === undefined || checks === undefined || registered === undefined)
+    if (services === undefined || checks === undefined || registered === undefined) {
       return "there is no response";
+    }
     const ports = Object.values(services).map(({ ID, Port }) => [ID, Port] as const);
     const lost = this.#registrar?.findLost(agent, new Map(ports));
     if (lost !== undefined && !this.hasDamaged(agent, /\/services\//)) return lost;
@@ -230,7 +234,10 @@ export class Registrar {
     this.#isStopped = true;
   }
 
-  /** @returns the first service that differs from the acknowledged requests; undefined if there is none */
+  /**
+   * @returns the first service that differs from the acknowledged requests; undefined if there is
+   *   none
+   */
   findLost(agent: SimAgent, ports: ReadonlyMap<string, number>): string | undefined {
     for (const id of SERVICES) {
       const expected = this.#expectedAt(agent, id);

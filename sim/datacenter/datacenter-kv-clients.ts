@@ -130,7 +130,10 @@ export class KvClients {
 
 export interface MarkedCall {
   readonly call: KvCall;
-  /** The unique value that the call writes, which identifies it in the log; undefined for other calls. */
+  /**
+   * The unique value that the call writes, which identifies it in the log; undefined for other
+   * calls.
+   */
   readonly mark: string | undefined;
 }
 

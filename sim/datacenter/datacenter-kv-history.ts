@@ -1,4 +1,7 @@
-/** The history of KV operations, and a sequential model of the KV store to check it for linearizability. */
+/**
+ * The history of KV operations, and a sequential model of the KV store to check it for
+ * linearizability.
+ */
 import type { Command, TxnResponse } from "../../src/model/index.ts";
 import type { ApplyResult } from "../../src/server/state/index.ts";
 import type { Applied } from "./datacenter-stores.ts";
@@ -69,7 +72,10 @@ export class KvHistory {
     } else if (!succeeded(result)) operation.result = "false";
   }
 
-  /** @throws {Violation} with operations that are not linearizable, or an acknowledged write that was never applied */
+  /**
+   * @throws {Violation} with operations that are not linearizable, or an acknowledged write that
+   *   was never applied
+   */
   check(): void {
     if (this.#violation !== undefined) throw new Violation(this.#violation);
     const lost = this.#operations.find(({ mark, index, returnedAt, result }) => {
@@ -86,8 +92,8 @@ export class KvHistory {
 }
 
 /**
- * Returns the operation as input for the checker. A write without a response counts if it was applied, which is known
- * at the end; a delete without a response may have been applied.
+ * Returns the operation as input for the checker. A write without a response counts if it was
+ * applied, which is known at the end; a delete without a response may have been applied.
  */
 function toCheckerInput(operation: KvOperation): readonly Operation<IndexedCall, KvResult>[] {
   const { mark, call, calledAt, index, result } = operation;

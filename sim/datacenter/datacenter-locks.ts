@@ -1,15 +1,16 @@
 /**
- * Lock clients and the checker of their histories. Each client creates a session, renews it, acquires the lock, and
- * ends the session in one of several ways. The checker requires:
+ * Lock clients and the checker of their histories. Each client creates a session, renews it,
+ * acquires the lock, and ends the session in one of several ways. The checker requires:
  *
- *   1. A client is granted the lock only after the previous holder released it or lost its session.
- *   2. LockIndex increases with each new holder.
- *   3. After the loss of a holder, the lock is refused for its lock delay, on the clock of the server that grants it.
- *   4. A renewed session does not expire.
- *   5. No fenced write of an earlier holder takes effect after another session has acquired the lock.
+ * 1. A client is granted the lock only after the previous holder released it or lost its session.
+ * 2. LockIndex increases with each new holder.
+ * 3. After the loss of a holder, the lock is refused for its lock delay, on the clock of the server
+ *    that grants it.
+ * 4. A renewed session does not expire.
+ * 5. No fenced write of an earlier holder takes effect after another session has acquired the lock.
  *
- * As in Consul, 3 and 4 have limits: a restarted server does not know lock delays, and a deposed leader may not know
- * its successor yet. Nothing is checked in these cases.
+ * As in Consul, 3 and 4 have limits: a restarted server does not know lock delays, and a deposed
+ * leader may not know its successor yet. Nothing is checked in these cases.
  */
 import { pause } from "../../src/platform/index.ts";
 import type { SimRandom } from "../../src/platform/sim/index.ts";
@@ -81,8 +82,8 @@ export class LockClients {
   }
 
   /**
-   * Renews the session until the signal aborts. Stays with an agent as long as it responds: a failed leader would time out
-   * each time.
+   * Renews the session until the signal aborts. Stays with an agent as long as it responds: a
+   * failed leader would time out each time.
    */
   async #renewPeriodically(send: SendHttp, session: string, signal: AbortSignal): Promise<void> {
     const { clock, agents } = this.#datacenter;
@@ -340,8 +341,9 @@ export class LockChecker {
       leaders.some(
         ({ sinceMs, untilMs }) => sinceMs > quietSinceMs || isWithin(untilMs, quietSinceMs),
       )
-    )
+    ) {
       return;
+    }
     const recent = acknowledged.filter((ms) => ms > nowMs - TTL_MS / 2);
     if (recent.length === 0) return;
     this.#report(

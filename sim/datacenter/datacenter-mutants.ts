@@ -257,8 +257,9 @@ async function runReconciler(context: MutationContext, store: Store): Promise<vo
       const path = `/v1/catalog/${type === "Register" ? "register" : "deregister"}`;
       const request = { ...to, method: "PUT", path, body: JSON.stringify(body) };
       // Retries until it succeeds, as a leader would.
-      while (!lifetime.isOver && (await send(request))?.status !== 200)
+      while (!lifetime.isOver && (await send(request))?.status !== 200) {
         await datacenter.sleep(POLL_MS);
+      }
     },
     members: () => members,
     removeFormerPeer: () => {},

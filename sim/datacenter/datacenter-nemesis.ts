@@ -84,7 +84,10 @@ export class DatacenterNemesis extends Nemesis<FaultKind, SimAgent> {
     this.endLater(targets, () => fault[Symbol.dispose]());
   }
 
-  /** @param crashed agents that crash before. A target that keeps running usually restarts later, and only then reads its files */
+  /**
+   * @param crashed agents that crash before. A target that keeps running usually restarts later,
+   *   and only then reads its files
+   */
   #damageFile(target: SimAgent, crashed: readonly SimAgent[]): void {
     if (!this.#damaged.mayDamage(target)) return;
     for (const agent of crashed) if (agent.isUp) this.#crashOne(agent, "same address");
@@ -113,7 +116,10 @@ export class DatacenterNemesis extends Nemesis<FaultKind, SimAgent> {
     this.#disposeLater([target], fault);
   }
 
-  /** Cuts Raft and RPC between the target and one or all servers, in one direction or both. Gossip continues. */
+  /**
+   * Cuts Raft and RPC between the target and one or all servers, in one direction or both. Gossip
+   * continues.
+   */
   #cutPort(target: SimAgent): void {
     const others = this.#datacenter.servers.filter((server) => server !== target);
     if (others.length === 0) return;

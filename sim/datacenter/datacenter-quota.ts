@@ -1,4 +1,7 @@
-/** A client that fills the KV store up to the storage quota, and checks that the cluster still creates sessions. */
+/**
+ * A client that fills the KV store up to the storage quota, and checks that the cluster still
+ * creates sessions.
+ */
 import type { Datacenter } from "./datacenter.ts";
 import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";

@@ -1,6 +1,7 @@
 /**
- * One run of a datacenter of complete agents: a phase of faults, in which the checkers must find no violation, then a
- * phase without faults, in which a leader must be elected, all agents agree and all watchers receive the last changes.
+ * One run of a datacenter of complete agents: a phase of faults, in which the checkers must find no
+ * violation, then a phase without faults, in which a leader must be elected, all agents agree and
+ * all watchers receive the last changes.
  */
 import { SimRandom, type ProcessLifetime } from "../../src/platform/sim/index.ts";
 import { SERVER_RULES, type ServerRules } from "../../src/server/server-rules.ts";
@@ -60,7 +61,10 @@ export interface DatacenterResult {
   readonly traceHash: string;
 }
 
-/** Time limit of the recovery after the end of all faults: the leader reconciles the catalog once a minute. */
+/**
+ * Time limit of the recovery after the end of all faults: the leader reconciles the catalog once a
+ * minute.
+ */
 const RECOVERY_MS = 200_000;
 const SETTLING_MS = 4000;
 const STEP_MS = 1000;
@@ -84,7 +88,10 @@ export async function runDatacenter({
   return scenario.end(violation);
 }
 
-/** Runs a datacenter whose clients only use a lock. `operations` counts the fenced writes that took effect. */
+/**
+ * Runs a datacenter whose clients only use a lock. `operations` counts the fenced writes that took
+ * effect.
+ */
 export async function runLocks({ seed }: DatacenterRunOptions): Promise<DatacenterResult> {
   const result = await runDatacenter({ seed, swarm: LOCK_SWARM });
   return { ...result, operations: result.fencedWrites };
@@ -166,8 +173,9 @@ class DatacenterScenario {
         ...mutated,
         answersLocally: (call) => {
           const isLocal = answersLocally(call);
-          if (!isLocal && call.consistency === "stale")
+          if (!isLocal && call.consistency === "stale") {
             this.#watchers?.allowEarlyReturn(agent.name);
+          }
           return isLocal;
         },
         observe: (consensus) => {
@@ -239,8 +247,9 @@ class DatacenterScenario {
       this.#catalog,
       this.#watchers,
       this.#ages,
-    ])
+    ]) {
       part?.stop();
+    }
     await this.#datacenter.stop();
     return {
       violation,

@@ -1,6 +1,6 @@
 /**
- * Observes the servers' state stores: reports each command when the first server applies it, and compares the complete
- * states of all servers at every 32nd index.
+ * Observes the servers' state stores: reports each command when the first server applies it, and
+ * compares the complete states of all servers at every 32nd index.
  */
 import { createHash } from "node:crypto";
 import type { Command } from "../../src/model/index.ts";
@@ -58,8 +58,9 @@ export class StoreObserver {
     const encoded = toJson(command);
     const known = this.#commands.get(index);
     if (known === undefined) this.#commands.set(index, encoded);
-    else if (known !== encoded)
+    else if (known !== encoded) {
       this.#report(`${instance.server} applies another command at ${index}`);
+    }
     if (index > this.#highestIndex) {
       this.#highestIndex = index;
       this.#listener.onFirst(applied);

@@ -1,4 +1,6 @@
-/** The options of one datacenter run, selected by its seed (swarm testing, see cluster-swarm.ts). */
+/**
+ * The options of one datacenter run, selected by its seed (swarm testing, see cluster-swarm.ts).
+ */
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import { pick } from "../harness/pick.ts";
 
@@ -111,7 +113,10 @@ export function drawDamageSwarm(random: SimRandom): DatacenterSwarm {
   };
 }
 
-/** Only locks, pauses and partitions, so that each run is short. Faults last longer than sessions without renewals. */
+/**
+ * Only locks, pauses and partitions, so that each run is short. Faults last longer than sessions
+ * without renewals.
+ */
 export const LOCK_SWARM: Partial<DatacenterSwarm> = {
   serverCount: 3,
   clientCount: 0,

@@ -1,11 +1,15 @@
-// A watcher reports a server that refuses a stale query after it has answered one, but not a server that has restarted.
+// A watcher reports a server that refuses a stale query after it has answered one, but not a server
+// that has restarted.
 import { expect, test } from "vitest";
 import { simPlatform, SimRandom } from "../../src/platform/sim/index.ts";
 import type { Datacenter } from "./datacenter.ts";
 import { Watcher } from "./datacenter-watchers.ts";
 import type { SimAgent } from "../harness/simulated-agent.ts";
 
-/** Runs a watcher whose first query is answered and whose second one is refused. Returns the reported violations. */
+/**
+ * Runs a watcher whose first query is answered and whose second one is refused. Returns the
+ * reported violations.
+ */
 async function violationsOf({ restarts }: { readonly restarts: boolean }): Promise<string[]> {
   const { clock } = simPlatform({ seed: 1 });
   const agent = { name: "s1", host: "10.0.0.1", startCount: 1 };
@@ -22,8 +26,9 @@ async function violationsOf({ restarts }: { readonly restarts: boolean }): Promi
     async () => {
       requestCount += 1;
       await datacenter.sleep(10);
-      if (requestCount === 1)
+      if (requestCount === 1) {
         return { status: 200, headers: [["X-Consul-Index", "5"]], body: "[]" };
+      }
       if (restarts) agent.startCount += 1;
       return { status: 500, headers: [], body: "No cluster leader" };
     },
@@ -43,8 +48,8 @@ test("reports a server that refuses a stale query after it has answered one", as
   ]);
 });
 
-// Found by the simulation (datacenter, seed 44345420687): a request that was sent during the restart of a server reached
-// the new process, which had no contact to a leader yet.
+// Found by the simulation (datacenter, seed 44345420687): a request that was sent during the
+// restart of a server reached the new process, which had no contact to a leader yet.
 test("a restarted server may refuse a stale query that was sent before its start", async () => {
   expect(await violationsOf({ restarts: true })).toEqual([]);
 });

@@ -1,13 +1,15 @@
 /**
  * Clients with blocking queries: each repeats one query at one agent. The checks:
  *
- *   1. The index of a server's own store does not decrease until the server restarts.
- *   2. A blocking query returns early only with a new index. Installing a snapshot wakes all queries, as in Consul. A server
- *      that is behind forwards stale queries: those return early if the connection to the leader ends, or the leader restores.
- *      A change of the server's condition wakes them too.
- *   3. No change is lost: soon after the last change, every watcher has the current result.
- *   4. A server that has answered a stale query answers all later ones until it restarts, also without a leader. Only a
- *      watcher with a newer state than the server's gets an error, or one whose server has lost its state.
+ * 1. The index of a server's own store does not decrease until the server restarts.
+ * 2. A blocking query returns early only with a new index. Installing a snapshot wakes all queries, as
+ *    in Consul. A server that is behind forwards stale queries: those return early if the
+ *    connection to the leader ends, or the leader restores. A change of the server's condition
+ *    wakes them too.
+ * 3. No change is lost: soon after the last change, every watcher has the current result.
+ * 4. A server that has answered a stale query answers all later ones until it restarts, also without a
+ *    leader. Only a watcher with a newer state than the server's gets an error, or one whose server
+ *    has lost its state.
  */
 import { headerOf } from "../../src/http/testkit.ts";
 import type { SimRandom } from "../../src/platform/sim/index.ts";
@@ -32,7 +34,10 @@ const QUERIES = [
   "/v1/health/service/web?",
   "/v1/health/service/consul?",
 ] as const;
-/** Only the short one ends without a change. Its response shows whether the server's state has become older. */
+/**
+ * Only the short one ends without a change. Its response shows whether the server's state has
+ * become older.
+ */
 const WAITS_S = [300, 300, 3] as const;
 const REQUEST_TIMEOUT_MS = 400_000;
 const RETRY_MS = 500;
@@ -50,7 +55,10 @@ export class Watcher {
   #index = 0;
   #indexStartCount = 0;
   seen: string | undefined;
-  /** When the agent last installed a snapshot, or forwarded a stale query. Queries of that time may return early. */
+  /**
+   * When the agent last installed a snapshot, or forwarded a stale query. Queries of that time may
+   * return early.
+   */
   interruptedMs = -Infinity;
   /** When the agent last lost its state. */
   lostStateMs = -Infinity;

@@ -1,4 +1,5 @@
-// Datacenters of complete agents, over HTTP, under faults; `npm run sim -- --datacenters --seeds 500` for more.
+// Datacenters of complete agents, over HTTP, under faults;
+// `npm run sim -- --datacenters --seeds 500` for more.
 import { assert, expect, test } from "vitest";
 import { DATACENTER_MUTANTS, datacenterViolationOf } from "./datacenter-mutants.ts";
 import { runDatacenter } from "./datacenter-run.ts";
@@ -41,7 +42,8 @@ test("a server that was forced to leave while it returned does not stay leaving"
   expect((await runDatacenter({ seed: 26_300_126 })).violation).toBeUndefined();
 });
 
-// The client learns of the leaves of all servers in a push/pull, so they are leaving when they join again.
+// The client learns of the leaves of all servers in a push/pull, so they are leaving when they join
+// again.
 test("a client uses servers that were leaving in their join events", async () => {
   expect((await runDatacenter({ seed: 30_200_251 })).violation).toBeUndefined();
 });

@@ -108,8 +108,8 @@ export class Datacenter {
   }
 
   /**
-   * Restarts agents that know no current address of any other agent: all others changed their addresses while these
-   * were isolated. With Consul, an operator has to restart them too.
+   * Restarts agents that know no current address of any other agent: all others changed their
+   * addresses while these were isolated. With Consul, an operator has to restart them too.
    */
   async restartStranded(): Promise<void> {
     for (const agent of this.agents) {
@@ -177,6 +177,7 @@ export class Datacenter {
 
   /**
    * Starts all agents.
+   *
    * @throws {Violation} if one does not start
    */
   async startAll(): Promise<void> {

@@ -1,6 +1,7 @@
 /**
- * Three servers under writes, restarts and faults of their journals. At the end, each acknowledged change must be in the history of each
- * server once, or in a gap that it reports. Faults of journals alone must not fail a write, nor change the condition of a server.
+ * Three servers under writes, restarts and faults of their journals. At the end, each acknowledged
+ * change must be in the history of each server once, or in a gap that it reports. Faults of
+ * journals alone must not fail a write, nor change the condition of a server.
  */
 import { readStream } from "../../src/http/testkit.ts";
 import { DAMAGE_KINDS, drawDamage, simPlatform, SimRandom } from "../../src/platform/sim/index.ts";
@@ -42,7 +43,11 @@ interface Gap {
 /** How often each fault happened, and how many changes were `recorded` or in each kind of gap. */
 export type HistoryCounts = Record<string, number>;
 
-/** Adds to `counts`. @throws {Violation} */
+/**
+ * Adds to `counts`.
+ *
+ * @throws {Violation}
+ */
 export async function runHistory(seed: number, counts: HistoryCounts): Promise<void> {
   const run = new HistoryRun(`history ${seed}`, counts);
   try {
@@ -100,8 +105,9 @@ class HistoryRun {
       if (random.chance(0.6)) await this.#inject(this.#pick(faults), this.#pick(this.servers));
       const isWritten = await this.#write();
       const impaired = this.servers.find(({ isCurrent }) => !isCurrent);
-      if (isCalm && (!isWritten || impaired))
+      if (isCalm && (!isWritten || impaired)) {
         throw new Violation(`a fault of a journal has stopped ${impaired?.name ?? "a write"}`);
+      }
       await this.#sleep(random.between(0, 800));
       if (random.chance(0.3)) await this.#repairs.shift()?.();
     }
@@ -127,8 +133,9 @@ class HistoryRun {
         disk.failSyncs = (path) => path.startsWith(DIRECTORY);
         return void this.#repairs.push(() => void (disk.failSyncs = () => false));
       case "damaged":
-        for (const path of files.filter(() => this.#random.chance(0.5)))
+        for (const path of files.filter(() => this.#random.chance(0.5))) {
           disk.damage(path, drawDamage(this.#pick(DAMAGE_KINDS), disk.peek(path), this.#random));
+        }
         return;
       case "purge":
         return this.#random.chance(0.4) ? this.#purge() : undefined;
@@ -154,14 +161,16 @@ class HistoryRun {
         if (
           this.#backup &&
           (await this.#exchange(this.#pickUp(), "PUT /v1/snapshot", this.#backup)) !== undefined
-        )
+        ) {
           this.#count("restored");
+        }
     }
   }
 
   async #takeSnapshots(): Promise<void> {
-    for (const server of this.servers.filter(({ isUp }) => isUp))
+    for (const server of this.servers.filter(({ isUp }) => isUp)) {
       this.#backup = (await this.#exchange(server, "GET /v1/snapshot?stale")) ?? this.#backup;
+    }
   }
 
   async #purge(): Promise<void> {
@@ -173,7 +182,11 @@ class HistoryRun {
     this.#count("purged", Purged.length);
   }
 
-  /** Changes a key and an instance in one request, or a config entry. @returns whether that was acknowledged */
+  /**
+   * Changes a key and an instance in one request, or a config entry.
+   *
+   * @returns whether that was acknowledged
+   */
   async #write(): Promise<boolean> {
     const Name = `n${(this.#writeCount += 1)}`;
     if (this.#random.chance(0.25)) {
@@ -214,8 +227,9 @@ class HistoryRun {
         Gaps: Gap[];
         Next: string;
       };
-      if (page.Server !== server.name)
+      if (page.Server !== server.name) {
         throw new Violation(`${server.name} does not return its history`);
+      }
       changes.push(...page.Changes);
       gaps.push(...page.Gaps);
       cursor = page.Next;
@@ -227,17 +241,20 @@ class HistoryRun {
       const gap = gaps.find(
         (one) => one.FromIndex <= Index && Index <= one.ToIndex && one.Kinds.includes(Kind),
       );
-      if (count !== (gap === undefined ? 1 : 0))
+      if (count !== (gap === undefined ? 1 : 0)) {
         throw new Violation(
           `${server.name} has the ${Kind} of index ${Index} ${count} times, and ${gap ? "a" : "no"} gap`,
         );
+      }
       this.#count(gap?.Reason ?? "recorded");
     }
     for (const { Index, Previous } of changes) {
-      if (Index <= (this.#purged.get(server.name) ?? 0))
+      if (Index <= (this.#purged.get(server.name) ?? 0)) {
         throw new Violation(`${server.name} has index ${Index} after a purge`);
-      if (Previous && Previous.Value !== (this.#values.get(Previous.Index) ?? Previous.Value))
+      }
+      if (Previous && Previous.Value !== (this.#values.get(Previous.Index) ?? Previous.Value)) {
         throw new Violation(`${server.name} has a wrong previous value at index ${Index}`);
+      }
     }
   }
 

@@ -1,10 +1,12 @@
 /**
- * One run of a datacenter whose servers change between the versions 1.8 and 1.16 under faults, while a client writes intentions and
- * registers services of the mesh. One server stays old until the second half.
+ * One run of a datacenter whose servers change between the versions 1.8 and 1.16 under faults,
+ * while a client writes intentions and registers services of the mesh. One server stays old until
+ * the second half.
  *
- *   1. No record that Consul 1.8 lacks is committed before that server was upgraded.
- *   2. All servers have the same state at the same index.
- *   3. In the end the gates are open, each service has a virtual IP of its own, and every acknowledged intention exists.
+ * 1. No record that Consul 1.8 lacks is committed before that server was upgraded.
+ * 2. All servers have the same state at the same index.
+ * 3. In the end the gates are open, each service has a virtual IP of its own, and every acknowledged
+ *    intention exists.
  */
 import { SYSTEM_METADATA, virtualIpOf } from "../../src/model/index.ts";
 import { SimRandom, type ProcessLifetime } from "../../src/platform/sim/index.ts";
@@ -214,8 +216,9 @@ function faultOfAddresses(view: ReadView): string | undefined {
   for (const { Service: instance } of view.allMeshInstances()) {
     const { Service: name } = instance;
     const address = view.virtualIp(name)?.address;
-    if (address === undefined || virtualIpOf(instance) !== address)
+    if (address === undefined || virtualIpOf(instance) !== address) {
       return `${name} lacks its virtual IP`;
+    }
     if ((owners.get(address) ?? name) !== name) return `${name} shares its virtual IP`;
     owners.set(address, name);
   }

@@ -1,6 +1,7 @@
 /**
- * Three servers and a client agent under lookups, restarts, replaced servers and floods, with hours between the steps. A record that was used
- * in a period must never be reported as unused. In a run with only orderly restarts and replacements, each verdict must be exact.
+ * Three servers and a client agent under lookups, restarts, replaced servers and floods, with hours
+ * between the steps. A record that was used in a period must never be reported as unused. In a run
+ * with only orderly restarts and replacements, each verdict must be exact.
  */
 import type { UsageReport } from "../../src/model/index.ts";
 import { DAMAGE_KINDS, drawDamage, simPlatform, SimRandom } from "../../src/platform/sim/index.ts";
@@ -29,7 +30,11 @@ type Event = (typeof ORDERLY | typeof FAULTS)[number];
 /** How often each event happened, and each verdict was given. */
 export type UsageCounts = Record<string, number>;
 
-/** Adds to `counts`. @throws {Violation} */
+/**
+ * Adds to `counts`.
+ *
+ * @throws {Violation}
+ */
 export async function runUsage(seed: number, counts: UsageCounts): Promise<void> {
   const run = new UsageRun(`usage ${seed}`, counts);
   try {
@@ -119,12 +124,13 @@ class UsageRun {
     // A token that may write a registered service or node is never reported as unused.
     const Rules = 'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }';
     await this.#manage("PUT /v1/acl/policy", { Name: "reader", Rules });
-    for (const name of NAMES)
+    for (const name of NAMES) {
       await this.#manage("PUT /v1/acl/token", {
         Policies: [{ Name: "reader" }],
         AccessorID: accessorOf(name),
         SecretID: secretOf(name),
       });
+    }
   }
 
   async #use(step: number, client: SimAgent): Promise<void> {
@@ -151,11 +157,12 @@ class UsageRun {
       case "restart":
       case "damaged file":
         await server.stop();
-        if (event === "damaged file")
+        if (event === "damaged file") {
           server.disk.damage(
             FILE,
             drawDamage(this.#pick(DAMAGE_KINDS), server.disk.peek(FILE), this.#random),
           );
+        }
         return this.#start(server);
       case "restart of all":
         await Promise.all(this.#servers.map((one) => one.stop()));
@@ -200,21 +207,24 @@ class UsageRun {
   }
 
   /**
-   * Waits until the three servers are voters, and each sees them alive. In an orderly run, none may take a member for failed: a server that
-   * joins while another leaves can miss the leave, and rightly reports "unknown" until gossip has told it.
+   * Waits until the three servers are voters, and each sees them alive. In an orderly run, none may
+   * take a member for failed: a server that joins while another leaves can miss the leave, and
+   * rightly reports "unknown" until gossip has told it.
    */
   #settle(isOrderly: boolean): Promise<void> {
     return this.#until(async () => {
       for (const server of this.#servers) {
         const text = await this.#send(server, "GET /v1/operator/raft/configuration", ROOT);
         const { Servers = [] } = JSON.parse(text ?? "{}") as { Servers?: { Voter: boolean }[] };
-        if (!server.isCurrent || Servers.map(({ Voter }) => Voter).join() !== "true,true,true")
+        if (!server.isCurrent || Servers.map(({ Voter }) => Voter).join() !== "true,true,true") {
           return false;
+        }
         const members = await this.#send(server, "GET /v1/agent/members", ROOT);
         const all = JSON.parse(members ?? "[]") as { Name: string; Status: number }[];
         const isServer = (name: string): boolean => this.#servers.some((one) => one.name === name);
-        if (all.filter(({ Name, Status }) => isServer(Name) && Status === ALIVE).length !== 3)
+        if (all.filter(({ Name, Status }) => isServer(Name) && Status === ALIVE).length !== 3) {
           return false;
+        }
         if (isOrderly && all.some(({ Status }) => Status === FAILED)) return false;
       }
       return true;
@@ -234,18 +244,21 @@ class UsageRun {
         (steps.get(`${Kind} ${Name}`) ?? -1) >= firstStep;
       const fail = (text: string) =>
         new Violation(`${Kind} ${Name} ${text}, after: ${this.#events.join(", ")}`);
-      if (Verdict === "unused" && isInPeriod(this.#usedIn))
+      if (Verdict === "unused" && isInPeriod(this.#usedIn)) {
         throw fail("was used, but is reported as unused");
-      if (Verdict === "used" && !isInPeriod(this.#triedIn))
+      }
+      if (Verdict === "used" && !isInPeriod(this.#triedIn)) {
         throw fail("was not used, but is reported as used");
+      }
       if (Verdict === "unknown" && isExact) throw fail(`is unknown without a fault (${Reason})`);
     }
   }
 
   async #until(isDone: () => Promise<boolean>): Promise<void> {
     for (let count = 0; !(await isDone()); count += 1) {
-      if (count > 400)
+      if (count > 400) {
         throw new Violation(`the cluster does not settle after: ${this.#events.join(", ")}`);
+      }
       await new Promise<void>((resolve) => this.world.clock.after(300, resolve));
     }
   }

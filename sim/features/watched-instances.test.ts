@@ -1,5 +1,6 @@
 /**
  * Feeds for client agents under faults; SEED=1 SEEDS=100 for more.
+ *
  * @module-tag slow
  */
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -19,8 +20,9 @@ testSeeds(
     for (let seed = from; seed < from + count; seed += 1) {
       const { violation, timeline, ...counts } = await runWatchedInstances(seed);
       expect(violation, `SEED=${seed}\n${timeline.join("\n")}`).toBeUndefined();
-      for (const name of ["responses", "restores", "policyChanges"] as const)
+      for (const name of ["responses", "restores", "policyChanges"] as const) {
         totals[name] += counts[name];
+      }
       totals.events += mock.results.filter(
         (one) => one.type === "return" && one.value !== undefined,
       ).length;
@@ -62,7 +64,8 @@ const BUGS = {
 test.for(Object.entries(BUGS))("finds %s within 50 seeds", { tags: ["long"] }, async ([, add]) => {
   onTestFinished(add().mockRestore);
   let violation: string | undefined;
-  for (let seed = 1; seed <= 50 && violation === undefined; seed += 1)
+  for (let seed = 1; seed <= 50 && violation === undefined; seed += 1) {
     ({ violation } = await runWatchedInstances(seed));
+  }
   expect(violation).toMatch(/ shows | stays behind/);
 });

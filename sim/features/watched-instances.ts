@@ -1,11 +1,14 @@
 /**
- * Simulates client agents that watch a service, through feeds and blocking queries. Meanwhile instances and permissions change,
- * snapshots are restored, and agents fail. The checks:
+ * Simulates client agents that watch a service, through feeds and blocking queries. Meanwhile
+ * instances and permissions change, snapshots are restored, and agents fail. The checks:
  *
- *   1. Each response has exactly the instances that a server had at its index, as its query and its permissions select them.
- *      The token had these permissions at that index or later. So it receives no change that follows the end of a permission.
- *   2. The index of a watcher does not decrease, unless it allows stale reads, or a snapshot was restored.
- *   3. At most 15 s after the first write that follows the last fault, each watcher has the same response as a caller of the leader.
+ * 1. Each response has exactly the instances that a server had at its index, as its query and its
+ *    permissions select them. The token had these permissions at that index or later. So it
+ *    receives no change that follows the end of a permission.
+ * 2. The index of a watcher does not decrease, unless it allows stale reads, or a snapshot was
+ *    restored.
+ * 3. At most 15 s after the first write that follows the last fault, each watcher has the same
+ *    response as a caller of the leader.
  */
 import { headerOf, readStream, requestText, type WireResponse } from "../../src/http/testkit.ts";
 import type { CheckServiceNode } from "../../src/model/index.ts";
@@ -120,7 +123,10 @@ class WatchedInstancesRun {
   #isRestoring = false;
   #nemesis: DatacenterNemesis | undefined;
   #violation: Violation | undefined;
-  /** By the prefix of the denied nodes: the last index at which a server had these permissions for the reader. */
+  /**
+   * By the prefix of the denied nodes: the last index at which a server had these permissions for
+   * the reader.
+   */
   readonly #permittedUntil = new Map<string, number>();
   #policy = { ID: "" };
   #role = { ID: "" };
@@ -181,7 +187,8 @@ class WatchedInstancesRun {
   /** Records each state of the service in this store. */
   #recorded(store: Store): Store {
     const record = (): number => {
-      // A stale read can find no instance yet. Its index is then that of the catalog, and no response has an index below 1.
+      // A stale read can find no instance yet. Its index is then that of the catalog, and no
+      // response has an index below 1.
       const rows = [indexRow.nodes, indexRow.services, indexRow.checks];
       const index = Math.max(1, store.indexes.serviceIndex("web", rows));
       const view = store.view();
@@ -212,7 +219,8 @@ class WatchedInstancesRun {
 
   async #prepare(): Promise<void> {
     const policy = { Name: "reader", Rules: rulesOf(NO_NODE) };
-    // A write whose response is lost cannot be repeated, so the first one shows that a leader is ready.
+    // A write whose response is lost cannot be repeated, so the first one shows that a leader is
+    // ready.
     await this.#putUntilDone("/v1/kv/ready", "");
     const create = async (kind: string, value: object) => {
       const { ID } = JSON.parse(await this.#putUntilDone(`/v1/acl/${kind}`, value)) as {
@@ -254,13 +262,15 @@ class WatchedInstancesRun {
     while (this.#datacenter.clock.now() < untilMs) {
       await this.#datacenter.sleep(3000 * random.float());
       if (random.chance(0.7)) {
-        if ((await this.#changePermissions(random))?.status === 200)
+        if ((await this.#changePermissions(random))?.status === 200) {
           this.#counts.policyChanges += 1;
+        }
       } else if (snapshot === undefined) snapshot = await this.#exchangeSnapshot("GET", "");
       else {
         this.#isRestoring = true;
-        if ((await this.#exchangeSnapshot("PUT", snapshot)) !== undefined)
+        if ((await this.#exchangeSnapshot("PUT", snapshot)) !== undefined) {
           this.#counts.restores += 1;
+        }
         snapshot = undefined;
       }
     }
@@ -316,8 +326,9 @@ class WatchedInstancesRun {
         (denied) =>
           selected && describe(selected.filter(({ Node }) => !Node.Node.startsWith(denied))),
       );
-      if (!possible.includes(found))
+      if (!possible.includes(found)) {
         this.#report(`${agent.name} shows ${path} at ${index} as ${found}, not ${possible[0]}`);
+      }
       const mayDecrease = /stale|cached/.test(mode) || this.#restoredIndexes.has(index);
       if (index < previous && !mayDecrease) this.#report(`${agent.name} shows ${path} at ${index}`);
     }
@@ -332,8 +343,9 @@ class WatchedInstancesRun {
     for (const watcher of watchers) {
       while (this.#violation === undefined && !(await this.#isCurrent(watcher))) {
         const { agent, mode, selection } = watcher;
-        if (clock.now() > untilMs)
+        if (clock.now() > untilMs) {
           this.#report(`${agent.name} stays behind: ${mode}${selection[0]}`);
+        }
         await this.#datacenter.sleep(RETRY_MS);
       }
     }

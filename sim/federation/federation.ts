@@ -1,11 +1,11 @@
 /**
- * Simulates five datacenters of complete agents. Clients query every datacenter about every other one while the WAN has
- * partitions and packet loss and servers are restarted. The checks:
+ * Simulates five datacenters of complete agents. Clients query every datacenter about every other
+ * one while the WAN has partitions and packet loss and servers are restarted. The checks:
  *
- *   1. A query is answered by the datacenter that it names, or fails.
- *   2. Every query ends, even if its datacenter is unreachable.
- *   3. Each query causes a bounded number of requests between servers: no loops, no endless retries.
- *   4. After the end of all faults, all agents reach all datacenters.
+ * 1. A query is answered by the datacenter that it names, or fails.
+ * 2. Every query ends, even if its datacenter is unreachable.
+ * 3. Each query causes a bounded number of requests between servers: no loops, no endless retries.
+ * 4. After the end of all faults, all agents reach all datacenters.
  */
 import { SimRandom, simPlatform, type SimPlatform } from "../../src/platform/sim/index.ts";
 import type { IncomingCall } from "../../src/server/routing/answerer.ts";
@@ -31,7 +31,9 @@ export class Federation {
   readonly world: SimPlatform;
   readonly random: SimRandom;
   readonly sites: readonly Site[];
-  /** Number of requests for a key that servers received, from clients, other servers or themselves. */
+  /**
+   * Number of requests for a key that servers received, from clients, other servers or themselves.
+   */
   keyRequests = 0;
 
   constructor(seed: string) {
@@ -133,8 +135,8 @@ const RECOVERY_MS = 300_000;
 /** A dead connection is detected after 40 s; its requests may be retried once at another server. */
 const ANSWER_MAX_MS = 90_000;
 /**
- * Path of a query: a local server, a remote one, the remote leader. Without a leader, a server retries up to 32 times,
- * with pauses of up to 7/16 s.
+ * Path of a query: a local server, a remote one, the remote leader. Without a leader, a server
+ * retries up to 32 times, with pauses of up to 7/16 s.
  */
 const REQUESTS_MAX = 40;
 

@@ -1,10 +1,12 @@
 /**
- * The agents of a long run, and the timers that make it affordable. A year has 630 million heartbeats of Raft for each follower, so the
- * agents work only during the first moments of each step of twelve hours. Most timers that are due later fire at the start of the next step,
- * in their order. Clocks never jump, and the network never sleeps. The timeouts of Raft, gossip and autopilot are longer than a step.
+ * The agents of a long run, and the timers that make it affordable. A year has 630 million
+ * heartbeats of Raft for each follower, so the agents work only during the first moments of each
+ * step of twelve hours. Most timers that are due later fire at the start of the next step, in their
+ * order. Clocks never jump, and the network never sleeps. The timeouts of Raft, gossip and
+ * autopilot are longer than a step.
  *
- * dc1 has three servers, and clients with `auto_encrypt` and `auto_config`. dc2 has one server with an intermediate CA.
- * All use ACLs, TLS and gossip encryption.
+ * dc1 has three servers, and clients with `auto_encrypt` and `auto_config`. dc2 has one server with
+ * an intermediate CA. All use ACLs, TLS and gossip encryption.
  */
 import { createAgentAuthority, createAgentCertificate } from "../../src/connect/ca/index.ts";
 import type { Clock } from "../../src/platform/index.ts";
@@ -23,7 +25,9 @@ import "../../src/server/peering/index.ts";
 
 export const DAY_MS = 86_400_000;
 export const STEP_MS = DAY_MS / 2;
-/** The postponed timers of a step fire within this time. Other timers fire on time until `AWAKE_MS`. */
+/**
+ * The postponed timers of a step fire within this time. Other timers fire on time until `AWAKE_MS`.
+ */
 const SPREAD_MS = 100;
 const AWAKE_MS = 150;
 /** Shorter timers are parts of some work, and longer ones are rare. Both fire on time. */
@@ -54,7 +58,10 @@ const SHARED = `verify_server_hostname = true primary_datacenter = "dc1"
   encrypt = "${Buffer.alloc(16, 1).toString("base64")}"
   acl { enabled = true default_policy = "deny" enable_token_replication = true
         tokens { initial_management = "${ROOT}" agent = "${ROOT}" replication = "${ROOT}" } }`;
-/** A renewal is due at the latest when a tenth of the lifetime is left, which must be more than a step. */
+/**
+ * A renewal is due at the latest when a tenth of the lifetime is left, which must be more than a
+ * step.
+ */
 const LIFETIMES = 'leaf_cert_ttl = "168h" intermediate_cert_ttl = "504h"';
 const SERVER = `${SHARED} connect { enabled = true ca_config { ${LIFETIMES} } }
   ${gossip("wan")} retry_join_wan = ["10.0.0.1"]
@@ -81,7 +88,10 @@ export class LongRunAgents implements AsyncDisposable {
   readonly #seed: string;
   readonly #rules: Partial<ServerRules>;
   readonly #authority;
-  /** By agent for its blocking queries, and one for all other requests: a client keeps one connection to each agent. */
+  /**
+   * By agent for its blocking queries, and one for all other requests: a client keeps one
+   * connection to each agent.
+   */
   readonly #clients = new Map<string, SendHttp>();
   #hostCount = 0;
 
@@ -102,7 +112,11 @@ export class LongRunAgents implements AsyncDisposable {
     return agent;
   }
 
-  /** Starts an agent. @param days for which the certificate file of a server is valid */
+  /**
+   * Starts an agent.
+   *
+   * @param days for which the certificate file of a server is valid
+   */
   async add(name: string, days = 0): Promise<void> {
     const { world } = this;
     const isServer = /^[st]/.test(name);
@@ -156,7 +170,11 @@ export class LongRunAgents implements AsyncDisposable {
     return send({ ...call, ...(body !== undefined && { body: JSON.stringify(body) }) });
   }
 
-  /** Returns the JSON of the response; null for status 404. @throws {Violation} for other errors */
+  /**
+   * Returns the JSON of the response; null for status 404.
+   *
+   * @throws {Violation} for other errors
+   */
   async json<T>(...args: Parameters<LongRunAgents["send"]>): Promise<T> {
     const response = await this.send(...args);
     if (response?.status === 404) return null as T;

@@ -6,14 +6,18 @@ import { runLong } from "./long-run.ts";
 
 const DAYS = 400;
 
-/** Tables that one job a day does not fill up to their bound, by that bound. Each has the collections inside its entries too. */
+/**
+ * Tables that one job a day does not fill up to their bound, by that bound. Each has the
+ * collections inside its entries too.
+ */
 const BOUNDED: Readonly<Record<string, RegExp>> = {
   "the retention of the history": /^(Journal|JournalFiles)\.|^Object\.usage$/,
   "256 events, and 512 in Serf": /^(UserEvents\.|RecentMessages\.|Object\.messages$)/,
   "2,048 sets of labels, with 256 values each": /^(Aggregates\.|Object\.(labels|values|next)$)/,
   "8 MB of recent entries, and a segment of 16 MB": /^(RaftLog|EntryBuffer)\.|#appendMarks$/,
   "the memory budget for results": /^(ResultCache|CachedResult|WatchRegistry)\./,
-  // A client agent keeps the last instances of each service, so that the next subscription resumes from them.
+  // A client agent keeps the last instances of each service, so that the next subscription resumes
+  // from them.
   "the memory budget for results, on client agents": /^Object\.(selections|subscriptions)$/,
   "the capacity of each cache": /^SizedCache\./,
   "256 blocks of headers, and 256 names without instances": /#headerCache$|^EmptyLookups\./,

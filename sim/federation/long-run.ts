@@ -1,12 +1,16 @@
 /**
- * Runs two datacenters for hundreds of days, without a restart (long-run-agents.ts). Each day has a job with a new name, whose token,
- * session, keys and service expire. Clients come and go, the leader changes, the root of the mesh is rotated, and an operator replaces
- * the certificate files of the servers. The checks:
+ * Runs two datacenters for hundreds of days, without a restart (long-run-agents.ts). Each day has a
+ * job with a new name, whose token, session, keys and service expire. Clients come and go, the
+ * leader changes, the root of the mesh is rotated, and an operator replaces the certificate files
+ * of the servers. The checks:
  *
- *   1. No certificate in use has expired: those of agents, of the port for peers, and of services, with their intermediates.
- *   2. Everything with a lifetime is gone after it, and not before it, also if that is a third of the run.
- *   3. Each day has a backup, and only the newest ones are kept.
- *   4. The directories of the agents do not grow. The result has the tables in memory that grow in the second half of the run.
+ * 1. No certificate in use has expired: those of agents, of the port for peers, and of services, with
+ *    their intermediates.
+ * 2. Everything with a lifetime is gone after it, and not before it, also if that is a third of the
+ *    run.
+ * 3. Each day has a backup, and only the newest ones are kept.
+ * 4. The directories of the agents do not grow. The result has the tables in memory that grow in the
+ *    second half of the run.
  */
 import { X509Certificate } from "node:crypto";
 import { parseTime, wallMsOf } from "../../src/go/index.ts";
@@ -83,7 +87,10 @@ class LongRun {
     const { days, takesCensus = false, isOperatorAbsent = false } = this.#options;
     const agents = this.#agents;
     const { clock } = agents.world;
-    /** The operator replaces certificate files after this many days. A census is at the end of each of the last three periods. */
+    /**
+     * The operator replaces certificate files after this many days. A census is at the end of each
+     * of the last three periods.
+     */
     const period = Math.floor(days / 5);
     await Promise.all(NAMES.map((name) => agents.add(name, period + 5)));
     while ((await agents.send("t1", "GET /v1/agent/connect/ca/leaf/web"))?.status !== 200) {
@@ -271,8 +278,9 @@ class LongRun {
 }
 
 /**
- * Returns the leaf, and in dc2 the intermediate that signed it. After a rotation, the chain also has the cross-signed root. That expires
- * after a week, as in Consul, and a proxy with the new root does not use it.
+ * Returns the leaf, and in dc2 the intermediate that signed it. After a rotation, the chain also
+ * has the cross-signed root. That expires after a week, as in Consul, and a proxy with the new root
+ * does not use it.
  */
 function pathOf(agent: string, pem: string): readonly X509Certificate[] {
   const [leaf = "", ...others] = pem.split(/(?=-----BEGIN)/);
@@ -280,7 +288,10 @@ function pathOf(agent: string, pem: string): readonly X509Certificate[] {
   return path.map((one) => new X509Certificate(one));
 }
 
-/** Returns the tables that have grown in each period, at least by one entry for each visiting client. */
+/**
+ * Returns the tables that have grown in each period, at least by one entry for each visiting
+ * client.
+ */
 function findGrowing(censuses: readonly ReadonlyMap<string, number>[], periodDays: number) {
   const growing = [...(censuses.at(-1)?.keys() ?? [])].flatMap((name) => {
     const sizes = censuses.map((census) => census.get(name) ?? 0);

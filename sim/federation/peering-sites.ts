@@ -1,6 +1,7 @@
 /**
- * The two kinds of datacenters in `peering.ts`. One has complete agents. The other has the real state stores, peering code, TLS and gRPC,
- * but a model in place of Raft and gossip, and is much faster.
+ * The two kinds of datacenters in `peering.ts`. One has complete agents. The other has the real
+ * state stores, peering code, TLS and gRPC, but a model in place of Raft and gossip, and is much
+ * faster.
  */
 import { generateKeyPairSync } from "node:crypto";
 import { testConfig } from "../../src/config/testkit.ts";
@@ -45,7 +46,11 @@ import "../../src/server/peering/index.ts";
 export interface Site {
   /** The state of the leader; undefined while there is none. */
   readonly store: Store | undefined;
-  /** Sends a request of the HTTP API. @returns the body of the response; undefined after an error, which can have had an effect */
+  /**
+   * Sends a request of the HTTP API.
+   *
+   * @returns the body of the response; undefined after an error, which can have had an effect
+   */
   send(method: string, path: string, body?: object): Promise<string | undefined>;
   changeLeader(): Promise<void>;
   /** @returns a function that restores the snapshot; undefined after an error */
@@ -144,7 +149,10 @@ const decodeDeregistration = jsonDecoder(DeregisterRequest, { unknown: "refuse" 
 /** After the commands that create the certificate authority. */
 const FIRST_INDEX = 100;
 
-/** Returns the state with the certificate authority of a datacenter, and one certificate for all its servers. */
+/**
+ * Returns the state with the certificate authority of a datacenter, and one certificate for all its
+ * servers.
+ */
 async function createAuthority(datacenter: string) {
   const options = { platform: simPlatform({ seed: datacenter }), datacenter, initialConfig: {} };
   const { authority, store } = authorityUnderTest(new Store(), options);
@@ -172,7 +180,10 @@ interface ModelServer {
   process?: { life: ProcessLifetime; peering: PeeringParts } | undefined;
 }
 
-/** Commands commit in order after a delay. When a leader fails, the first ones of those that wait can still commit. */
+/**
+ * Commands commit in order after a delay. When a leader fails, the first ones of those that wait
+ * can still commit.
+ */
 export class ModelSite implements Site {
   readonly #options: SiteOptions;
   readonly #authority: Authority;

@@ -1,11 +1,13 @@
 /**
- * Simulates three datacenters that peer in a ring. All have nodes and services with the same names. Clients change catalogs and exports,
- * and operators replace secrets and delete peerings, during partitions, changes of leaders and restores on both sides. The checks:
+ * Simulates three datacenters that peer in a ring. All have nodes and services with the same names.
+ * Clients change catalogs and exports, and operators replace secrets and delete peerings, during
+ * partitions, changes of leaders and restores on both sides. The checks:
  *
- *   1. No imported record appears in a local result.
- *   2. A datacenter imports only records of the peer itself, and only of services that the peer has exported to it.
- *   3. After the end of all faults, each imported catalog equals the exports. An operator creates a new token only where the stored
- *      secrets no longer match.
+ * 1. No imported record appears in a local result.
+ * 2. A datacenter imports only records of the peer itself, and only of services that the peer has
+ *    exported to it.
+ * 3. After the end of all faults, each imported catalog equals the exports. An operator creates a new
+ *    token only where the stored secrets no longer match.
  */
 import { dialsPeer, isActivePeering, type CheckServiceNode } from "../../src/model/index.ts";
 import { SimRandom, simPlatform, type SimPlatform } from "../../src/platform/sim/index.ts";
@@ -125,8 +127,9 @@ class PeeringRun {
           services.rows
             .values()
             .find(({ Service: { Service } }) => !isExported(Service) || Service === "consul");
-        if (wrong)
+        if (wrong) {
           this.#violation ??= `${name} has imported from ${peer}: ${JSON.stringify(wrong)}`;
+        }
       }
       return false;
     };
@@ -147,8 +150,9 @@ class PeeringRun {
       const Services = peersOf(name).flatMap((Peer) =>
         names.filter(() => random.chance(0.7)).map((Name) => ({ Name, Consumers: [{ Peer }] })),
       );
-      for (const { Name, Consumers } of Services)
+      for (const { Name, Consumers } of Services) {
         this.#everExported.add(`${name} ${Consumers[0]?.Peer} ${Name}`);
+      }
       await send("config", { Kind: "exported-services", Name: "default", Services });
     } else if (choice < 0.35) {
       await send("catalog/deregister", {
@@ -238,8 +242,9 @@ class PeeringRun {
       "overall-check",
       SUFFIX,
     ];
-    if (marks.some((mark) => text.includes(mark)))
+    if (marks.some((mark) => text.includes(mark))) {
       this.#violation ??= `${method} of ${name}: ${text}`;
+    }
     if (this.#violation !== undefined) throw new Violation(this.#violation);
   }
 
@@ -274,11 +279,13 @@ class PeeringRun {
     ] as const) {
       const expected = exportedLines(exporter, to);
       const actual = importedLines(importer.ofPeer(from));
-      if (actual.join() !== expected.join())
+      if (actual.join() !== expected.join()) {
         return `${from} exports [${expected.join()}], but ${to} has [${actual.join()}]`;
+      }
       const { TrustDomain } = exporter.ca.publicRoots();
-      if (importer.peerings.trustBundle(from)?.TrustDomain !== TrustDomain)
+      if (importer.peerings.trustBundle(from)?.TrustDomain !== TrustDomain) {
         return `${to} has no roots of ${from}`;
+      }
     }
     return undefined;
   }
@@ -298,8 +305,14 @@ const READ_ARGS = { ServiceTags: [], NodeMetaFilters: {}, Status: "any", State: 
 
 function haveSameSecret(near: ReadView, acceptor: string, far: ReadView, dialer: string): boolean {
   const [dialing, accepting] = [near.peerings.find(acceptor), far.peerings.find(dialer)];
-  if (!dialing || !accepting || !dialsPeer(dialing) || ![dialing, accepting].every(isActivePeering))
+  if (
+    !dialing ||
+    !accepting ||
+    !dialsPeer(dialing) ||
+    ![dialing, accepting].every(isActivePeering)
+  ) {
     return false;
+  }
   const secret = near.peerings.secrets(dialing.ID)?.Stream?.ActiveSecretID;
   const accepted = Object.values(far.peerings.secrets(accepting.ID)?.Stream ?? {});
   return dialing.PeerID === accepting.ID && secret !== undefined && accepted.includes(secret);

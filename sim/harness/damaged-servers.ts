@@ -1,6 +1,7 @@
 /**
- * Damages files, and limits damage to a minority of the voters, so that a good copy exists. A server counts from its damage until
- * it is current again and its files are whole. A running server does not read most of its files: only its next start shows that.
+ * Damages files, and limits damage to a minority of the voters, so that a good copy exists. A
+ * server counts from its damage until it is current again and its files are whole. A running server
+ * does not read most of its files: only its next start shows that.
  */
 import { DAMAGE_KINDS, drawDamage, type SimRandom } from "../../src/platform/sim/index.ts";
 import type { FaultTarget } from "./nemesis.ts";
@@ -60,7 +61,9 @@ export class DamagedServers<Target extends DamageTarget> {
   }
 
   /**
-   * Damages a random file, and returns a description. Each kind of file is equally likely, however many files it has.
+   * Damages a random file, and returns a description. Each kind of file is equally likely, however
+   * many files it has.
+   *
    * @param among limits the paths
    */
   damageFile(target: Target, among = /./): string {

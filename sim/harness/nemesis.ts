@@ -1,6 +1,7 @@
 /**
- * The common part of the nemeses of Raft clusters and of datacenters: injects random faults at random times and ends each
- * after a while. The order of the random draws must not change: pinned seeds depend on it.
+ * The common part of the nemeses of Raft clusters and of datacenters: injects random faults at
+ * random times and ends each after a while. The order of the random draws must not change: pinned
+ * seeds depend on it.
  */
 import type { SimPlatform, SimRandom } from "../../src/platform/sim/index.ts";
 import { pick } from "./pick.ts";
@@ -48,7 +49,10 @@ export abstract class Nemesis<Kind extends string, Target extends FaultTarget> {
 
   protected abstract pickTarget(): Target;
   protected abstract inject(kind: Kind, target: Target): void;
-  /** Whether one more server may fail. Usually a majority stays available, since nothing is committed without one. */
+  /**
+   * Whether one more server may fail. Usually a majority stays available, since nothing is
+   * committed without one.
+   */
   protected abstract mayFail(target: Target): boolean;
   protected abstract drawDurationMs(): number;
   /** Called regularly for the targets of an active fault. */
@@ -92,7 +96,10 @@ export abstract class Nemesis<Kind extends string, Target extends FaultTarget> {
     this.clock.after(durationMs, endOnce);
   }
 
-  /** Partitions all targets into two sides, isolates one or separates a pair; some partitions are one-way. */
+  /**
+   * Partitions all targets into two sides, isolates one or separates a pair; some partitions are
+   * one-way.
+   */
   protected partition(
     target: Target,
     all: readonly Target[],

@@ -6,8 +6,10 @@ export interface SeedRange {
 }
 
 /**
- * Returns the first seed of the range that detects a deliberate bug; undefined if none does. Any change of timing in the
- * product changes what a seed does, so a test must not depend on a single seed.
+ * Returns the first seed of the range that detects a deliberate bug; undefined if none does. Any
+ * change of timing in the product changes what a seed does, so a test must not depend on a single
+ * seed.
+ *
  * @param violationOf runs one seed, and returns the violation that shows the bug
  */
 export async function findDetectingSeed(

@@ -1,6 +1,7 @@
 /**
- * Defines the tests of a simulation. Fixed seeds always run, so that a run can be repeated; random ones need `FULL_SIZE=1`.
- * `SEED=4711 npm run test:file sim/cluster/cluster-run.test.ts` repeats one seed, and `SEED=1 SEEDS=2000` runs a range.
+ * Defines the tests of a simulation. Fixed seeds always run, so that a run can be repeated; random
+ * ones need `FULL_SIZE=1`. `SEED=4711 npm run test:file sim/cluster/cluster-run.test.ts` repeats
+ * one seed, and `SEED=1 SEEDS=2000` runs a range.
  */
 /* oxlint-disable no-restricted-globals -- the environment of the test run selects the seeds */
 import { test } from "vitest";

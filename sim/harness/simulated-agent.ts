@@ -33,7 +33,10 @@ export interface SimAgentOptions {
   /** Returns the rules of a server for its next start. */
   readonly rulesOf: (agent: SimAgent, lifetime: ProcessLifetime) => Partial<ServerRules>;
   readonly onEvent: (agent: SimAgent, event: AgentEvent) => void;
-  /** For long runs: changes the timers of the process, and sets a `raft_multiplier` beyond what the configuration allows. */
+  /**
+   * For long runs: changes the timers of the process, and sets a `raft_multiplier` beyond what the
+   * configuration allows.
+   */
   readonly stretch?: { readonly clockOf: (clock: Clock) => Clock; readonly raftMultiplier: number };
 }
 /** `exited`: the agent stopped because of an error. */
@@ -190,7 +193,9 @@ export class SimAgent {
   }
 
   /**
-   * Simulates a power failure: unsynced writes may be lost. Every simulation ends so, which is why this checks the indexes.
+   * Simulates a power failure: unsynced writes may be lost. Every simulation ends so, which is why
+   * this checks the indexes.
+   *
    * @throws {Violation}
    */
   crash(): void {

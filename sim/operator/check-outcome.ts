@@ -79,6 +79,7 @@ async function checkKeys({ cluster, keys }: Operator, machine: OperatedMachine):
 
 /**
  * Returns why a running server could not be compared with the others; undefined if all are equal.
+ *
  * @throws {Violation} at the first difference, because the comparison also repairs it
  */
 async function compareServers(operator: Operator): Promise<string | undefined> {

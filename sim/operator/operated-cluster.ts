@@ -146,6 +146,7 @@ export class OperatedCluster {
 
   /**
    * Sends a request such as `GET /v1/status/leader`.
+   *
    * @returns the status 0 if there is no response
    */
   async call(
@@ -167,6 +168,7 @@ export class OperatedCluster {
 
   /**
    * Polls until `findObstacle` returns undefined.
+   *
    * @throws {Violation} with the last obstacle after `WAIT_LIMIT_MS`, or if an agent has exited
    */
   async waitUntil(goal: string, findObstacle: () => Promise<string | undefined>): Promise<void> {

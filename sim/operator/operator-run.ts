@@ -3,7 +3,8 @@
  * while a client writes keys. Afterward, the cluster must have one leader, all acknowledged writes,
  * equal data and all its features.
  *
- * The run uses only the HTTP API and the control of processes, so it also works on earlier releases.
+ * The run uses only the HTTP API and the control of processes, so it also works on earlier
+ * releases.
  */
 import { SimRandom } from "../../src/platform/sim/index.ts";
 import { Violation } from "../checkers/invariants.ts";

@@ -88,7 +88,9 @@ export class Operator {
     this.lostNames.push(machine.name);
   }
 
-  /** Makes a server leave. After a refusal, removes the lost servers if told to, and tries again. */
+  /**
+   * Makes a server leave. After a refusal, removes the lost servers if told to, and tries again.
+   */
   async leave(machine: OperatedMachine): Promise<void> {
     const { cluster } = this;
     cluster.note(`leave ${machine.name}`);

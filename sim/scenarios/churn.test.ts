@@ -1,4 +1,5 @@
-// Programs register, write and request ever new names. Everything that the agents keep for a name must end at a bound.
+// Programs register, write and request ever new names. Everything that the agents keep for a name
+// must end at a bound.
 import { expect, onTestFinished, test } from "vitest";
 import { SizedCache } from "../../src/platform/index.ts";
 import { takeHeapCensus } from "../checkers/heap-census.ts";
@@ -21,41 +22,58 @@ const SETTINGS = `dns_config { use_cache = true } limits { memory_max_bytes = 16
 /** The values of one round exceed the 4 MB of log entries that a server keeps for its followers. */
 const VALUE = "v".repeat(40_000);
 
-/** Tables that approach their bound slowly, or fill and empty in cycles. The numbers are references in all agents. */
+/**
+ * Tables that approach their bound slowly, or fill and empty in cycles. The numbers are references
+ * in all agents.
+ */
 const BOUNDS: Readonly<Record<string, number>> = {
   // Three servers keep the 20 entries of 105 names, and up to 1,024 empty places.
   "EntryBuffer.#entries": 3 * (20 * 105 + 1024),
-  // On each server, a generation has at most 5 % of the memory budget. A result has a key and a value, and counts as 1 kB or more.
+  // On each server, a generation has at most 5 % of the memory budget. A result has a key and a
+  // value, and counts as 1 kB or more.
   "ResultCache.#young": 3 * 2 * 819,
   "ResultCache.#old": 3 * 2 * 819,
   "ResultCache.#dropping": 3 * 2 * 819,
-  // On each server, the record of usage has at most 4 % of the memory budget. A row has a key and a value, and counts as 224 bytes or more.
+  // On each server, the record of usage has at most 4 % of the memory budget. A row has a key and a
+  // value, and counts as 224 bytes or more.
   "Object.byAgent": 3 * 2 * 2995,
   // The four agents have fewer than 280 metrics together, and keep 256 values of each.
   "Object.values": 280 * 256,
-  // A metric keeps up to 64 idle label sets. All metrics have about 500 labels together, and a label counts as three references.
+  // A metric keeps up to 64 idle label sets. All metrics have about 500 labels together, and a
+  // label counts as three references.
   "Object.labels": 3 * 700,
-  // Two agents get HTTP requests. Each empties this cache at 256 entries, which have a key and a value.
+  // Two agents get HTTP requests. Each empties this cache at 256 entries, which have a key and a
+  // value.
   "PlainRequestParser.#headerCache": 2 * 2 * 256,
-  // The simulated disk remembers each write to the gossip snapshot, which an agent replaces at 128 KiB. A line has 10 bytes or more.
+  // The simulated disk remembers each write to the gossip snapshot, which an agent replaces at 128
+  // KiB. A line has 10 bytes or more.
   "DiskContent.#unsynced": (4 * 128 * 1024) / 10,
 };
-/** The caches that count entries have at most this capacity. The others count bytes, and follow the memory budget. */
+/**
+ * The caches that count entries have at most this capacity. The others count bytes, and follow the
+ * memory budget.
+ */
 const COUNTING_CAPACITY_MAX = 8192;
 
-/** Lets the caches that count entries fill within one round, so that they evict during the next ones. */
+/**
+ * Lets the caches that count entries fill within one round, so that they evict during the next
+ * ones.
+ */
 function shrinkCountingCaches(): void {
   const { set } = SizedCache.prototype;
   // A spy would keep all arguments.
   SizedCache.prototype.set = function (this: SizedCache<unknown, unknown>, ...args) {
-    if (this.capacity <= COUNTING_CAPACITY_MAX)
+    if (this.capacity <= COUNTING_CAPACITY_MAX) {
       Object.assign(this, { capacity: Math.min(this.capacity, NAMES_PER_ROUND / 3) });
+    }
     set.apply(this, args);
   };
   onTestFinished(() => void (SizedCache.prototype.set = set));
 }
 
-/** Creates, reads and deletes each kind of record that has a name or an ID, with a token of its own. */
+/**
+ * Creates, reads and deletes each kind of record that has a name or an ID, with a token of its own.
+ */
 async function useName(cluster: SteeredCluster, client: SimAgent, name: string): Promise<void> {
   let secret = MANAGEMENT_TOKEN;
   const send = async (request: string, body: object | string = ""): Promise<string> => {
@@ -121,8 +139,9 @@ test(
     const censuses: string[] = [];
     for (let round = 0; round < 3; round += 1) {
       for (let number = 0; number < NAMES_PER_ROUND; number += 1) {
-        for (const client of cluster.clients)
+        for (const client of cluster.clients) {
           await useName(cluster, client, `job-${round}-${number}`);
+        }
       }
       await cluster.clock.run(ROUND_MS);
       if (round > 0) censuses.push(JSON.stringify([...(await takeHeapCensus())]));

@@ -1,4 +1,5 @@
-// One server has a fault. Each kind of request has a client agent of its own, so that no other request can move it to another server.
+// One server has a fault. Each kind of request has a client agent of its own, so that no other
+// request can move it to another server.
 import { expect, test } from "vitest";
 import { pause } from "../../src/platform/index.ts";
 import { kvs } from "../../src/server/endpoints/testkit.ts";
@@ -41,7 +42,11 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "port 8300 cut from the clients": cut("clients", "from"),
 };
 
-/** Makes one request. @returns the number of the latest change that it shows; undefined after an error */
+/**
+ * Makes one request.
+ *
+ * @returns the number of the latest change that it shows; undefined after an error
+ */
 type Request = () => Promise<number | undefined>;
 type Program = (agent: SimAgent, cluster: SteeredCluster, latest: () => number) => Request;
 
@@ -126,7 +131,10 @@ test.each(ROWS)(
 
     FAULTS[fault]?.(faulty === used ? cluster.used : cluster.leader, cluster);
     const faultAt = clock.now();
-    /** By program: the last time after the fault at which it lacked a change that was started two intervals before. */
+    /**
+     * By program: the last time after the fault at which it lacked a change that was started two
+     * intervals before.
+     */
     const outdatedMs: Record<string, number> = {};
     for (let started = 1; clock.now() - faultAt < RUN_MS; started += 1) {
       void cluster.change().then((number = 0) => (latest = Math.max(latest, number)));

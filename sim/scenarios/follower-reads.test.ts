@@ -1,4 +1,5 @@
-// Reads on servers that do not lead: in Raft clusters under faults (`npm run sim -- --reads` for more), and on complete agents.
+// Reads on servers that do not lead: in Raft clusters under faults (`npm run sim -- --reads` for
+// more), and on complete agents.
 import { expect, test } from "vitest";
 import { headerOf } from "../../src/http/testkit.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
@@ -75,7 +76,9 @@ async function startDatacenter(serverCount = 3, raftMultiplier = 1) {
       await clock.run(100);
       return { response };
     },
-    /** Creates a key that only the follower has, so that responses show which server has answered. */
+    /**
+     * Creates a key that only the follower has, so that responses show which server has answered.
+     */
     mark() {
       const store = stores.get(follower) as Store;
       store.apply(store.lastIndex, kvs("set", "mark", {}));

@@ -1,6 +1,7 @@
 /**
  * An idle agent spends its processor time on waking up, for timers and for packets. So their number
  * must not grow unnoticed.
+ *
  * @module-tag slow
  */
 import { expect, test, vi } from "vitest";

@@ -1,4 +1,5 @@
-// Complete agents: restarts and reboots remove neither healthy instances nor votes, and a removal on purpose still works.
+// Complete agents: restarts and reboots remove neither healthy instances nor votes, and a removal
+// on purpose still works.
 import { describe, expect, test } from "vitest";
 import { createCluster, SETTLE_MS } from "./named-cluster.ts";
 

@@ -1,6 +1,7 @@
 /**
  * Three complete servers and one partition: what Consul's clients rely on while it lasts and after
  * it.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -82,8 +83,9 @@ test.each(["leader", "follower"])(
   },
 );
 
-// Here, the datagrams of gossip stay lost after the partition. In real networks, connections also recover at different
-// times. All simulated ones recover at once, so the random runs of datacenters do not find this.
+// Here, the datagrams of gossip stay lost after the partition. In real networks, connections also
+// recover at different times. All simulated ones recover at once, so the random runs of datacenters
+// do not find this.
 test(
   "a server that was isolated stays a peer and keeps its node in the catalog",
   { tags: "slow" },

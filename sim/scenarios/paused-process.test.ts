@@ -1,4 +1,7 @@
-/** A process that is paused in the middle of an exchange does not take its own delay for a failure of the other side. */
+/**
+ * A process that is paused in the middle of an exchange does not take its own delay for a failure
+ * of the other side.
+ */
 import type { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { start } from "../../src/checks/testkit.ts";

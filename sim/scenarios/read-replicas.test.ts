@@ -1,4 +1,5 @@
-// Complete agents: a read replica has the state and answers reads, but nothing that needs a quorum counts it.
+// Complete agents: a read replica has the state and answers reads, but nothing that needs a quorum
+// counts it.
 import { describe, expect, test } from "vitest";
 import { createCluster, REPLICA, SETTLE_MS } from "./named-cluster.ts";
 
@@ -67,8 +68,9 @@ describe("a cluster with read replicas", { tags: "slow" }, () => {
     cluster.agent("s2").crash();
     cluster.agent("s2").moreSettings = REPLICA;
     await cluster.start("s2");
-    if (cluster.leader() !== "s2")
+    if (cluster.leader() !== "s2") {
       await cluster.call("s1", "POST /v1/operator/raft/transfer-leader");
+    }
     await cluster.clock.run(15_000);
     expect([await cluster.peers(), cluster.leader()]).toEqual(["s1 s2", "s2"]);
     await cluster.start("s3", 2 * SETTLE_MS);

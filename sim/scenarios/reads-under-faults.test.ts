@@ -51,8 +51,9 @@ test.each(["follower", "leader"] as const)(
     ];
     for (let count = 0; count < 100; count += 1) {
       if (used.store?.lastIndex === 0) emptyCount += 1;
-      for (const path of ["kv/skipped?consistent", "kv/early?stale", "agent/self"])
+      for (const path of ["kv/skipped?consistent", "kv/early?stale", "agent/self"]) {
         responses.push(cluster.send(used, `GET /v1/${path}`, "", { Connection: "close" }));
+      }
       lookups.push(cluster.resolve(used));
       await clock.run(100);
     }
@@ -86,10 +87,12 @@ test("a follower with a hung disk returns no old data, and no revoked access", S
     await clock.run(400);
     const ageMs = clock.now() - changedAt;
     const { body, header } = await call(used, `${HEALTH}?stale`);
-    if (changeIn(body) !== number)
+    if (changeIn(body) !== number) {
       expect(Number(header("X-Consul-LastContact"))).toBeGreaterThan(ageMs - 100);
-    if (ageMs > 1100)
+    }
+    if (ageMs > 1100) {
       expect(changeIn((await call(used, `${HEALTH}?max_stale=1s`)).body)).toBe(number);
+    }
   }
   expect(changeIn((await clock.until(cluster.resolve(used))) ?? "")).toBe(number);
   expect(await self()).toBe(403);

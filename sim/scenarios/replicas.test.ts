@@ -1,6 +1,7 @@
 /**
  * Three complete servers and a client agent: a server with wrong or missing state is found, and
  * answers nobody with it.
+ *
  * @module-tag slow
  */
 import { describe, expect, test } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * A fault that all servers share starts no repair and no loop of elections: no other server would
  * do better.
+ *
  * @module-tag slow
  */
 import { describe, expect, onTestFinished, test } from "vitest";

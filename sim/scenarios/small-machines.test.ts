@@ -1,5 +1,6 @@
 /**
  * Servers that get little processor time.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

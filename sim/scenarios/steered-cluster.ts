@@ -1,4 +1,7 @@
-/** Three voters with `raft_multiplier = 1`, and client agents that all use one chosen server. The address of the service `db` counts its changes. */
+/**
+ * Three voters with `raft_multiplier = 1`, and client agents that all use one chosen server. The
+ * address of the service `db` counts its changes.
+ */
 import { vi } from "vitest";
 import { query, showMessage } from "../../src/dns/testkit.ts";
 import { headerOf } from "../../src/http/testkit.ts";
@@ -24,7 +27,11 @@ const SERVER = "performance { raft_multiplier = 1 } bootstrap_expect = 3";
 const PROGRAM_HOST = "10.0.9.1";
 const DNS_TIMEOUT_MS = 2000;
 
-/** Returns the number of the change whose address a response has. @throws if it has none */
+/**
+ * Returns the number of the change whose address a response has.
+ *
+ * @throws if it has none
+ */
 export function changeIn(text: string): number {
   const number = /10\.1\.0\.(\d+)/.exec(text)?.[1];
   if (number === undefined) throw new Error(`a response lacks the service: ${text}`);
@@ -65,8 +72,9 @@ export async function startSteeredCluster(options: SteeredClusterOptions) {
     await start(clients, 2000);
     for (const list of new Set(added.mock.contexts as ServerList[])) {
       if (list.count !== servers.length) throw new Error("a client agent lacks a server");
-      while (list.current !== undefined && list.current.name !== used.name)
+      while (list.current !== undefined && list.current.name !== used.name) {
         list.demote(list.current);
+      }
     }
   }
 
@@ -81,7 +89,11 @@ export async function startSteeredCluster(options: SteeredClusterOptions) {
     return { status: response?.status ?? 0, body: response?.body ?? "", header };
   };
   let changeCount = 0;
-  /** Gives `db` its next address, through a server without a fault. @returns its number; undefined after an error */
+  /**
+   * Gives `db` its next address, through a server without a fault.
+   *
+   * @returns its number; undefined after an error
+   */
   const change = async (): Promise<number | undefined> => {
     const number = (changeCount += 1);
     const Service = { Service: "db", Address: `10.1.0.${number}` };

@@ -1,4 +1,5 @@
-// How soon a datacenter of three servers and five clients reacts, in virtual time. The tests with processes assert no times.
+// How soon a datacenter of three servers and five clients reacts, in virtual time. The tests with
+// processes assert no times.
 import { expect, onTestFinished, test } from "vitest";
 import { headerOf } from "../../src/http/testkit.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";

@@ -1,10 +1,11 @@
 /**
  * Peers with certificates of all kinds, which connect to the RPC port of the servers. The checks:
  *
- *   1. No server accepts a connection without a certificate, or with one that has expired or of an authority that it does not
- *      trust.
- *   2. Connections whose authority was removed are closed within 41 seconds: servers read their files every 10 seconds, and
- *      calls in progress get 30. Other connections may outlive their certificate.
+ * 1. No server accepts a connection without a certificate, or with one that has expired or of an
+ *    authority that it does not trust.
+ * 2. Connections whose authority was removed are closed within 41 seconds: servers read their files
+ *    every 10 seconds, and calls in progress get 30. Other connections may outlive their
+ *    certificate.
  */
 import type { Duplex } from "node:stream";
 import type { KeyPair } from "../../src/connect/ca/index.ts";
@@ -30,7 +31,10 @@ const CLOSED_MS = READ_MS + 30_000;
 
 /** An authority of the agents. */
 export interface AgentAuthority extends KeyPair {
-  /** Simulation time at which the last server received files without it. Infinity: some trust it. 0: none ever did. */
+  /**
+   * Simulation time at which the last server received files without it. Infinity: some trust it. 0:
+   * none ever did.
+   */
   removedAtMs: number;
 }
 export interface Holder {
@@ -155,7 +159,9 @@ function sendPreface(stream: Duplex): Duplex {
   return stream.on("data", (bytes: Buffer) => answerPings(stream, bytes));
 }
 
-/** The server closes connections that do not answer its pings. It sends nothing but headers here. */
+/**
+ * The server closes connections that do not answer its pings. It sends nothing but headers here.
+ */
 function answerPings(stream: Duplex, bytes: Buffer): void {
   for (let at = 0; at + YAMUX_HEADER_BYTES <= bytes.length; at += YAMUX_HEADER_BYTES) {
     const isPing = bytes[at + 1] === YAMUX_TYPE.ping;

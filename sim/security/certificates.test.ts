@@ -1,4 +1,5 @@
-// Certificates that expire, are replaced and removed, while clocks jump; `npm run sim -- --certificates --seeds 300` for more.
+// Certificates that expire, are replaced and removed, while clocks jump;
+// `npm run sim -- --certificates --seeds 300` for more.
 import { expect } from "vitest";
 import { runCertificates } from "./certificates.ts";
 import { testSeeds } from "../harness/seed-tests.ts";

@@ -1,14 +1,15 @@
 /**
- * Simulates a datacenter in which all connections between agents use TLS, while certificates expire and are replaced, an
- * authority is removed, clocks jump, and clients are isolated for longer than their certificates are valid.
+ * Simulates a datacenter in which all connections between agents use TLS, while certificates expire
+ * and are replaced, an authority is removed, clocks jump, and clients are isolated for longer than
+ * their certificates are valid.
  *
- * Three servers and a client have certificate files, which an operator replaces; two clients have certificates that the
- * servers issue (`auto_encrypt`). Weeks pass within minutes, because the wall clocks of all hosts jump forward together. The
- * checks, besides those of certificate-holders.ts:
+ * Three servers and a client have certificate files, which an operator replaces; two clients have
+ * certificates that the servers issue (`auto_encrypt`). Weeks pass within minutes, because the wall
+ * clocks of all hosts jump forward together. The checks, besides those of certificate-holders.ts:
  *
- *   1. After each event, every agent can reach the leader again within three minutes, without help.
- *   2. Then each client with `auto_encrypt` has a valid certificate.
- *   3. No acknowledged write is lost.
+ * 1. After each event, every agent can reach the leader again within three minutes, without help.
+ * 2. Then each client with `auto_encrypt` has a valid certificate.
+ * 3. No acknowledged write is lost.
  */
 import { createAgentAuthority, createAgentCertificate } from "../../src/connect/ca/index.ts";
 import { parseTime, wallMsOf } from "../../src/go/index.ts";
@@ -375,8 +376,9 @@ class CertificatesRun {
       );
       const faults = found.filter((fault) => fault !== undefined);
       if (faults.length === 0) return;
-      if (clock.now() > end)
+      if (clock.now() > end) {
         throw new Violation(`no recovery after ${event}: ${faults.join("; ")}`);
+      }
       await clock.run(STEP_MS);
     }
   }

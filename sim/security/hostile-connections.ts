@@ -1,4 +1,7 @@
-/** Connections of a hostile peer to port 8300: every RPC method, yamux frames, Raft messages and snapshots. */
+/**
+ * Connections of a hostile peer to port 8300: every RPC method, yamux frames, Raft messages and
+ * snapshots.
+ */
 import { MsgpackWriter } from "../../src/msgpack/index.ts";
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import { encodeConfiguration } from "../../src/raft/core/configuration.ts";
@@ -37,7 +40,10 @@ const METHOD_NAMES = Object.entries(DEFINITIONS)
   .filter(([name, one]) => name === "ConfigEntry.Apply" || !("wireName" in one && one.wireName))
   .map(([name]) => name);
 
-/** Every text in a write. Without ACLs every client can change all records, so the peer changes only its own. */
+/**
+ * Every text in a write. Without ACLs every client can change all records, so the peer changes only
+ * its own.
+ */
 const OWN_TEXTS = ["x0", "x1", "x2", "x3/a"] as const;
 
 export interface ConnectionsOptions {

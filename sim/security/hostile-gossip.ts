@@ -1,4 +1,7 @@
-/** Gossip messages of a hostile peer: every type of memberlist and Serf, also compressed, encrypted or combined. */
+/**
+ * Gossip messages of a hostile peer: every type of memberlist and Serf, also compressed, encrypted
+ * or combined.
+ */
 import {
   compound,
   encodeGossipMessage,
@@ -70,8 +73,13 @@ export class GossipMessages {
   drawPacket(): Uint8Array {
     const random = this.#random;
     let message = this.#drawEncodedMessage();
-    for (let depth = random.between(0, random.chance(0.1) ? NESTING_MAX : 1); depth > 0; depth -= 1)
+    for (
+      let depth = random.between(0, random.chance(0.1) ? NESTING_MAX : 1);
+      depth > 0;
+      depth -= 1
+    ) {
       message = compound([message, ...this.#drawEncodedMessages()]);
+    }
     return this.wrap(message);
   }
 
@@ -94,7 +102,10 @@ export class GossipMessages {
     );
   }
 
-  /** Returns a function that draws messages of one type. Agents must store something for each of them. */
+  /**
+   * Returns a function that draws messages of one type. Agents must store something for each of
+   * them.
+   */
   createFlood(): () => GossipMessage {
     const LTime = this.#latest + 1;
     const source = { SourceAddr: NO_BYTES, SourcePort: 0, SourceNode: "" };
@@ -151,8 +162,9 @@ export class GossipMessages {
   /** Peers outside of the pool send plain messages, or encrypt with another key. */
   #encryption(): Encryption | undefined {
     const random = this.#random;
-    if (this.#key !== undefined && random.chance(0.97))
+    if (this.#key !== undefined && random.chance(0.97)) {
       return { key: this.#key, nonce: random.bytes(12) };
+    }
     return random.chance(0.5) ? undefined : { key: OTHER_KEY, nonce: random.bytes(12) };
   }
 

@@ -1,4 +1,7 @@
-/** The host of a hostile peer: sends messages to the agents of a simulated datacenter, and responds to theirs wrongly. */
+/**
+ * The host of a hostile peer: sends messages to the agents of a simulated datacenter, and responds
+ * to theirs wrongly.
+ */
 import type { Duplex } from "node:stream";
 import { parseZonedIp } from "../../src/go/index.ts";
 import { unwrapPacket, type GossipKey } from "../../src/gossip/wire/index.ts";
@@ -59,8 +62,9 @@ export class HostileHost {
     if (key === undefined) return;
     // Not on port 8300: a response to a Raft request would be one in the name of a server.
     this.#listener = await network.listen(local, (stream) => this.#respond(stream));
-    for (const { host } of targets)
+    for (const { host } of targets) {
       await this.#connect({ host, port: GOSSIP_PORT }, this.#gossip.join());
+    }
   }
 
   /** Sends `count` drawn messages, with pauses between them. */

@@ -1,12 +1,15 @@
 /**
- * Short runs of a datacenter with a hostile peer, which sends well-formed but wrong messages of every type. It is
- * outside of the gossip pool, or inside: a compromised client agent that knows the gossip key.
+ * Short runs of a datacenter with a hostile peer, which sends well-formed but wrong messages of
+ * every type. It is outside of the gossip pool, or inside: a compromised client agent that knows
+ * the gossip key.
  *
- * Always: no agent exits, acknowledged writes stay, and pending work is bounded. From outside, nothing changes. From
- * inside, only the `DAMAGES` occur, and the datacenter recovers by itself once the peer is gone.
+ * Always: no agent exits, acknowledged writes stay, and pending work is bounded. From outside,
+ * nothing changes. From inside, only the `DAMAGES` occur, and the datacenter recovers by itself
+ * once the peer is gone.
  *
- * Some permitted damage would leave nothing to check (SECURITY.md): the peer does not join as a server, sends no Raft
- * messages in the name of one, changes only its own records through RPC, and does not remove the gossip key.
+ * Some permitted damage would leave nothing to check (SECURITY.md): the peer does not join as a
+ * server, sends no Raft messages in the name of one, changes only its own records through RPC, and
+ * does not remove the gossip key.
  */
 import { gossipKey } from "../../src/gossip/wire/index.ts";
 import { simPlatform, SimRandom, type SimPlatform } from "../../src/platform/sim/index.ts";
@@ -32,7 +35,9 @@ export interface HostileResult {
   readonly traceHash: string;
 }
 
-/** What a peer inside of the pool can do, as in SECURITY.md, with the agents' log messages about it. */
+/**
+ * What a peer inside of the pool can do, as in SECURITY.md, with the agents' log messages about it.
+ */
 export const DAMAGES = {
   "add members that do not exist": /^serf: EventMemberJoin: (?![sc]\d )/,
   "mark members as failed or left": /^serf: EventMember(Failed|Leave|Reap): [sc]\d /,
@@ -108,7 +113,10 @@ class HostileRun {
   readonly #damages = new Set<Damage>();
   /** Acknowledged writes. */
   readonly #written = new Map<string, string>();
-  /** Servers that know no leader. The store of one that was removed from the Raft configuration can look complete. */
+  /**
+   * Servers that know no leader. The store of one that was removed from the Raft configuration can
+   * look complete.
+   */
   readonly #leaderless = new Set<string>();
   readonly #send: SendHttp;
   #leader: SimAgent | undefined;
@@ -242,7 +250,10 @@ class HostileRun {
     this.#written.set(key, value);
   }
 
-  /** @throws {Violation} "the datacenter `problem`: …", if `faults` still returns any after this time */
+  /**
+   * @throws {Violation} "the datacenter `problem`: …", if `faults` still returns any after this
+   *   time
+   */
   async #waitWhile(
     problem: string,
     limitMs: number,
@@ -252,8 +263,9 @@ class HostileRun {
     const end = clock.now() + limitMs;
     while (faults().length > 0) {
       this.#checkAgents();
-      if (clock.now() > end)
+      if (clock.now() > end) {
         throw new Violation(`the datacenter ${problem}: ${faults().join("; ")}`);
+      }
       await clock.run(STEP_MS);
     }
   }

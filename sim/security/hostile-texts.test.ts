@@ -1,5 +1,6 @@
-// Parsers of texts from clients take linear time. Method: repeat the parts of each syntax up to 64 KB. In quadratic time, this takes
-// seconds. Other programs on the machine do not change the processor time.
+// Parsers of texts from clients take linear time. Method: repeat the parts of each syntax up to 64
+// KB. In quadratic time, this takes seconds. Other programs on the machine do not change the
+// processor time.
 import { expect, test } from "vitest";
 import { parsePolicy } from "../../src/acl/index.ts";
 import { encodeName } from "../../src/dns/index.ts";

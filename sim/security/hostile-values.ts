@@ -1,4 +1,7 @@
-/** Values for the messages of a hostile peer: valid for their type, but mostly wrong. All are drawn from the seed. */
+/**
+ * Values for the messages of a hostile peer: valid for their type, but mostly wrong. All are drawn
+ * from the seed.
+ */
 import { MsgpackReader, MsgpackWriter } from "../../src/msgpack/index.ts";
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import { CONFIG_ENTRIES, type Codec } from "../../src/model/index.ts";
@@ -31,7 +34,10 @@ const LIMITS = [
   2 ** 52,
   2 ** 53 - 1,
 ];
-/** Operations of all methods, except those that change gossip keys: these are permitted, and would lock members out. */
+/**
+ * Operations of all methods, except those that change gossip keys: these are permitted, and would
+ * lock members out.
+ */
 const OPERATIONS = (
   "set delete delete-cas delete-tree cas lock unlock get get-tree check-session " +
   "create update destroy renew list"
@@ -69,7 +75,9 @@ export function drawConfigEntryWrite(random: SimRandom, texts: readonly string[]
 }
 
 /**
- * Draws arguments of an RPC method. The codec fills the fields of an empty message, which shows their types.
+ * Draws arguments of an RPC method. The codec fills the fields of an empty message, which shows
+ * their types.
+ *
  * @param texts for all fields with text
  */
 export function drawArguments(

@@ -1,6 +1,7 @@
 /**
- * Deliberate weaknesses, as tests of the simulations with a hostile peer and with certificates. Each replaces one line of the
- * product by a wrong one; `npm run sim -- --weaknesses` checks that the simulation finds it.
+ * Deliberate weaknesses, as tests of the simulations with a hostile peer and with certificates.
+ * Each replaces one line of the product by a wrong one; `npm run sim -- --weaknesses` checks that
+ * the simulation finds it.
  */
 export interface Weakness {
   readonly name: string;
@@ -9,7 +10,10 @@ export interface Weakness {
   /** Occurs once in the file. */
   readonly line: string;
   readonly replacement: string;
-  /** First seed to try. With a hostile peer, even seeds are outside of the gossip pool, odd ones inside. */
+  /**
+   * First seed to try. With a hostile peer, even seeds are outside of the gossip pool, odd ones
+   * inside.
+   */
   readonly seed: number;
 }
 

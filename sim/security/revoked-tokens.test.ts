@@ -1,5 +1,6 @@
 /**
  * Deleted and expired tokens under partitions; SEED=1 SEEDS=100 for more.
+ *
  * @module-tag slow
  */
 import { expect } from "vitest";

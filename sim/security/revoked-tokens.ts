@@ -1,11 +1,12 @@
 /**
- * Simulates a datacenter with access control in which tokens are deleted and expire while servers and clients fail.
- * The checks:
+ * Simulates a datacenter with access control in which tokens are deleted and expire while servers
+ * and clients fail. The checks:
  *
- *   1. Once a deletion is acknowledged, no request that reaches the leader succeeds with the token.
- *   2. Neither do stale reads, nor requests that a client agent answers itself, once `acl.token_ttl` has passed since the
- *      deletion and the last fault. During a partition they may, as in Consul: the agent cannot know of the deletion.
- *   3. After its expiration time, no agent accepts a token, whatever the faults.
+ * 1. Once a deletion is acknowledged, no request that reaches the leader succeeds with the token.
+ * 2. Neither do stale reads, nor requests that a client agent answers itself, once `acl.token_ttl` has
+ *    passed since the deletion and the last fault. During a partition they may, as in Consul: the
+ *    agent cannot know of the deletion.
+ * 3. After its expiration time, no agent accepts a token, whatever the faults.
  */
 import { parseTime, wallMsOf } from "../../src/go/index.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
@@ -23,7 +24,10 @@ const TTL_MS = 2000;
 const RECOVERY_MS = 4000;
 /** Consul's minimum. */
 const LIFETIME_MIN_MS = 60_000;
-/** Autopilot would remove a partitioned server, which then knows of no deletion until it is a member again. */
+/**
+ * Autopilot would remove a partitioned server, which then knows of no deletion until it is a member
+ * again.
+ */
 const SETTINGS =
   `autopilot { cleanup_dead_servers = false } acl { enabled = true default_policy = "deny" token_ttl = "${TTL_MS}ms" policy_ttl = "${TTL_MS}ms" ` +
   `role_ttl = "${TTL_MS}ms" tokens { initial_management = "${ROOT}" agent = "${ROOT}" } }`;
@@ -93,7 +97,8 @@ class RevokedTokensRun {
       serverCount: 3,
       clientCount: 2,
       raftMultiplier: 1,
-      // An agent with a fast clock rejects an expired token too early, one with a slow clock too late.
+      // An agent with a fast clock rejects an expired token too early, one with a slow clock too
+      // late.
       drift: 0,
       faults: ["partition", "partition", "client partition", "crash", "pause"],
       faultIntervalMs: 12_000,
@@ -136,7 +141,9 @@ class RevokedTokensRun {
     return { violation, timeline, ...this.#counts, traceHash };
   }
 
-  /** Creates one token after the other, uses it, deletes it or lets it expire, and goes on using it. */
+  /**
+   * Creates one token after the other, uses it, deletes it or lets it expire, and goes on using it.
+   */
   async #useTokens(send: SendHttp, random: SimRandom): Promise<void> {
     while (!this.#isStopped) {
       const token = await this.#create(send, random);

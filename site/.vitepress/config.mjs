@@ -1,5 +1,6 @@
 /**
- * The documentation as a website. `npm run docs` builds it with VitePress from the pages that docs/README.md lists.
+ * The documentation as a website. `npm run docs` builds it with VitePress from the pages that
+ * docs/README.md lists.
  *
  *     SITE_BASE      the path below which a web server offers the site, such as /rollcall (default: /)
  *     SITE_FOLDER    the directory for the built site, whose content is replaced (default: dist/docs)

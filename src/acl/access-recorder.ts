@@ -1,8 +1,8 @@
 /**
  * Records which permissions tokens use (`rollcall acl record`).
  *
- * The recording of a token has an end, which each call of `record` postpones. Nothing has to stop it.
- * While no token is recorded, resolving a token costs one comparison more.
+ * The recording of a token has an end, which each call of `record` postpones. Nothing has to stop
+ * it. While no token is recorded, resolving a token costs one comparison more.
  */
 import type { KeyInterval } from "../model/index.ts";
 import type { Authorizer, Decision, ResolvedToken } from "./authorizer.ts";
@@ -11,7 +11,9 @@ import { UsedPermissions } from "./used-permissions.ts";
 
 interface Recording {
   readonly used: UsedPermissions;
-  /** Recorded tokens by their original permissions: filtered results are cached for each authorizer. */
+  /**
+   * Recorded tokens by their original permissions: filtered results are cached for each authorizer.
+   */
   readonly tokens: WeakMap<Authorizer, ResolvedToken>;
   endsAt: number;
 }

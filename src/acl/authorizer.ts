@@ -1,9 +1,10 @@
 /**
  * Decides whether policies allow an access.
  *
- * The rules of all policies form one set. Of several rules for the same name, deny decides, otherwise the highest level. The
- * exact rule for a name decides, otherwise the longest prefix, otherwise the default policy. Names are compared as the state
- * store compares them: only those of keys and events are case-sensitive.
+ * The rules of all policies form one set. Of several rules for the same name, deny decides,
+ * otherwise the highest level. The exact rule for a name decides, otherwise the longest prefix,
+ * otherwise the default policy. Names are compared as the state store compares them: only those of
+ * keys and events are case-sensitive.
  */
 import { clipIntervals, intervalOfPrefix, type KeyInterval } from "../model/index.ts";
 import {
@@ -43,18 +44,25 @@ export interface Decision {
 export interface Authorizer {
   /** @param name ignored for resources that have one rule for the whole cluster */
   allows(resource: AclResource, name: string, access: AclAccess): boolean;
-  /** Returns whether the access is allowed for every possible name that begins with the prefix (recursive delete). */
+  /**
+   * Returns whether the access is allowed for every possible name that begins with the prefix
+   * (recursive delete).
+   */
   allowsPrefix(resource: "key" | "service", prefix: string, access: AclAccess): boolean;
   /**
    * Returns whether the access is allowed for every possible name. Results then need no filter.
    *
-   * @param requested set if the request is about one name ("" if that is not known yet). While the token is recorded, such results
-   *   are always filtered, so that the recording contains this name and not a rule for all
+   * @param requested set if the request is about one name ("" if that is not known yet). While the
+   *   token is recorded, such results are always filtered, so that the recording contains this name
+   *   and not a rule for all
    */
   allowsAll(resource: AclResource, access: AclAccess, requested?: string): boolean;
   /** Returns whether the access is allowed for at least one possible name. */
   allowsAny(resource: AclResource, access: AclAccess): boolean;
-  /** Returns whether all nodes, or all services, that were imported from peers may be read. The rules for their names do not apply. */
+  /**
+   * Returns whether all nodes, or all services, that were imported from peers may be read. The
+   * rules for their names do not apply.
+   */
   allowsImported(resource: "node" | "service"): boolean;
   /** Returns all possible readable keys that begin with the prefix, sorted. */
   readableKeysUnder(prefix: string): readonly KeyInterval[];
@@ -69,7 +77,10 @@ export interface ResolvedToken {
   readonly authorizer: Authorizer;
   /** Set if the token has no permissions only because no server responds. */
   readonly isUnresolved?: true;
-  /** Equal for equal permissions, also after a restart. Set, with the expiry, for a token that a client agent has read from a server. */
+  /**
+   * Equal for equal permissions, also after a restart. Set, with the expiry, for a token that a
+   * client agent has read from a server.
+   */
   readonly fingerprint?: string;
   readonly expiresAtMs?: number;
 }
@@ -115,7 +126,10 @@ function byResource<T>(create: (resource: AclResource) => T): Readonly<Record<Ac
   ) as Record<AclResource, T>;
 }
 
-/** Groups the rules by resource. The rule of a cluster resource is stored for the prefix "", which matches every name. */
+/**
+ * Groups the rules by resource. The rule of a cluster resource is stored for the prefix "", which
+ * matches every name.
+ */
 function tablesOf(policies: readonly NamedPolicy[]): Tables {
   const tables = byResource((resource) => new RuleTable(!CASE_SENSITIVE.has(resource)));
   for (const { name: policy, rules } of policies) {
@@ -131,7 +145,10 @@ function tablesOf(policies: readonly NamedPolicy[]): Tables {
   return tables;
 }
 
-/** Adds read access to the intentions of a service if its rule has no `intentions` and does not deny the service. */
+/**
+ * Adds read access to the intentions of a service if its rule has no `intentions` and does not deny
+ * the service.
+ */
 function addDerivedIntentions({ service, intention }: Tables): void {
   for (const match of ["exact", "prefix"] as const) {
     for (const [name, source] of service[match]) {
@@ -206,7 +223,10 @@ class RuleAuthorizer implements Authorizer {
     return { isAllowed, rule: { policy: source.policy, text: formatRule(source.rule) } };
   }
 
-  /** Intentions for `*` apply to all services: one readable service suffices to read them, and all must be writable. */
+  /**
+   * Intentions for `*` apply to all services: one readable service suffices to read them, and all
+   * must be writable.
+   */
   #find(resource: AclResource, name: string, access: AclAccess): SourcedRule | undefined {
     const rules = this.#rules[resource];
     if (resource !== "intention" || name !== "*") return rules.find(name);

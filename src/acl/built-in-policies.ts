@@ -1,4 +1,6 @@
-/** Policies that Consul computes: full access, and the rules of identities and templated policies. */
+/**
+ * Policies that Consul computes: full access, and the rules of identities and templated policies.
+ */
 import { refused } from "../errors/index.ts";
 import { GLOBAL_MANAGEMENT_ID } from "../model/index.ts";
 import { createAuthorizer, type Authorizer, type NamedPolicy } from "./authorizer.ts";

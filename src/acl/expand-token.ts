@@ -1,4 +1,7 @@
-/** The policies and roles of a token, as `?expanded` shows them: identities and templated policies become policies too. */
+/**
+ * The policies and roles of a token, as `?expanded` shows them: identities and templated policies
+ * become policies too.
+ */
 import { goQuote } from "../go/index.ts";
 import {
   policyHash,
@@ -56,6 +59,7 @@ const syntheticPoliciesOf = (source: AclToken | AclRole): readonly AclPolicy[] =
 
 /**
  * Returns the synthetic policy that a templated policy renders.
+ *
  * @throws {RollcallError} as `templatedPolicy` does
  */
 export function templatedPolicyRecord(

@@ -1,11 +1,13 @@
 /**
  * Parses the rules of a policy, in HCL or JSON, with Consul's error texts.
  *
- * Like Consul, ignores upper and lower case, and unknown resources and fields. So a misspelled rule has no effect, nor has `identity`,
- * which applies only to the experimental catalog of Consul 1.17. Unlike Consul:
+ * Like Consul, ignores upper and lower case, and unknown resources and fields. So a misspelled rule
+ * has no effect, nor has `identity`, which applies only to the experimental catalog of Consul 1.17.
+ * Unlike Consul:
  *
- *   - `DENY` has the same effect as `deny`. In Consul, another rule for the same name overrides levels in upper case.
- *   - `acl { }` is refused. In Consul it closes the connection.
+ * - `DENY` has the same effect as `deny`. In Consul, another rule for the same name overrides levels
+ *   in upper case.
+ * - `acl { }` is refused. In Consul it closes the connection.
  */
 import { refused, RollcallError } from "../errors/index.ts";
 import { parseHcl, type MapValue, type Value } from "../hcl/index.ts";
@@ -62,7 +64,9 @@ const CLUSTER: Readonly<Record<RuleSyntax, readonly ClusterResource[]>> = {
 };
 
 /**
- * Call this before you parse rules from a client. Stored rules have no limit, since Consul has none.
+ * Call this before you parse rules from a client. Stored rules have no limit, since Consul has
+ * none.
+ *
  * @throws {LimitError}
  */
 export function requireShortRules(lengthChars: number): void {
@@ -73,8 +77,9 @@ export function requireShortRules(lengthChars: number): void {
 }
 
 /**
- * @throws {RollcallError} `request/refused`, with Consul's text. Of several errors, it reports the same one as Consul: first
- *   those of the document, then invalid levels in the order of the resources
+ * @throws {RollcallError} `request/refused`, with Consul's text. Of several errors, it reports the
+ *   same one as Consul: first those of the document, then invalid levels in the order of the
+ *   resources
  */
 export function parsePolicy(rules: string, syntax: RuleSyntax = "current"): PolicyRules {
   const document = parseDocument(rules);
@@ -143,7 +148,10 @@ function rulesOf(document: MapValue, block: Block): RawRule[] {
   return rules;
 }
 
-/** `key { policy = "read" }` has no name. Consul takes the name of the field, so this is a rule for the key "policy". */
+/**
+ * `key { policy = "read" }` has no name. Consul takes the name of the field, so this is a rule for
+ * the key "policy".
+ */
 function bodiesOf(name: string, body: Value, path: string): readonly MapValue[] {
   if (body.kind !== "list") return [{ kind: "map", entries: new Map([[name, body]]) }];
   if (body.from === "brackets") throw notAnObject(body, path);

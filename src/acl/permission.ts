@@ -1,4 +1,7 @@
-/** The token of a request, and the errors for permissions that it lacks, on servers and on client agents. */
+/**
+ * The token of a request, and the errors for permissions that it lacks, on servers and on client
+ * agents.
+ */
 import { RollcallError } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
 import { ANONYMOUS_ACCESSOR_ID, REDACTED_SECRET } from "../model/index.ts";
@@ -6,7 +9,9 @@ import type { AccessRecorder } from "./access-recorder.ts";
 import type { ResolvedToken } from "./authorizer.ts";
 import { CLUSTER_RESOURCES, type AclAccess, type AclResource } from "./policy-rules.ts";
 
-/** Finds the permissions of tokens: servers in their state store, client agents by asking a server. */
+/**
+ * Finds the permissions of tokens: servers in their state store, client agents by asking a server.
+ */
 export interface PermissionSource {
   /**
    * @param secret of a request; "": the anonymous token
@@ -32,7 +37,9 @@ export function requireAccess(
 }
 
 /**
- * Requires access to a record that the request does not name. The error contains its name only if the caller may read it.
+ * Requires access to a record that the request does not name. The error contains its name only if
+ * the caller may read it.
+ *
  * @throws {RollcallError} `request/forbidden`
  */
 export function requireAccessToStored(
@@ -46,20 +53,29 @@ export function requireAccessToStored(
   throw deniedError(caller, resource, isReadable ? name : REDACTED_SECRET, access);
 }
 
-/** Requires `write` on a resource without names. @throws {RollcallError} `request/forbidden` that also names the setting */
+/**
+ * Requires `write` on a resource without names.
+ *
+ * @throws {RollcallError} `request/forbidden` that also names the setting
+ */
 export function requireAccessForSetting(
   caller: ResolvedToken,
   resource: AclResource,
   setting: string,
 ): void {
-  if (!caller.authorizer.allows(resource, "", "write"))
+  if (!caller.authorizer.allows(resource, "", "write")) {
     throw lacksPermission(caller, `'${resource}:write' on ${goQuote(setting)}`);
+  }
 }
 
-/** @throws {RollcallError} `request/forbidden` unless the caller may read the resource with every name */
+/**
+ * @throws {RollcallError} `request/forbidden` unless the caller may read the resource with every
+ *   name
+ */
 export function requireReadOfAll(caller: ResolvedToken, resource: AclResource): void {
-  if (!caller.authorizer.allowsAll(resource, "read"))
+  if (!caller.authorizer.allowsAll(resource, "read")) {
     throw deniedError(caller, resource, "", "read");
+  }
 }
 
 /** The text is that of Consul 1.16. Clients match its first two words. */
@@ -73,7 +89,10 @@ function deniedError(
   return lacksPermission(caller, `'${resource}:${access}'${on}`);
 }
 
-/** Returns the error for an access to all keys under a prefix, of which the caller may access only some. */
+/**
+ * Returns the error for an access to all keys under a prefix, of which the caller may access only
+ * some.
+ */
 export const partlyDeniedError = (
   caller: ResolvedToken,
   prefix: string,
@@ -113,6 +132,7 @@ const DENIED =
 
 /**
  * Parses the text of an error that `requireAccess` threw: other agents send only the text.
+ *
  * @returns undefined for other errors
  */
 export function parseDeniedError(
@@ -145,7 +165,11 @@ const RESOURCES = [
 ] as const satisfies readonly AclResource[];
 const ACCESS = ["read", "write"] as const;
 
-/** Parses the names that clients send. @throws {RollcallError} `request/bad` with Consul's text */
+/**
+ * Parses the names that clients send.
+ *
+ * @throws {RollcallError} `request/bad` with Consul's text
+ */
 export function parseAccess(
   resourceName: string,
   accessName: string,

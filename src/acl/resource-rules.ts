@@ -42,11 +42,13 @@ export class RuleTable {
 }
 
 /**
- * Finds the rule that decides about a name: the exact rule, otherwise the one with the longest prefix of the name.
+ * Finds the rule that decides about a name: the exact rule, otherwise the one with the longest
+ * prefix of the name.
  *
- * The prefixes are sorted, and each has a parent: the longest other prefix that it begins with. A binary search finds the
- * last prefix that is not greater than the name. Either this prefix or one of its ancestors is the longest one of the name.
- * For example, with `a/`, `a/b/` and `a/c/`, the search for `a/d` ends at `a/c/`, whose parent `a/` is the result.
+ * The prefixes are sorted, and each has a parent: the longest other prefix that it begins with. A
+ * binary search finds the last prefix that is not greater than the name. Either this prefix or one
+ * of its ancestors is the longest one of the name. For example, with `a/`, `a/b/` and `a/c/`, the
+ * search for `a/d` ends at `a/c/`, whose parent `a/` is the result.
  */
 export class ResourceRules {
   readonly #exact: ReadonlyMap<string, SourcedRule>;
@@ -56,7 +58,10 @@ export class ResourceRules {
   readonly #parents: Int32Array;
   readonly #defaultRank: number;
   readonly #ignoresCase: boolean;
-  /** Only so many characters of a name are folded. All rules have shorter names, even if the end is half of a surrogate pair. */
+  /**
+   * Only so many characters of a name are folded. All rules have shorter names, even if the end is
+   * half of a surrogate pair.
+   */
   readonly #decisiveChars: number;
   #readableIntervals: readonly KeyInterval[] | undefined;
 
@@ -83,7 +88,8 @@ export class ResourceRules {
   }
 
   /**
-   * Returns the weakest rule for any possible name that begins with the prefix, whether something has this name or not.
+   * Returns the weakest rule for any possible name that begins with the prefix, whether something
+   * has this name or not.
    *
    * @returns undefined if the default policy decides about some of the names, and no rule is weaker
    */
@@ -99,7 +105,8 @@ export class ResourceRules {
   /**
    * Returns the strongest rule for any possible name.
    *
-   * @returns undefined if the default policy decides about some of the names, and no rule is stronger
+   * @returns undefined if the default policy decides about some of the names, and no rule is
+   *   stronger
    */
   findStrongest(): SourcedRule | undefined {
     let strongest = this.#findPrefix("");

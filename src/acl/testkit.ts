@@ -49,8 +49,9 @@ export function randomPolicyText(chance: SimRandom): string {
   const assign = isJson ? ":" : " = ";
   const value = (depth: number): string => {
     const inner = depth < DEPTH_MAX && chance.chance(depth === 0 ? 0.3 : 0.97);
-    if (inner)
+    if (inner) {
       return chance.chance(0.5) ? `[${value(depth + 1)}]` : `{"a"${assign}${value(depth + 1)}}`;
+    }
     return oneOf(chance, [
       "1",
       "-2.5e3",

@@ -1,4 +1,6 @@
-/** Collects the policies of a token: its own, and those of its roles, identities and legacy rules. */
+/**
+ * Collects the policies of a token: its own, and those of its roles, identities and legacy rules.
+ */
 import { oncePer, type AclPolicy, type AclRole, type AclToken } from "../model/index.ts";
 import type { NamedPolicy } from "./authorizer.ts";
 import {
@@ -20,6 +22,7 @@ const IDENTITY_CHARS = 100;
 
 /**
  * Returns the policies that apply in a datacenter. Links to unknown records are ignored.
+ *
  * @throws {LimitError} if their rules are too long together
  */
 export function policiesOfToken(

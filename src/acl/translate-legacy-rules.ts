@@ -5,8 +5,8 @@ import { parsePolicy } from "./parse-policy.ts";
 import { formatRule, NAMED_RESOURCES } from "./policy-rules.ts";
 
 /**
- * Rewrites legacy rules in the current syntax: `key "a"` becomes `key_prefix "a"`. Comments and unknown rules remain, and
- * levels are not checked, except in JSON.
+ * Rewrites legacy rules in the current syntax: `key "a"` becomes `key_prefix "a"`. Comments and
+ * unknown rules remain, and levels are not checked, except in JSON.
  *
  * @throws {RollcallError} `request/refused`, with Consul's text
  */
@@ -21,7 +21,10 @@ export function translateLegacyRules(rules: string): string {
   }
 }
 
-/** Unlike Consul, also renames keywords in upper case, such as `Key`: they would become rules for exact names. */
+/**
+ * Unlike Consul, also renames keywords in upper case, such as `Key`: they would become rules for
+ * exact names.
+ */
 function currentKeyword(key: string): string {
   const keyword = key.replaceAll('"', "").toLowerCase();
   return NAMED_RESOURCES.some((resource) => resource === keyword) ? `${keyword}_prefix` : key;

@@ -1,11 +1,15 @@
 /**
- * The table of the names, kinds and settings that a caller chooses and that others trust or execute, with the permission that each
- * needs. Agents check registrations with it; servers check registrations, transactions, config entries and certificate requests.
+ * The table of the names, kinds and settings that a caller chooses and that others trust or
+ * execute, with the permission that each needs. Agents check registrations with it; servers check
+ * registrations, transactions, config entries and certificate requests.
  * docs/reference/mesh-permissions.md describes it for users.
  *
  * No token permits the following, so they have no row:
- * - the DNS names of servers, in any certificate but that of a server for peers (server/ca/certificate-authority.ts)
- * - the certificate of an agent, without `auto_encrypt` and `auto_config` (server/endpoints/connect-ca.ts)
+ *
+ * - the DNS names of servers, in any certificate but that of a server for peers
+ *   (server/ca/certificate-authority.ts)
+ * - the certificate of an agent, without `auto_encrypt` and `auto_config`
+ *   (server/endpoints/connect-ca.ts)
  * - a trust domain that a peer takes over (server/peering/import-commands.ts)
  * - the credentials of a server in a login to Vault (server/ca/vault-settings.ts)
  * - environment variables in headers (connect/config-entries/validate-headers.ts)
@@ -44,7 +48,10 @@ interface CertificateNames {
     | { readonly kind: "server" | "mesh-gateway" };
   /** DNS names and IP addresses. */
   readonly hosts: readonly string[];
-  /** Whether the service has the config entry of an ingress or API gateway, which needs `mesh:write`. */
+  /**
+   * Whether the service has the config entry of an ingress or API gateway, which needs
+   * `mesh:write`.
+   */
   readonly isGateway: boolean;
 }
 
@@ -97,7 +104,10 @@ const NAMES: Readonly<Record<string, Row<string>>> = {
   },
 };
 
-/** A write needs the permission only for a value that is not stored yet. The error contains the name of the row. */
+/**
+ * A write needs the permission only for a value that is not stored yet. The error contains the name
+ * of the row.
+ */
 const SETTINGS: Readonly<Record<string, Row<unknown>>> = {
   // Scripts, patches of any field, and requests with chosen headers.
   EnvoyExtensions: {
@@ -127,7 +137,8 @@ const SETTINGS: Readonly<Record<string, Row<unknown>>> = {
     service: ({ Proxy }) => [Proxy?.AccessLogs.Path || false],
     entry: (entry) => [("AccessLogs" in entry && entry.AccessLogs?.Path) || false],
   },
-  // Peers dial these addresses. In other clusters, schedulers register mesh gateways with only `service:write`.
+  // Peers dial these addresses. In other clusters, schedulers register mesh gateways with only
+  // `service:write`.
   "mesh-gateway": {
     needs: "mesh",
     service: ({ Kind, Address, Port, TaggedAddresses, announcesGateways = false }) => [
@@ -144,7 +155,10 @@ const SETTINGS: Readonly<Record<string, Row<unknown>>> = {
 const extensionsOf = (owner: Pick<ConnectProxyConfig, "EnvoyExtensions"> | null): unknown[] =>
   (owner?.EnvoyExtensions ?? []).map(({ Name, Arguments }) => [Name, Arguments ?? {}]);
 
-/** Proxies ignore the case of keys. Templates of bootstrap files insert the other `envoy_*` values, in which a quote starts JSON. */
+/**
+ * Proxies ignore the case of keys. Templates of bootstrap files insert the other `envoy_*` values,
+ * in which a quote starts JSON.
+ */
 const envoyJsonIn = (config: ConnectProxyConfig["Config"] | undefined): unknown[] =>
   Object.entries(config ?? {}).filter(([key, value]) =>
     /^envoy.*json/isu.test(key)
@@ -162,7 +176,10 @@ function valuesOf<Value>(row: Row<Value>, choices: Choices): readonly Value[] {
   return (values ?? []).filter((value): value is Value => value !== false);
 }
 
-/** Ignores what changes on the way to the state store: the order of keys, the type of numbers, and lists of one item. */
+/**
+ * Ignores what changes on the way to the state store: the order of keys, the type of numbers, and
+ * lists of one item.
+ */
 const keyOf = (value: unknown): string =>
   JSON.stringify(value, (_, given: unknown) => {
     const part: unknown = Array.isArray(given) && given.length === 1 ? given[0] : given;
@@ -173,7 +190,9 @@ const keyOf = (value: unknown): string =>
 
 /**
  * Returns the settings of a write that need a permission, by the names of their rows.
- * @param stored the record that the write replaces, and the config entries from which it copies settings
+ *
+ * @param stored the record that the write replaces, and the config entries from which it copies
+ *   settings
  */
 export function privilegedSettingsOf(
   choices: Choices,
@@ -199,11 +218,15 @@ export function requireChoices(
   for (const row of Object.values(NAMES)) {
     for (const name of valuesOf(row, choices)) requireAccess(caller, row.needs, name, "write");
   }
-  for (const [name, needs] of privilegedSettingsOf(choices, stored))
+  for (const [name, needs] of privilegedSettingsOf(choices, stored)) {
     requireAccessForSetting(caller, needs, name);
+  }
 }
 
-/** Returns the config entries that agents merge into the registration of a proxy before they write it to the catalog. */
+/**
+ * Returns the config entries that agents merge into the registration of a proxy before they write
+ * it to the catalog.
+ */
 export function mergedEntriesOf(
   { Kind, Service, Proxy }: NodeService,
   find: (kind: "proxy-defaults" | "service-defaults", name: string) => ConfigEntry | undefined,
@@ -215,7 +238,10 @@ export function mergedEntriesOf(
   );
 }
 
-/** Whether the servers tell peers the addresses of the mesh gateways: as their own, or as those of exported services. */
+/**
+ * Whether the servers tell peers the addresses of the mesh gateways: as their own, or as those of
+ * exported services.
+ */
 export function announcesGateways(
   find: (kind: "mesh" | "exported-services", name: string) => ConfigEntry | undefined,
 ): boolean {

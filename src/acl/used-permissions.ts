@@ -1,8 +1,9 @@
 /**
  * The permissions that a token used, and the smallest policy that grants them.
  *
- * The memory is limited. When the names are too long together, rules for their common prefixes replace them, which grant more
- * than the token used: `folded` lists the resources for which this has happened.
+ * The memory is limited. When the names are too long together, rules for their common prefixes
+ * replace them, which grant more than the token used: `folded` lists the resources for which this
+ * has happened.
  */
 import {
   CLUSTER_RESOURCES,
@@ -21,7 +22,10 @@ import { RANKS } from "./resource-rules.ts";
 const TEXT_MAX = 500_000;
 /** Estimated size of a rule without its name. */
 const RULE_SIZE = 50;
-/** Number of path segments that remain of keys when there is too much text: first 4, then fewer. Other names have no segments. */
+/**
+ * Number of path segments that remain of keys when there is too much text: first 4, then fewer.
+ * Other names have no segments.
+ */
 const KEY_DEPTH_MAX = 4;
 
 export class UsedPermissions {

@@ -27,7 +27,10 @@ export interface Output {
   readonly emptyActions: Set<string>;
 }
 
-/** The variables in scope, the innermost last. A block has a copy of the list, with the same entries. */
+/**
+ * The variables in scope, the innermost last. A block has a copy of the list, with the same
+ * entries.
+ */
 type Scope = { readonly name: string; value: Value }[];
 /** The statement that has ended an iteration of `range`. */
 type Jump = "break" | "continue" | undefined;
@@ -98,8 +101,9 @@ class Execution {
 
   #runBlock({ kind, pipeline, body, otherwise }: Block, scope: Scope): Jump {
     const value = this.#evaluatePipeline(pipeline, scope);
-    if (kind === "range" && !isList(value))
+    if (kind === "range" && !isList(value)) {
       throw templateError(`range needs a list, got ${describeKind(value)}`);
+    }
     if (!isTrue(value)) return this.#run(otherwise, scope);
     if (kind === "if") return this.#run(body, scope);
     if (kind === "with") return this.#run(body, [...scope, { name: ".", value }]);
@@ -129,8 +133,9 @@ class Execution {
       ...operands.map((operand) => () => this.#evaluateCommand([operand], [], scope)),
       ...piped.map((value) => () => value),
     ];
-    if (args.length > 0 && (head.kind !== "function" || head.fields.length > 0))
+    if (args.length > 0 && (head.kind !== "function" || head.fields.length > 0)) {
       throw templateError("only a function can have arguments");
+    }
     return head.fields.reduce(readField, this.#evaluateTerm(head, args, scope));
   }
 
@@ -171,7 +176,8 @@ function findVariable(scope: Scope, name: string): Scope[number] {
 }
 
 function readField(value: Value, name: string): Value {
-  if (typeof value !== "object" || isList(value))
+  if (typeof value !== "object" || isList(value)) {
     throw templateError(`${describeKind(value)} has no field ${name}`);
+  }
   return selectEntry("field", value.fields, name);
 }

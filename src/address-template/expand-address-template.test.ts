@@ -186,8 +186,9 @@ test("expands or rejects each mutated template", { tags: ["fuzz", "slow"] }, () 
       expand(template);
     } catch (error) {
       rejectedCount += 1;
-      if (!(error instanceof RollcallError) || error.code !== "config/invalid")
+      if (!(error instanceof RollcallError) || error.code !== "config/invalid") {
         throw new Error(`unexpected error for ${JSON.stringify(template)}`, { cause: error });
+      }
     }
   }
   expect(rejectedCount).toBeGreaterThan(RUNS / 20);

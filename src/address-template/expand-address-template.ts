@@ -1,6 +1,7 @@
 /**
- * Expands the templates of go-sockaddr 1.0.2, the version of Consul 1.16, with the addresses of this machine:
- * `{{ GetInterfaceIP "eth0" }}`, `{{ GetAllInterfaces | include "network" "10.0.0.0/8" | attr "address" }}`.
+ * Expands the templates of go-sockaddr 1.0.2, the version of Consul 1.16, with the addresses of
+ * this machine: `{{ GetInterfaceIP "eth0" }}`, `{{ GetAllInterfaces | include "network"
+ * "10.0.0.0/8" | attr "address" }}`.
  */
 import { RollcallError } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
@@ -27,7 +28,10 @@ import {
 
 export interface Expansion {
   readonly text: string;
-  /** Set if the template or one of its actions printed nothing. Names it, and the addresses that the machine has. */
+  /**
+   * Set if the template or one of its actions printed nothing. Names it, and the addresses that the
+   * machine has.
+   */
   readonly warning: string | undefined;
 }
 
@@ -104,8 +108,9 @@ const LIST_FUNCTIONS: TemplateFunctions = {
     return addresses.slice(0, Number(count));
   }),
   offset: defineFunction([asInteger, asAddresses], (offset, addresses) => {
-    if (Math.abs(Number(offset)) > addresses.length)
+    if (Math.abs(Number(offset)) > addresses.length) {
       throw templateError(`${offset} is outside of the ${addresses.length} addresses`);
+    }
     return addresses.slice(Number(offset));
   }),
   math: defineFunction([asString, asString, asAddresses], (operation, operand, addresses) =>
@@ -121,7 +126,9 @@ const LIST_FUNCTIONS: TemplateFunctions = {
   join: defineFunction([asString, asString, asAddresses], joinAttributes),
 };
 
-/** The functions with a plural name do not only return more: they also filter and sort differently. */
+/**
+ * The functions with a plural name do not only return more: they also filter and sort differently.
+ */
 function defineHostFunctions(
   all: Addresses,
   defaultInterface: () => string | undefined,
@@ -144,8 +151,9 @@ function defineHostFunctions(
     sort: defineFunction([asString, asAddresses], sort),
     GetAllInterfaces: defineFunction([], () => all),
     GetDefaultInterfaces: defineFunction([], () => {
-      if (defaultInterface() === undefined)
+      if (defaultInterface() === undefined) {
         throw templateError("this machine has no default route through an IPv4 gateway");
+      }
       return all.filter(({ name }) => name === defaultInterface());
     }),
     GetPrivateInterfaces: defineFunction([], () => usable().filter(isPrivate)),

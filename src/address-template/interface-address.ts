@@ -1,4 +1,7 @@
-/** An address of an interface as templates see it (`IfAddr` of go-sockaddr): its fields and attributes. */
+/**
+ * An address of an interface as templates see it (`IfAddr` of go-sockaddr): its fields and
+ * attributes.
+ */
 import type { Link, NetworkInterface } from "../platform/index.ts";
 import {
   countAddresses,

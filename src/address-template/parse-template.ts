@@ -1,4 +1,7 @@
-/** Parses a template of Go (pkg.go.dev/text/template). Of the constants, only strings, integers and booleans are supported. */
+/**
+ * Parses a template of Go (pkg.go.dev/text/template). Of the constants, only strings, integers and
+ * booleans are supported.
+ */
 import { goQuote } from "../go/index.ts";
 import { scanTemplate, type Action, type Token } from "./scan-template.ts";
 import { templateError, type Value } from "./template-value.ts";
@@ -131,8 +134,9 @@ class Parser {
     const outer = this.#scope;
     this.#scope = { variables: ["$"], isInRange: false };
     const body = this.#nest(() => this.#parseUntilEnd());
-    if (this.#definitions.has(name))
+    if (this.#definitions.has(name)) {
       throw templateError(`template ${goQuote(name)} is defined twice`);
+    }
     this.#definitions.set(name, body);
     this.#scope = outer;
   }
@@ -155,8 +159,9 @@ class Parser {
     let operator: "," | ":=" | "=" | undefined;
     if ([",", ":=", "="].includes(this.#peek(2)) && this.#peek().startsWith("$")) {
       do {
-        if (variables.length === variablesMax || !this.#peek().startsWith("$"))
+        if (variables.length === variablesMax || !this.#peek().startsWith("$")) {
           throw this.#unexpected();
+        }
         variables.push(this.#tokens.pop()?.source ?? "");
         operator = this.#take(",", ":=", "=");
       } while (operator === ",");

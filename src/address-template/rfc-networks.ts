@@ -1,12 +1,16 @@
 /**
- * The networks that go-sockaddr 1.0.2 assigns to each RFC. Some differ from the RFC: all of 2001::/16 counts as private.
- * IPv4-mapped IPv6 networks are omitted, because no interface has such an address.
+ * The networks that go-sockaddr 1.0.2 assigns to each RFC. Some differ from the RFC: all of
+ * 2001::/16 counts as private. IPv4-mapped IPv6 networks are omitted, because no interface has such
+ * an address.
  */
 import { containsSubnet, parseSubnet, type Subnet } from "./subnet.ts";
 
 export type SubnetTest = (subnet: Subnet) => boolean;
 
-/** Returns a test for subnets in any of these networks. Each argument can have several, separated by spaces. */
+/**
+ * Returns a test for subnets in any of these networks. Each argument can have several, separated by
+ * spaces.
+ */
 export function isInNetworks(...lists: readonly string[]): SubnetTest {
   const networks = lists.flatMap((list) => list.split(" ")).map(parseSubnet);
   return (subnet) => networks.some((network) => containsSubnet(network, subnet));
@@ -22,7 +26,9 @@ export const isNotForwardable = isInNetworks(
   "192.0.0.0/24 240.0.0.0/4 :: ::1 2001:10::/28 2001:db8::/32 fe80::/10",
 );
 
-/** The special-purpose addresses of RFC 6890. Templates call them private, and all others public. */
+/**
+ * The special-purpose addresses of RFC 6890. Templates call them private, and all others public.
+ */
 export const isSpecialPurpose = isInNetworks(
   LOCAL,
   PRIVATE,

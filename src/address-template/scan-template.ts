@@ -20,7 +20,11 @@ const COMMENT = /\/\*(?:(?!\*\/).)*\*\/(?:[ \t\r\n](-))?\}\}/sy;
 const TOKEN =
   /([ \t\r\n]*)("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`]*`|[+-]?\.?\d[\w.]*|[$.][\p{L}\p{Nd}_]*|[\p{L}\p{Nd}_]+|:=|[=|(),])/uy;
 
-/** Omits comments, and the spaces that `{{- ` and ` -}}` trim. @throws {RollcallError} `config/invalid` */
+/**
+ * Omits comments, and the spaces that `{{- ` and ` -}}` trim.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export function scanTemplate(template: string): (string | Action)[] {
   const parts: (string | Action)[] = [];
   let position = 0;
@@ -35,8 +39,9 @@ export function scanTemplate(template: string): (string | Action)[] {
     const start = take(ACTION_START);
     if (start === null) return [...parts, template.slice(textStart)];
     let textEnd = start.index;
-    if (start[1] !== undefined)
+    if (start[1] !== undefined) {
       while (textEnd > textStart && SPACE.includes(template.charAt(textEnd - 1))) textEnd -= 1;
+    }
     parts.push(template.slice(textStart, textEnd));
 
     let end = take(COMMENT);
@@ -49,8 +54,9 @@ export function scanTemplate(template: string): (string | Action)[] {
       }
       parts.push({ source: template.slice(start.index, position), tokens });
     }
-    if (end[1] !== undefined)
+    if (end[1] !== undefined) {
       while (position < template.length && SPACE.includes(template.charAt(position))) position += 1;
+    }
   }
 }
 
@@ -78,8 +84,9 @@ const INTEGER = /^[+-]?(0x(?:_?[\da-f])+|0b(?:_?[01])+|0o?(?:_?[0-7])+|0|[1-9](?
 function parseInteger(source: string): bigint {
   const digits = INTEGER.exec(source)?.[1]?.replaceAll("_", "");
   const value = digits === undefined ? undefined : BigInt(digits.replace(/^0(?=\d)/, "0o"));
-  if (value === undefined || value > INT64_MAX)
+  if (value === undefined || value > INT64_MAX) {
     throw templateError(`${source} is not an integer of 64 bits`);
+  }
   return source.startsWith("-") ? -value : value;
 }
 
@@ -91,8 +98,9 @@ function unquote(source: string): string {
     .slice(1, -1)
     .replaceAll(ESCAPE, (escape, octal?: string, hexadecimal?: string, letter: string = "") => {
       if (octal !== undefined) return String.fromCodePoint(Number.parseInt(octal, 8));
-      if (hexadecimal !== undefined)
+      if (hexadecimal !== undefined) {
         return String.fromCodePoint(Number.parseInt(hexadecimal.slice(1), 16));
+      }
       if (source.startsWith(letter)) return letter;
       const character = ESCAPED_LETTERS.characters[ESCAPED_LETTERS.letters.indexOf(letter)];
       if (character !== undefined) return character;

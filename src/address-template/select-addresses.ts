@@ -1,6 +1,6 @@
 /**
- * The selectors of `include` and `exclude`, and the keys of `sort`. They keep the oddities of go-sockaddr 1.0.2, because an
- * existing template must select the same address.
+ * The selectors of `include` and `exclude`, and the keys of `sort`. They keep the oddities of
+ * go-sockaddr 1.0.2, because an existing template must select the same address.
  */
 import { regexMatcher } from "../model/filter/index.ts";
 import type { LinkFlag } from "../platform/index.ts";
@@ -16,7 +16,10 @@ import { containsSubnet, parsePrefixBits, parseSubnet } from "./subnet.ts";
 import { selectEntry, templateError } from "./template-value.ts";
 
 export type Addresses = readonly InterfaceAddress[];
-/** Each address with the result of a test. Alternatives (`a|b`) test an address once each, so it can occur several times. */
+/**
+ * Each address with the result of a test. Alternatives (`a|b`) test an address once each, so it can
+ * occur several times.
+ */
 type Verdicts = readonly (readonly [InterfaceAddress, boolean])[];
 type Selector = (argument: string, addresses: Addresses) => Verdicts;
 
@@ -85,7 +88,10 @@ function isAddressIn(...networks: readonly string[]): SubnetTest {
   return (subnet) => test({ ...subnet, prefixBits: subnet.addressBits });
 }
 
-/** Returns the IPv6 multicast networks of a scope, one for each value of their flags (RFC 4291, section 2.7). */
+/**
+ * Returns the IPv6 multicast networks of a scope, one for each value of their flags (RFC 4291,
+ * section 2.7).
+ */
 const multicastNetworks = (scope: number): string[] =>
   Array.from({ length: 16 }, (_, flags) => `ff${flags.toString(16)}${scope}::/16`);
 
@@ -113,7 +119,10 @@ const FLAGS: Readonly<Record<string, { link?: readonly LinkFlag[]; address?: Sub
   up: { link: ["up"] },
 };
 
-/** Matches if the interface has all its flags, or the address has any of its own. `down` only cancels an earlier `up`. */
+/**
+ * Matches if the interface has all its flags, or the address has any of its own. `down` only
+ * cancels an earlier `up`.
+ */
 function byFlags(argument: string, addresses: Addresses): Verdicts {
   const names = argument.toLowerCase().split("|");
   const flags = names
@@ -138,8 +147,9 @@ const isSameFamily = (a: InterfaceAddress, b: InterfaceAddress): boolean =>
 /**
  * Sorts by keys such as `default,-size`, and keeps the order of equal addresses.
  *
- * Some keys do not order addresses of different families, so the result depends on the algorithm. Go also uses insertion sort,
- * but only for up to 12 elements. In longer lists it can reorder equal ones.
+ * Some keys do not order addresses of different families, so the result depends on the algorithm.
+ * Go also uses insertion sort, but only for up to 12 elements. In longer lists it can reorder equal
+ * ones.
  *
  * @param defaultInterface returns the name of the interface of the default route
  * @throws {RollcallError} `config/invalid` for an unknown key
@@ -166,7 +176,8 @@ export function sortAddresses(
   });
   const order: Order = (a, b) => selected.reduce((result, next) => result || next(a, b), 0);
   const sorted: InterfaceAddress[] = [];
-  for (const one of addresses)
+  for (const one of addresses) {
     sorted.splice(sorted.findLastIndex((earlier) => order(one, earlier) >= 0) + 1, 0, one);
+  }
   return sorted;
 }

@@ -9,12 +9,17 @@ export interface Subnet {
   readonly prefixBits: number;
 }
 
-/** Parses `10.0.0.0/8`, or an address alone. @throws {RollcallError} `config/invalid` */
+/**
+ * Parses `10.0.0.0/8`, or an address alone.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export function parseSubnet(text: string): Subnet {
   const cidr = parseCidr(text);
   const bytes = cidr?.network ?? parseIp(text.replace(/^\[(.*)\]$/, "$1"));
-  if (bytes === undefined)
+  if (bytes === undefined) {
     throw templateError(`${JSON.stringify(text)} is not an IP address or a network`);
+  }
   const address = bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
   const addressBits = bytes.length === 4 ? 32 : 128;
   return { address, addressBits, prefixBits: cidr?.prefixBits ?? addressBits };
@@ -68,15 +73,20 @@ export const OPERATIONS: Readonly<Record<string, (subnet: Subnet, operand: strin
 };
 
 function parseOffset({ addressBits }: Subnet, text: string): bigint {
-  if (!/^[+-]\d+$/.test(text))
+  if (!/^[+-]\d+$/.test(text)) {
     throw templateError(`${JSON.stringify(text)} is not a number with a sign, such as "+1"`);
+  }
   const offset = BigInt(text);
-  if (BigInt.asIntN(addressBits === 32 ? 33 : 64, offset) !== offset)
+  if (BigInt.asIntN(addressBits === 32 ? 33 : 64, offset) !== offset) {
     throw templateError(`${text} is out of range`);
+  }
   return offset;
 }
 
-/** @throws {RollcallError} `config/invalid`, also if the prefix is too long for the family of this subnet */
+/**
+ * @throws {RollcallError} `config/invalid`, also if the prefix is too long for the family of this
+ *   subnet
+ */
 export function parsePrefixBits(subnet: Subnet, text: string): number {
   if (/^\d+$/.test(text) && Number(text) <= subnet.addressBits) return Number(text);
   throw templateError(`${JSON.stringify(text)} is not a prefix length for ${formatSubnet(subnet)}`);

@@ -46,19 +46,26 @@ export function asInteger(value: Value): bigint {
 
 export const asAny = (value: Value): Value => value;
 
-/** Returns a function that checks the number of its arguments, and converts each with its parameter. */
+/**
+ * Returns a function that checks the number of its arguments, and converts each with its parameter.
+ */
 export function defineFunction<T extends unknown[]>(
   parameters: { [K in keyof T]: (value: Value) => T[K] },
   call: (...args: NoInfer<T>) => Value,
 ): TemplateFunction {
   return (args) => {
-    if (args.length !== parameters.length)
+    if (args.length !== parameters.length) {
       throw templateError(`expected ${parameters.length} arguments, got ${args.length}`);
+    }
     return call(...(args.map((value, i) => parameters[i]?.(value)) as T));
   };
 }
 
-/** Returns the entry of a table. @throws {RollcallError} `config/invalid`, with the valid names */
+/**
+ * Returns the entry of a table.
+ *
+ * @throws {RollcallError} `config/invalid`, with the valid names
+ */
 export function selectEntry<T>(kind: string, table: Readonly<Record<string, T>>, name: string): T {
   const entry = Object.hasOwn(table, name) ? table[name] : undefined;
   if (entry !== undefined) return entry;

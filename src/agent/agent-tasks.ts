@@ -1,7 +1,9 @@
 /**
- * Makes the changes to this agent that clients of other agents have requested; `model/agent-task.ts` describes the protocol.
+ * Makes the changes to this agent that clients of other agents have requested;
+ * `model/agent-task.ts` describes the protocol.
  *
- * Gossip only starts a request to the leader: the task itself comes from there, after it has checked the client's permissions.
+ * Gossip only starts a request to the leader: the task itself comes from there, after it has
+ * checked the client's permissions.
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf, refused } from "../errors/index.ts";

@@ -1,5 +1,6 @@
 /**
  * Complete agents: reloads, a server's restart, and an idle cluster.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

@@ -1,8 +1,9 @@
 /**
- * The composition root: starts the components of an agent from its configuration, and disposes of them.
+ * The composition root: starts the components of an agent from its configuration, and disposes of
+ * them.
  *
- * `start` runs the phases in order, and contains every await. The functions that it calls are synchronous; each creates
- * the components of one phase.
+ * `start` runs the phases in order, and contains every await. The functions that it calls are
+ * synchronous; each creates the components of one phase.
  */
 import { recordDataFormat, type RuntimeConfig } from "../config/index.ts";
 import { dnsSelection, startDnsServer } from "../dns/index.ts";
@@ -67,7 +68,10 @@ import { reloadConfig } from "./reload-config.ts";
 export interface Agent extends AsyncDisposable {
   readonly config: RuntimeConfig;
   readonly nodeId: string;
-  /** Whether the agent encrypts its LAN gossip, with the configured key or with those of a keyring file. */
+  /**
+   * Whether the agent encrypts its LAN gossip, with the configured key or with those of a keyring
+   * file.
+   */
   readonly isGossipEncrypted: boolean;
   /** Returns the metrics of the last interval as lines of text. */
   dumpMetrics(): string;
@@ -75,6 +79,7 @@ export interface Agent extends AsyncDisposable {
   reload(): Promise<void>;
   /**
    * Joins the addresses of `start_join` or `start_join_wan`.
+   *
    * @returns the number of joined members; undefined if no addresses are configured
    * @throws {RollcallError} if no member could be joined
    */
@@ -88,7 +93,10 @@ export interface Agent extends AsyncDisposable {
   handOver(): Promise<void>;
 }
 
-/** @throws {RollcallError} `config/invalid`, `net/bind`, `disk/failed`; all started parts are disposed then */
+/**
+ * @throws {RollcallError} `config/invalid`, `net/bind`, `disk/failed`; all started parts are
+ *   disposed then
+ */
 export async function startAgent(options: StartAgentOptions): Promise<Agent> {
   const scope = new DisposableScope();
   try {
@@ -105,7 +113,8 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   for (const warning of await validateStart(platform, given.loaded.config)) logger.warn(warning);
   warnAboutOpenFiles(platform, logger, given.loaded.config.limits.httpMaxConnsPerClient);
   const { devMode, dataDir, server: isServer } = given.loaded.config;
-  // Loaded before the agent joins a pool: loading blocks the event loop, and members must answer probes in time.
+  // Loaded before the agent joins a pool: loading blocks the event loop, and members must answer
+  // probes in time.
   const serverModule = isServer ? await loadServer() : undefined;
   const { config: loadedConfig } = given.loaded;
   const isDurableServer = isServer && !devMode;
@@ -211,8 +220,8 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   scope.use(registrations.proxySettings);
   scope.use(registrations.runners);
   {
-    // Paused: without a leader each registration would delay the start, and a sync would deregister services that
-    // are not restored yet.
+    // Paused: without a leader each registration would delay the start, and a sync would deregister
+    // services that are not restored yet.
     using _paused = registrations.antiEntropy.pause();
     await restoreRegistrations({ ...registrations, store, configured: config });
   }
@@ -316,8 +325,8 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
 }
 
 /**
- * @returns a function that releases the directory. If the disk hangs, it gives up waiting, and the directory stays reserved until
- *   Raft has closed its files
+ * @returns a function that releases the directory. If the disk hangs, it gives up waiting, and the
+ *   directory stays reserved until Raft has closed its files
  * @throws {RollcallError} `disk/failed` if another agent uses the directory
  */
 async function lockDataDir(
@@ -331,7 +340,10 @@ async function lockDataDir(
     waitAtMost(clock, DISK_DEADLINE_MS, later.roleClosed?.then(release, release) ?? release());
 }
 
-/** This is not part of `validateStart`, which can run on another machine. Consul refuses to start instead. */
+/**
+ * This is not part of `validateStart`, which can run on another machine. Consul refuses to start
+ * instead.
+ */
 function warnAboutOpenFiles({ host }: Platform, logger: Logger, maxPerClient: number): void {
   const openFilesMax = host.processResources()?.openFilesMax ?? Infinity;
   if (maxPerClient < openFilesMax) return;
@@ -423,7 +435,8 @@ function startMetrics(
   logger: Logger,
 ): { readonly metrics: Metrics; readonly setGauges: (read: () => readonly Gauge[]) => void } {
   const { telemetry } = loaded.config;
-  // There are no gauges until the pools and the role have started, which can take longer than the first interval.
+  // There are no gauges until the pools and the role have started, which can take longer than the
+  // first interval.
   let readGauges = (): readonly Gauge[] => [];
   const metrics: Metrics = new Metrics({
     clock: platform.clock,
@@ -470,7 +483,10 @@ function expiryGauges({ clock }: Platform, { current }: TlsConfigurator): readon
   return [{ name: "agent.tls.cert.expiry", value: leftS }];
 }
 
-/** Passes the roots of the service mesh on: they sign the certificates that servers issue to client agents. */
+/**
+ * Passes the roots of the service mesh on: they sign the certificates that servers issue to client
+ * agents.
+ */
 function followMeshRoots(
   { scope, config, tls }: Core,
   roots: CaRootsCache,

@@ -179,8 +179,9 @@ test("a record names the objects of its request, without values and secrets", as
     const shown = objects.map((object) => Object.values(object).join(" ")).join(", ");
     expect.soft(shown, request).toBe(expected.replace("NEW", created));
     const newSecret = /"SecretID": "([^"]+)"/.exec(answer)?.[1] ?? ROOT;
-    for (const secret of [HIDDEN, Value, ROOT, SECRET, newSecret])
+    for (const secret of [HIDDEN, Value, ROOT, SECRET, newSecret]) {
       expect(line).not.toContain(secret);
+    }
   }
 });
 
@@ -212,8 +213,9 @@ test("a record has at most 16 KiB, and long names hide no other key of a transac
   const headers = { "User-Agent": "\\".repeat(500_000) };
   await agent.platform.clock.until(agent.send({ path: "/v1/agent/self", headers }));
   await agent.platform.clock.settle();
-  for (const one of [line, readRecords(agent).at(-1) ?? ""])
+  for (const one of [line, readRecords(agent).at(-1) ?? ""]) {
     expect(one.length).toBeLessThanOrEqual(16_384);
+  }
 });
 
 test.each([
@@ -226,8 +228,9 @@ test.each([
     await using agent = await startTestAgent(ONE_FILE);
     await audited(agent, "PUT /v1/acl/token", { SecretID: SECRET });
     const headers = { "User-Agent": "\\".repeat(1000), Host: "localhost" };
-    for (let at = 0; at < 400; at += 1)
+    for (let at = 0; at < 400; at += 1) {
       await agent.platform.clock.until(agent.send({ ...request, headers }));
+    }
     const { line, decision } = await audited(agent, "GET /v1/kv/a", undefined, SECRET);
     const omittedCount = Number(/"omitted_records":(\d+)/.exec(line)?.[1]);
     expect([decision, readRecords(agent).length + omittedCount]).toEqual(["denied", 402]);

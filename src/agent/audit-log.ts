@@ -1,7 +1,9 @@
 /**
- * The audit log (`audit`): a JSON line for each write and each denied request, in the format of Consul Enterprise.
+ * The audit log (`audit`): a JSON line for each write and each denied request, in the format of
+ * Consul Enterprise.
  *
- * Consul writes an event before and one after each request. This log contains the second one, with the decision.
+ * Consul writes an event before and one after each request. This log contains the second one, with
+ * the decision.
  */
 import { dirname } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -19,7 +21,10 @@ const OBJECTS_MAX = 256;
 const TEXT_MAX_CHARS = 1024;
 /** A record that is too large with texts of this length loses objects. */
 const TEXT_MIN_CHARS = 64;
-/** The records of requests that anybody can send, in units: 1 MiB at once, and then less than 9 MB a day. */
+/**
+ * The records of requests that anybody can send, in units: 1 MiB at once, and then less than 9 MB a
+ * day.
+ */
 const UNPRIVILEGED_RATE = { perSecond: 0.1, burst: 1024 };
 const UNIT_BYTES = 1024;
 /** These succeed without a token, but only with another proof. */
@@ -75,8 +80,9 @@ export async function openAuditLog(
 }
 
 /**
- * Whether a caller without permissions can send such a request again and again. That includes writes without a token that are
- * not denied: they can be invalid, or change nothing, as an empty transaction does.
+ * Whether a caller without permissions can send such a request again and again. That includes
+ * writes without a token that are not denied: they can be invalid, or change nothing, as an empty
+ * transaction does.
  */
 function isUnprivileged(
   { isDenied, accessor, status, path }: AuditedRequest,
@@ -92,7 +98,10 @@ function isUnprivileged(
 
 type RecordHeader = Readonly<{ id: string; time: string; omittedCount: number }>;
 
-/** Cuts texts before it omits objects, so that long names cannot hide the other keys of a transaction. */
+/**
+ * Cuts texts before it omits objects, so that long names cannot hide the other keys of a
+ * transaction.
+ */
 function formatRecord(request: AuditedRequest, header: RecordHeader, maxBytes: number): string {
   for (let [maxChars, objectsMax] = [TEXT_MAX_CHARS, OBJECTS_MAX]; ;) {
     const line = JSON.stringify(toEvent(request, header, objectsMax), (_, value: unknown) =>

@@ -1,4 +1,5 @@
-// The file of `cache.persist`, with an agent cache in front of fake servers. outage.test.ts restarts complete agents.
+// The file of `cache.persist`, with an agent cache in front of fake servers. outage.test.ts
+// restarts complete agents.
 import process from "node:process";
 import { describe, expect, test } from "vitest";
 import { AccessRecorder, DENY_ALL, tokenNotFound, type ResolvedToken } from "../acl/index.ts";
@@ -32,7 +33,9 @@ const configOf = async (hcl: string) => {
 };
 const CONFIG = await configOf('cache { persist = "24h" }');
 
-/** A machine, and servers whose only service has `tag`. They are silent while `error` is "silence". */
+/**
+ * A machine, and servers whose only service has `tag`. They are silent while `error` is "silence".
+ */
 async function createMachine(memoryBytes = 25_000_000) {
   const platform = simPlatform({ seed: 1 });
   const { clock, disk } = platform;
@@ -54,8 +57,9 @@ async function createMachine(memoryBytes = 25_000_000) {
     const isBlocked = args.MinQueryIndex === servers.index && servers.error === undefined;
     if (isBlocked) await pause(clock, 5 * MINUTE_MS, AbortSignal.any([signal, changed.signal]));
     if (servers.error === "silence") await pause(clock, 7000, signal);
-    if (servers.error !== undefined)
+    if (servers.error !== undefined) {
       throw servers.error === "silence" ? noServers() : servers.error;
+    }
     const meta = { Index: servers.index, KnownLeader: true, LastContactMs: clock.now() % 47 };
     return { value: { Services: { db: [servers.tag] } }, meta };
   };

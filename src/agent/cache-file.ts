@@ -1,8 +1,9 @@
 /**
- * The results of the agent cache in the data directory (`cache.persist`), for a start without servers. Model: RFC 8767.
+ * The results of the agent cache in the data directory (`cache.persist`), for a start without
+ * servers. Model: RFC 8767.
  *
- * The file has no arguments of queries, because they contain tokens: a result is found by the SHA-256 of its cache key. Callers never
- * wait for the disk.
+ * The file has no arguments of queries, because they contain tokens: a result is found by the
+ * SHA-256 of its cache key. Callers never wait for the disk.
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
@@ -39,7 +40,10 @@ const EMPTY_RECORD = {
   Permissions: "",
   /** As in RPC, in base64. */
   Reply: "",
-  /** The last time at which the reply was known to be current. Both times are milliseconds since 1970. */
+  /**
+   * The last time at which the reply was known to be current. Both times are milliseconds since
+   * 1970.
+   */
   CurrentAt: 0,
   TokenExpiresAt: Number.MAX_SAFE_INTEGER,
 };
@@ -74,7 +78,10 @@ export class CacheFile implements SavedResults, AsyncDisposable {
     this.#unchangedUntil = options.platform.clock.now() + UNCHANGED_INTERVAL_MS;
   }
 
-  /** Loads the file for the cache, and keeps it current until disposal. Only warns of a file that cannot be used. */
+  /**
+   * Loads the file for the cache, and keeps it current until disposal. Only warns of a file that
+   * cannot be used.
+   */
   static async open(options: CacheFileOptions): Promise<CacheFile> {
     const file = new CacheFile(options);
     await file.#load();
@@ -121,8 +128,9 @@ export class CacheFile implements SavedResults, AsyncDisposable {
       const bytes = await this.#options.platform.disk.read(this.#path);
       if (bytes === undefined) return;
       const { Scope, Results } = JSON.parse(verifiedText(bytes)) as Record<string, unknown>;
-      if (Scope !== this.#scope)
+      if (Scope !== this.#scope) {
         throw new Error("it has another version, datacenter or ACL policy");
+      }
       if (!Array.isArray(Results) || !Results.every(isRecord)) throw new Error("invalid results");
       for (const record of Results) this.#put(record);
     } catch (error) {

@@ -1,4 +1,7 @@
-/** A client agent: finds the servers of its datacenter in the LAN pool, and forwards every request to one of them. */
+/**
+ * A client agent: finds the servers of its datacenter in the LAN pool, and forwards every request
+ * to one of them.
+ */
 import { AccessRecorder, type PermissionSource } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { MemoryBudget } from "../limits/index.ts";
@@ -164,9 +167,9 @@ export function startClient(options: ClientOptions): Client {
     },
     memberChanged: (member) => {
       const server = knownServer(member);
-      if (server === undefined || server.tags.Datacenter !== datacenter)
+      if (server === undefined || server.tags.Datacenter !== datacenter) {
         servers.remove(member.name);
-      else if (server.status === "alive") {
+      } else if (server.status === "alive") {
         logger.info("adding server", { server: server.name, address: server.address });
         servers.add(server);
       } else {
@@ -184,7 +187,10 @@ export function startClient(options: ClientOptions): Client {
   };
 }
 
-/** A query that all servers answer without a permission, and at no cost. Its reply has the age of their state. */
+/**
+ * A query that all servers answer without a permission, and at no cost. Its reply has the age of
+ * their state.
+ */
 const PROBE = {
   ...DEFAULT_QUERY,
   Consistency: "stale",

@@ -1,6 +1,7 @@
 /**
- * `DebugConfig` of `/v1/agent/self`: the effective configuration under Consul's internal names. Settings without an
- * effect are included, as in Consul. Nomad places jobs of the service mesh by `ConnectEnabled`, `GRPCPort` and `GRPCTLSPort`.
+ * `DebugConfig` of `/v1/agent/self`: the effective configuration under Consul's internal names.
+ * Settings without an effect are included, as in Consul. Nomad places jobs of the service mesh by
+ * `ConnectEnabled`, `GRPCPort` and `GRPCTLSPort`.
  */
 import { sortedEntries } from "../collections/index.ts";
 import { KEYS, withoutSecrets, type LoadedConfig, type RuntimeConfig } from "../config/index.ts";

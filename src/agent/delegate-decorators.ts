@@ -70,8 +70,8 @@ export function withMetrics(delegate: Delegate, meter: Meter): Delegate {
 }
 
 /**
- * Selects the lookups without a result that are counted by name. Anyone can look up names that do not exist, and the number of labels is
- * limited: these names must not use up those of services.
+ * Selects the lookups without a result that are counted by name. Anyone can look up names that do
+ * not exist, and the number of labels is limited: these names must not use up those of services.
  */
 class EmptyLookups {
   static readonly #max = 256;
@@ -106,10 +106,15 @@ function countLookup(
 
 /**
  * Adds a token to calls without one, for servers with ACLs enabled (Consul: `acl.tokens`).
- * @param ownToken returns the token, "" for none; called for each call, because a reload can change it
+ *
+ * @param ownToken returns the token, "" for none; called for each call, because a reload can change
+ *   it
  */
 export function withToken(delegate: Delegate, ownToken: () => string): Delegate {
-  /** Frozen arguments are used again and again, and servers recognize them: so the copy with the token stays the same, too. */
+  /**
+   * Frozen arguments are used again and again, and servers recognize them: so the copy with the
+   * token stays the same, too.
+   */
   const copies = new WeakMap<object, { readonly Token: string }>();
   const withOwnToken = <A extends object>(args: A, Token: string): A => {
     const known = copies.get(args);
@@ -127,7 +132,10 @@ export function withToken(delegate: Delegate, ownToken: () => string): Delegate 
   };
 }
 
-/** Repeats a stale query on the leader if its result is older than `MaxStaleMs`. As in Consul, servers do not check this. */
+/**
+ * Repeats a stale query on the leader if its result is older than `MaxStaleMs`. As in Consul,
+ * servers do not check this.
+ */
 export function withMaxStale(delegate: Delegate): Delegate {
   return {
     call(method, args, options) {
@@ -148,7 +156,10 @@ export function withMaxStale(delegate: Delegate): Delegate {
   };
 }
 
-/** Records the calls that the agent of a server makes for itself and for its proxies, because these pass neither an API nor port 8300. */
+/**
+ * Records the calls that the agent of a server makes for itself and for its proxies, because these
+ * pass neither an API nor port 8300.
+ */
 export function withUsage(delegate: Delegate, usage: UsageSink | undefined): Delegate {
   if (usage === undefined) return delegate;
   return {

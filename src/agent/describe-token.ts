@@ -15,7 +15,10 @@ const KEYS = [
 /** Returns the fields of a log line about a request that the servers refused. */
 export type DescribeToken = (secret: string) => Promise<LogFields>;
 
-/** Returns the accessor of a token. An unknown token has none, so it gets the configuration keys that contain it. */
+/**
+ * Returns the accessor of a token. An unknown token has none, so it gets the configuration keys
+ * that contain it.
+ */
 export async function describeToken(
   permissions: PermissionSource | undefined,
   configured: TokenSlots,

@@ -1,6 +1,7 @@
 /**
- * Warns when DNS responses become empty because their token may read nothing, for example after its policy was deleted. Nothing else
- * would show it: DNS answers as for a service that does not exist.
+ * Warns when DNS responses become empty because their token may read nothing, for example after its
+ * policy was deleted. Nothing else would show it: DNS answers as for a service that does not
+ * exist.
  */
 import type { PermissionSource, ResolvedToken } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -16,7 +17,9 @@ const RETRY_MS = 10_000;
 const ATTEMPTS_MAX = 3;
 
 export interface DnsAccess {
-  /** Whether the token may read nothing now, although it could earlier since the start of the agent. */
+  /**
+   * Whether the token may read nothing now, although it could earlier since the start of the agent.
+   */
   isLost: boolean;
 }
 
@@ -33,7 +36,10 @@ export interface DnsAccessOptions {
 /** A line for the log. */
 type Fault = readonly [text: string, fields: LogFields];
 
-/** Waits for a leader, then checks the token every minute, and logs each change. Stops when `signal` aborts. */
+/**
+ * Waits for a leader, then checks the token every minute, and logs each change. Stops when `signal`
+ * aborts.
+ */
 export async function checkDnsAccess(
   options: DnsAccessOptions,
   signal: AbortSignal,
@@ -54,8 +60,8 @@ export async function checkDnsAccess(
   while (!signal.aborted) {
     const { datacenter: Datacenter, acl, tokens } = config();
     try {
-      // While no server responds, `acl.down_policy` decides the permissions, which then say nothing about the token.
-      // So each round first needs a response of a server.
+      // While no server responds, `acl.down_policy` decides the permissions, which then say nothing
+      // about the token. So each round first needs a response of a server.
       hasLeader = (await delegate.call("Status.Leader", { Datacenter })) !== "";
       const token = hasLeader ? await permissions.resolve(tokens.dns) : undefined;
       refusalCount = 0;

@@ -1,4 +1,7 @@
-/** The gauges of an agent: its process, its memberships, and on a server those of server/monitoring/gauges.ts. */
+/**
+ * The gauges of an agent: its process, its memberships, and on a server those of
+ * server/monitoring/gauges.ts.
+ */
 import type { RuntimeConfig } from "../config/index.ts";
 import { MILLISECOND } from "../go/index.ts";
 import type { SerfMember } from "../gossip/serf/index.ts";
@@ -14,7 +17,11 @@ import { poolLabels } from "./pools/gossip-pool.ts";
 import type { Pools } from "./pools/pools.ts";
 import type { Role } from "./role.ts";
 
-/** They are read when metrics are reported. @param version of Consul, as the agent reports it */
+/**
+ * They are read when metrics are reported.
+ *
+ * @param version of Consul, as the agent reports it
+ */
 export function readGauges(
   { host, scheduler }: Platform,
   { lan, wan }: Pools,
@@ -92,7 +99,10 @@ function memberGauges(lan: Pools["lan"], datacenter: string): readonly Gauge[] {
 
 const DISK_EVERY_MS = 30_000;
 
-/** Measures the free space of a directory in the background, because a report of the gauges cannot wait for the disk. */
+/**
+ * Measures the free space of a directory in the background, because a report of the gauges cannot
+ * wait for the disk.
+ */
 export class DiskGauge implements Disposable {
   readonly #timer: Disposable;
   #freeBytes: number | undefined;
@@ -120,7 +130,10 @@ export class DiskGauge implements Disposable {
   }
 }
 
-/** Measures the pauses of the garbage collector from the first report on, so that only an agent with monitoring pays for it. */
+/**
+ * Measures the pauses of the garbage collector from the first report on, so that only an agent with
+ * monitoring pays for it.
+ */
 export class CollectorMetrics implements Disposable {
   readonly #subscribe: () => Disposable;
   #subscription: Disposable | undefined;

@@ -1,4 +1,7 @@
-/** The names in `DebugConfig` of `/v1/agent/self` that differ in Consul 1.8, for `api_compatibility = "1.8"`. */
+/**
+ * The names in `DebugConfig` of `/v1/agent/self` that differ in Consul 1.8, for `api_compatibility
+ * = "1.8"`.
+ */
 import type { RuntimeConfig } from "../config/index.ts";
 
 /** Consul's internal name, and the configuration key. */

@@ -24,7 +24,9 @@ const readIdFile = async (disk: Disk, dataDir: string): Promise<string> =>
     .trim();
 
 /**
- * Returns the configured node ID, that of the Raft data, or the one in `<data_dir>/node-id`. Undefined if there is none.
+ * Returns the configured node ID, that of the Raft data, or the one in `<data_dir>/node-id`.
+ * Undefined if there is none.
+ *
  * @throws {RollcallError} `config/invalid`, `disk/failed`
  */
 export async function readNodeId(disk: Disk, source: NodeIdSource): Promise<string | undefined> {
@@ -47,8 +49,9 @@ export async function readNodeId(disk: Disk, source: NodeIdSource): Promise<stri
 }
 
 /**
- * Returns the node ID as `readNodeId` does. The first start creates it. Without a data directory (`-dev`) each start
- * creates a new one.
+ * Returns the node ID as `readNodeId` does. The first start creates it. Without a data directory
+ * (`-dev`) each start creates a new one.
+ *
  * @throws {RollcallError} `config/invalid`, `disk/failed`
  */
 export async function loadNodeId(
@@ -75,7 +78,10 @@ async function writeIdFile(disk: Disk, dataDir: string, id: string): Promise<voi
   await disk.replace(nodeIdPath(dataDir), new TextEncoder().encode(id), { mode: FILE_MODE });
 }
 
-/** Writes the ID of a server to each of its two files that lacks it. A configured ID is not written to `node-id`, as in Consul. */
+/**
+ * Writes the ID of a server to each of its two files that lacks it. A configured ID is not written
+ * to `node-id`, as in Consul.
+ */
 async function repairCopies(
   disk: Disk,
   logger: Logger,
@@ -84,8 +90,9 @@ async function repairCopies(
 ): Promise<void> {
   const previous = await readRaftNodeId(disk, dataDir);
   if (previous !== id) {
-    if (previous !== undefined)
+    if (previous !== undefined) {
       logger.warn("node_id differs from the ID with which the Raft data was written", { previous });
+    }
     await writeRaftNodeId(disk, dataDir, id);
   }
   if (configured !== "" || (await readIdFile(disk, dataDir)).toLowerCase() === id) return;
@@ -100,7 +107,9 @@ const HOST_ID_FILES = [
   "/proc/sys/kernel/random/boot_id",
 ];
 
-/** Returns the node ID that Consul derives from the ID of this machine; undefined if it has none. */
+/**
+ * Returns the node ID that Consul derives from the ID of this machine; undefined if it has none.
+ */
 async function hostNodeId(disk: Disk): Promise<string | undefined> {
   const withDashes = (hex: string): string =>
     hex.replace(/^(\w{8})(\w{4})(\w{4})(\w{4})(\w{12})$/, "$1-$2-$3-$4-$5");

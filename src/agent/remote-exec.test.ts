@@ -34,7 +34,10 @@ const eventOf = (payload: string): UserEvent => ({
 });
 const EVENT = eventOf(JSON.stringify({ Prefix: "_rexec", Session: SESSION }));
 
-/** Creates the remote execution of node n1, with a job that runs `program` for the shell command `work`. */
+/**
+ * Creates the remote execution of node n1, with a job that runs `program` for the shell command
+ * `work`.
+ */
 async function underTest(program: SimProgram, job = jobOf({ Command: "work" })) {
   const { platform, delegate: server, apply } = endpointsUnderTest();
   const runs: SimProcess[] = [];

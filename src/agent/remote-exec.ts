@@ -1,6 +1,6 @@
 /**
- * Runs the jobs of `consul exec` on this node; `model/remote-exec.ts` describes the protocol. Created only if
- * `disable_remote_exec` is false.
+ * Runs the jobs of `consul exec` on this node; `model/remote-exec.ts` describes the protocol.
+ * Created only if `disable_remote_exec` is false.
  *
  * Anyone who can write keys and fire events can start jobs.
  */
@@ -44,7 +44,11 @@ export interface RemoteExecOptions {
   readonly delegate: Delegate;
 }
 
-/** Writes a key of this node. @returns false if that failed, which has been logged */
+/**
+ * Writes a key of this node.
+ *
+ * @returns false if that failed, which has been logged
+ */
 type Write = (path: string, value: Uint8Array) => Promise<boolean>;
 
 export class RemoteExec implements AsyncDisposable {
@@ -89,13 +93,15 @@ export class RemoteExec implements AsyncDisposable {
   async #accept(event: RemoteExecEvent): Promise<RemoteExecJob | undefined> {
     const { logger, nodeName } = this.#options;
     const key = remoteExecKey(event, "job");
-    // All agents read the job at the same time. Only those whose server does not have it yet ask the leader.
+    // All agents read the job at the same time. Only those whose server does not have it yet ask
+    // the leader.
     const value = (await this.#read(key, "stale")) ?? (await this.#read(key, "default"));
     if (value === undefined) {
       logger.debug("remote exec aborted, job spec missing");
       return undefined;
     }
-    // Members resend recent events to an agent that has restarted, for example because of this very job.
+    // Members resend recent events to an agent that has restarted, for example because of this very
+    // job.
     if ((await this.#read(remoteExecKey(event, nodeName, "ack"), "default")) !== undefined) {
       logger.debug("remote exec aborted, this node has already run the job");
       return undefined;
@@ -188,7 +194,10 @@ interface OutputWriterOptions {
   readonly write: Write;
 }
 
-/** Writes the output of a command in numbered chunks, one at a time, and heartbeats while there is none. */
+/**
+ * Writes the output of a command in numbered chunks, one at a time, and heartbeats while there is
+ * none.
+ */
 class OutputWriter {
   readonly #options: OutputWriterOptions;
   #state: "open" | "failed" | "ended" = "open";
@@ -209,8 +218,8 @@ class OutputWriter {
   /** Resolves when less than a chunk is left to write. */
   push(bytes: Uint8Array): Promise<void> {
     return this.#enqueue(async () => {
-      // Only the first output of a chunk and a full chunk restart the timer. Otherwise a program that constantly prints a
-      // little would delay its earlier output.
+      // Only the first output of a chunk and a full chunk restart the timer. Otherwise a program
+      // that constantly prints a little would delay its earlier output.
       const isFirst = this.#pending.length === 0 && bytes.length > 0;
       this.#pending = Buffer.concat([this.#pending, bytes]);
       const isFull = this.#pending.length >= CHUNK_BYTES;

@@ -1,4 +1,7 @@
-/** Limits how many calls an agent makes to the servers in a second (`limits.rpc_rate`). On a server, its calls to itself count too. */
+/**
+ * Limits how many calls an agent makes to the servers in a second (`limits.rpc_rate`). On a server,
+ * its calls to itself count too.
+ */
 import type { RuntimeConfig } from "../config/index.ts";
 import { TokenBucket } from "../limits/index.ts";
 import type { Clock, Meter } from "../platform/index.ts";

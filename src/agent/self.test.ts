@@ -3,7 +3,9 @@ import { expect, test } from "vitest";
 import { VERSION } from "../model/index.ts";
 import { startTestAgent } from "./testkit.ts";
 
-/** The names in the output of `consul info` 1.16.4, for a development agent, and Rollcall's section. */
+/**
+ * The names in the output of `consul info` 1.16.4, for a development agent, and Rollcall's section.
+ */
 const CONSUL: Readonly<Record<string, string>> = {
   agent: "check_monitors check_ttls checks services",
   build: "prerelease revision version version_metadata",

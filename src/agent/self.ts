@@ -44,7 +44,10 @@ export function describeSelf(options: SelfOptions): Record<string, unknown> {
   };
 }
 
-/** Where Envoys get their configuration. Consul has the field since version 1.9, if the port is enabled. */
+/**
+ * Where Envoys get their configuration. Consul has the field since version 1.9, if the port is
+ * enabled.
+ */
 function describeXds({ ports, http }: RuntimeConfig): Record<string, unknown> {
   const [Plaintext, TLS] = [ports.grpc, ports.grpcTls].map((port) => Math.max(port, -1));
   if (http.apiCompatibility === "1.8" || (ports.grpc <= 0 && ports.grpcTls <= 0)) return {};
@@ -75,7 +78,10 @@ interface SelfOptions {
 
 type StatValues = Readonly<Record<string, string | number | boolean>>;
 
-/** Returns the statistics of `consul info`, as strings, without `goroutines` and `version` of Go's runtime. */
+/**
+ * Returns the statistics of `consul info`, as strings, without `goroutines` and `version` of Go's
+ * runtime.
+ */
 function readStats(options: SelfOptions): Record<string, Record<string, string>> {
   const { config, platform, certificates, counts, role, pools } = options;
   const { host } = platform;

@@ -1,6 +1,7 @@
 /**
- * Periodically writes this agent's network coordinate to the catalog (Consul: agent/agent.go, `sendCoordinate`). The
- * interval grows with the pool: all agents together send at most 64 updates per second.
+ * Periodically writes this agent's network coordinate to the catalog (Consul: agent/agent.go,
+ * `sendCoordinate`). The interval grows with the pool: all agents together send at most 64 updates
+ * per second.
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";

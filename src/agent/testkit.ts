@@ -1,6 +1,6 @@
 /**
- * Test fixtures: an agent's registrations with the catalog of a real server, and complete agents. All run with a
- * simulated clock and network.
+ * Test fixtures: an agent's registrations with the catalog of a real server, and complete agents.
+ * All run with a simulated clock and network.
  */
 import type { PermissionSource } from "../acl/index.ts";
 import { loadConfig, type ReceivedSettings } from "../config/index.ts";
@@ -213,7 +213,11 @@ export interface TestAgent extends AsyncDisposable {
   /** Lines of its log. */
   readonly lines: readonly string[];
   send(request: WireRequest, host?: string): Promise<WireResponse>;
-  /** Returns the decoded body. @throws if the status is not 200 */
+  /**
+   * Returns the decoded body.
+   *
+   * @throws if the status is not 200
+   */
   get(path: string): Promise<unknown>;
   put(path: string, body?: unknown): Promise<void>;
 }
@@ -318,8 +322,9 @@ export async function startAgentCluster(count: number, hcl: string): Promise<Age
     const own = simPlatform({ seed: name, hostname: name, beside: world });
     return { name, host, platform: { ...own, network: world.network.at(host) } };
   };
-  for (const [i, host] of hosts.entries())
+  for (const [i, host] of hosts.entries()) {
     agents.push(await start(createMachine(`s${i + 1}`, host)));
+  }
   const joined = agents.map(({ agent }) => agent.joinConfigured("lan"));
   await world.clock.until(Promise.all(joined));
   const { clock } = world;

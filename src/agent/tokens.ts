@@ -1,6 +1,7 @@
 /**
- * The agent's own tokens. The configuration sets them, and `/v1/agent/token` replaces them until the next reload. With
- * `acl.enable_token_persistence` they stay in `acl-tokens.json`, which takes precedence over the configuration.
+ * The agent's own tokens. The configuration sets them, and `/v1/agent/token` replaces them until
+ * the next reload. With `acl.enable_token_persistence` they stay in `acl-tokens.json`, which takes
+ * precedence over the configuration.
  */
 import { join } from "node:path";
 import {
@@ -17,7 +18,10 @@ import { ExpectedFile } from "./start/expected-file.ts";
 
 type Slot = keyof TokenSlots;
 
-/** Consul's names of the slots in the file. Since version 1.11, it has another one for the recovery token. */
+/**
+ * Consul's names of the slots in the file. Since version 1.11, it has another one for the recovery
+ * token.
+ */
 const NAMES_IN_FILE = {
   default: ["default"],
   agent: ["agent"],
@@ -40,8 +44,9 @@ const fileOf = ({ acl, devMode, dataDir }: RuntimeConfig): string | undefined =>
 
 /**
  * Returns the configuration with the tokens of the file, if there is one.
- * @throws {RollcallError} `config/invalid` if the file was valid before, and is not now: its tokens may have replaced configured
- *   ones that allow more
+ *
+ * @throws {RollcallError} `config/invalid` if the file was valid before, and is not now: its tokens
+ *   may have replaced configured ones that allow more
  */
 export async function withPersistedTokens(
   { disk, logger }: TokenFileOptions,
@@ -118,8 +123,8 @@ async function readTokens(disk: Disk, file: string): Promise<Partial<TokenSlots>
 }
 
 /**
- * Accepts the agent's recovery token, which works without servers. It has write access to this agent, and may read all
- * nodes.
+ * Accepts the agent's recovery token, which works without servers. It has write access to this
+ * agent, and may read all nodes.
  */
 export function withRecoveryToken(
   source: PermissionSource,

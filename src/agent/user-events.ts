@@ -1,6 +1,6 @@
 /**
- * User events: fired by one agent, propagated by gossip, and stored by each agent that matches their filters (Consul:
- * agent/user_event.go).
+ * User events: fired by one agent, propagated by gossip, and stored by each agent that matches
+ * their filters (Consul: agent/user_event.go).
  */
 import { messageOf, refused, RollcallError } from "../errors/index.ts";
 import type { SerfUserEvent } from "../gossip/serf/index.ts";
@@ -37,6 +37,7 @@ export interface UserEventsOptions {
   readonly services: () => Iterable<NodeService>;
   /**
    * Sends an event to the LAN pool of a datacenter.
+   *
    * @throws {RollcallError} if it is too large for a packet; `dc/unknown`
    */
   readonly send: (name: string, payload: Uint8Array, target: EventTarget) => Promise<void>;
@@ -67,7 +68,8 @@ export class UserEvents {
 
   /**
    * @returns the event as it was sent, without its Lamport time
-   * @throws {RollcallError} `request/refused` for invalid filters, or an event that is too large for a packet
+   * @throws {RollcallError} `request/refused` for invalid filters, or an event that is too large
+   *   for a packet
    */
   async fire(request: UserEventRequest, target: EventTarget): Promise<UserEvent> {
     validateFilters(request);
@@ -87,7 +89,10 @@ export class UserEvents {
     return event;
   }
 
-  /** Stores an event of the LAN pool, including this agent's own. Ignores events that are not Consul user events. */
+  /**
+   * Stores an event of the LAN pool, including this agent's own. Ignores events that are not Consul
+   * user events.
+   */
   receive({ name, payload, ltime }: SerfUserEvent): void {
     if (eventOfSerfName(name) === undefined) return;
     const { logger } = this.#options;

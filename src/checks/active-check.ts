@@ -1,6 +1,6 @@
 /**
- * The common part of all checks that the agent runs itself: interval, timeout, start period, thresholds and
- * log messages. Each check type adds a probe.
+ * The common part of all checks that the agent runs itself: interval, timeout, start period,
+ * thresholds and log messages. Each check type adds a probe.
  */
 import { messageOf } from "../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../go/index.ts";
@@ -15,11 +15,14 @@ const MIN_INTERVAL_MS = 1_000;
 const DEFAULT_TIMEOUT_MS = 10_000;
 export const DEFAULT_SCRIPT_TIMEOUT_MS = 30_000;
 /**
- * Time that a probe has to end after its timeout. A process blocked in the kernel or a DNS lookup can take longer:
- * the timeout is then reported first, and the next run waits for the probe.
+ * Time that a probe has to end after its timeout. A process blocked in the kernel or a DNS lookup
+ * can take longer: the timeout is then reported first, and the next run waits for the probe.
  */
 const ABORT_GRACE_MS = 1_000;
-/** Added to `outputMaxBytes`, for the URL, the status text and errors. The response can contain a status text of 1 MB. */
+/**
+ * Added to `outputMaxBytes`, for the URL, the status text and errors. The response can contain a
+ * status text of 1 MB.
+ */
 const DESCRIPTION_MAX_BYTES = 9000;
 
 export interface Probe {
@@ -114,7 +117,8 @@ function firstDelaysOf(
   intervalMs: number,
 ): Pick<Schedule, "firstDelayMs" | "secondDelayMs"> {
   if (isUnconfirmed === true) {
-    // All checks of a restarted agent run within a second. Their second runs spread them over the interval again.
+    // All checks of a restarted agent run within a second. Their second runs spread them over the
+    // interval again.
     const firstDelayMs = timetable.firstDelayMs(MIN_INTERVAL_MS);
     return { firstDelayMs, secondDelayMs: timetable.firstDelayMs(intervalMs) };
   }
@@ -123,8 +127,8 @@ function firstDelaysOf(
 }
 
 /**
- * Returns a function that applies the start period and the thresholds to each result, logs it, and reports it if
- * it counts. Failures in the start period are ignored, also by the thresholds.
+ * Returns a function that applies the start period and the thresholds to each result, logs it, and
+ * reports it if it counts. Failures in the start period are ignored, also by the thresholds.
  */
 function createResultHandler(context: CheckContext): (result: CheckResult) => void {
   const { logger, checkId: check, report, definition } = context;

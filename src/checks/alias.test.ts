@@ -218,7 +218,9 @@ describe("an alias of a local service", () => {
 describe("an alias of a node", () => {
   type QueryResult = AliasedChecks & { readonly index: number };
 
-  /** Returns the results in turn, then never responds. Records each query as `time node minIndex`. */
+  /**
+   * Returns the results in turn, then never responds. Records each query as `time node minIndex`.
+   */
   function catalog(
     platform: ReturnType<typeof simPlatform>,
     results: readonly (QueryResult | Error)[],

@@ -1,7 +1,9 @@
 /**
- * Alias check: copies the worst status of the checks of another service or node. Thresholds do not apply.
+ * Alias check: copies the worst status of the checks of another service or node. Thresholds do not
+ * apply.
  *
- * Without `AliasNode` it watches a service of this agent; with it, a node in the catalog and one of its services.
+ * Without `AliasNode` it watches a service of this agent; with it, a node in the catalog and one of
+ * its services.
  */
 import { messageOf } from "../errors/index.ts";
 import type { CheckDefinition } from "../model/index.ts";
@@ -55,7 +57,8 @@ function watchLocalService({ platform, localChecks, report }: CheckContext, targ
     evaluateIn(ALIAS_REFRESH_MS);
     report(evaluateAlias(local.read(), target));
   }
-  // Deferred, because `report` calls this listener too, and so that a burst of changes is evaluated once.
+  // Deferred, because `report` calls this listener too, and so that a burst of changes is evaluated
+  // once.
   const subscription = local.onChange(() => evaluateIn(0));
 
   return {
@@ -115,12 +118,16 @@ export function retryDelayMs(failureCount: number): number {
 const QUOTE_START = "Aliased check ";
 const QUOTES_MAX = 5;
 
-/** Aliases in a cycle add a quote in each round. Without a limit, they would change their outputs hundreds of times. */
+/**
+ * Aliases in a cycle add a quote in each round. Without a limit, they would change their outputs
+ * hundreds of times.
+ */
 const cutQuotes = (output: string): string =>
   output.split(QUOTE_START, QUOTES_MAX).join(QUOTE_START);
 
 /**
- * Returns the status of the first critical check, else of the last warning one, and quotes its output if it is readable.
+ * Returns the status of the first critical check, else of the last warning one, and quotes its
+ * output if it is readable.
  *
  * The alias ignores itself; Consul's does not, and can stay critical forever.
  */
@@ -136,7 +143,8 @@ export function evaluateAlias(
     if (ServiceID !== "") isServiceFound = true;
     if (CheckID === checkId) continue;
     if (Status === "critical" || Status === "warning") {
-      // V8 keeps the whole text in memory for a slice of it, so the parts are cut before they are joined.
+      // V8 keeps the whole text in memory for a slice of it, so the parts are cut before they are
+      // joined.
       const name = JSON.stringify(Name.slice(0, outputMaxLength));
       const output = isReadable(check)
         ? `${QUOTE_START}${name} failing: ${cutQuotes(Output.slice(0, outputMaxLength))}`
@@ -153,8 +161,8 @@ export function evaluateAlias(
 }
 
 /**
- * Returns the checks that decide the status of all aliases of a service. An alias ignores itself, so there are up to two with each
- * status.
+ * Returns the checks that decide the status of all aliases of a service. An alias ignores itself,
+ * so there are up to two with each status.
  */
 export function decisiveChecks<Check extends AliasedCheck>(
   checks: Iterable<Check>,

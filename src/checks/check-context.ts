@@ -31,9 +31,14 @@ export interface CheckContext {
   readonly tls?: () => TlsOptions;
   /** Ports of the agent's API, with and without TLS. HTTP checks are not redirected to them. */
   readonly apiPorts?: readonly number[];
-  /** Limits the addresses of HTTP, TCP and gRPC checks; other types ignore it. Default: no limit. */
+  /**
+   * Limits the addresses of HTTP, TCP and gRPC checks; other types ignore it. Default: no limit.
+   */
   readonly permitted?: PermittedAddresses;
-  /** Returns the address of a proxy to which the next run of an HTTP or gRPC check connects instead of its target. */
+  /**
+   * Returns the address of a proxy to which the next run of an HTTP or gRPC check connects instead
+   * of its target.
+   */
   readonly exposedAt?: () => IpAddress | undefined;
   /** Receives every result that passes the thresholds, even if nothing changed. */
   readonly report: (result: CheckResult) => void;
@@ -71,8 +76,9 @@ export interface LocalChecks {
 }
 
 /**
- * Runs a blocking query for the checks and services of `node` in the catalog, which may be stale. Resolves when their
- * index exceeds `minIndex`, or after a minute. Rejects if the query fails or the signal aborts.
+ * Runs a blocking query for the checks and services of `node` in the catalog, which may be stale.
+ * Resolves when their index exceeds `minIndex`, or after a minute. Rejects if the query fails or
+ * the signal aborts.
  */
 export type CatalogChecks = (
   node: string,

@@ -13,7 +13,10 @@ const OK = {
   inspect: [200, '{"ExitCode":0}'],
 } as const satisfies Record<string, Reply>;
 
-/** Returns the first report, and the requests to the Engine. It never responds to a step without a reply. */
+/**
+ * Returns the first report, and the requests to the Engine. It never responds to a step without a
+ * reply.
+ */
 async function reportOf(replies: Partial<Record<keyof typeof OK, Reply>>, outputMaxBytes = 4096) {
   const platform = simPlatform({ seed: 1 });
   const requests: string[] = [];

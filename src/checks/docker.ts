@@ -1,8 +1,9 @@
 /**
- * Docker check: runs a command in a container. Exit codes have the same meaning as in a script check.
+ * Docker check: runs a command in a container. Exit codes have the same meaning as in a script
+ * check.
  *
- * Uses the Docker Engine API: creates an exec, starts it, which returns the output, and inspects it for the exit code.
- * `Tty` at the start makes the Engine return the output without framing.
+ * Uses the Docker Engine API: creates an exec, starts it, which returns the output, and inspects it
+ * for the exit code. `Tty` at the start makes the Engine return the output without framing.
  */
 import { messageOf } from "../errors/index.ts";
 import { parseDialAddress, roundTrip, type HttpResponse } from "../http-client/index.ts";

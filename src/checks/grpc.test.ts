@@ -13,7 +13,10 @@ interface ReceivedRequest {
   readonly body: string;
 }
 
-/** Returns the report about a gRPC server on 127.0.0.1:80, its requests, and the connections and timers left open. */
+/**
+ * Returns the report about a gRPC server on 127.0.0.1:80, its requests, and the connections and
+ * timers left open.
+ */
 async function reportOf(respond: Respond, target = "127.0.0.1:80") {
   const platform = simPlatform({ seed: 1 });
   const requests: ReceivedRequest[] = [];
@@ -80,7 +83,8 @@ describe("a gRPC check", () => {
   const failed = (code: string, text: string): string =>
     `critical: rpc error: code = ${code} desc = ${text}`;
 
-  // Consul 1.8.7 reports the same for these responses, except for the serving status, which has the text of Consul 1.16.
+  // Consul 1.8.7 reports the same for these responses, except for the serving status, which has the
+  // text of Consul 1.16.
   test.each<[string, Respond, string]>([
     ["serving", withMessage([8, 1]), "passing: gRPC check 127.0.0.1:80: success"],
     ["not serving", withMessage([8, 2]), unhealthy("NOT_SERVING")],

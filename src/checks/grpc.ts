@@ -1,6 +1,6 @@
 /**
- * gRPC check: calls grpc.health.v1.Health/Check. SERVING is passing, everything else critical. The target is
- * `host:port`, or `host:port/service` for one service.
+ * gRPC check: calls grpc.health.v1.Health/Check. SERVING is passing, everything else critical. The
+ * target is `host:port`, or `host:port/service` for one service.
  *
  *     HealthCheckRequest  { string service = 1; }
  *     HealthCheckResponse { ServingStatus status = 1; }    0 unknown, 1 serving, 2 not serving
@@ -87,7 +87,11 @@ export function encodeHealthRequest(service: string): Uint8Array {
   return writeFields(service === "" ? [] : [[1, Buffer.from(service)]]);
 }
 
-/** Returns the name of the status in a HealthCheckResponse, or its number if it has no name. @returns undefined if it is malformed */
+/**
+ * Returns the name of the status in a HealthCheckResponse, or its number if it has no name.
+ *
+ * @returns undefined if it is malformed
+ */
 export function decodeServingStatus(message: Uint8Array): string | undefined {
   let status = 0n;
   try {

@@ -1,4 +1,7 @@
-/** H2 ping check: passing if the server acknowledges an HTTP/2 PING. Uses TLS unless `h2ping_use_tls` is false. */
+/**
+ * H2 ping check: passing if the server acknowledges an HTTP/2 PING. Uses TLS unless
+ * `h2ping_use_tls` is false.
+ */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
 import { openSession } from "../grpc/index.ts";

@@ -151,7 +151,11 @@ describe("a redirect", () => {
     "X-Vault-Token": ["secret"],
   };
 
-  /** Follows `locations` from `http://site.test/0?token=secret`. @returns the headers of the last request */
+  /**
+   * Follows `locations` from `http://site.test/0?token=secret`.
+   *
+   * @returns the headers of the last request
+   */
   async function headersAfter(locations: readonly string[]) {
     const { platform, requests } = await withServer((request, response) => {
       const location = locations[Number(request.url?.slice(1, 2))];

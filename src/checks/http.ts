@@ -1,11 +1,11 @@
 /**
  * HTTP check: a 2xx status is passing, 429 is warning, any other is critical.
  *
- * Follows up to ten redirects, as Go's client does, unless `disable_redirects` is set. Redirects to an agent's API are
- * refused, because a service could use them to send requests from this machine.
+ * Follows up to ten redirects, as Go's client does, unless `disable_redirects` is set. Redirects to
+ * an agent's API are refused, because a service could use them to send requests from this machine.
  *
- * Each request opens a new connection, to test that the service accepts one. Uses a proxy if the environment variables
- * name one.
+ * Each request opens a new connection, to test that the service accepts one. Uses a proxy if the
+ * environment variables name one.
  */
 import { messageOf } from "../errors/index.ts";
 import {
@@ -49,8 +49,8 @@ const RESERVED_HEADERS = new Set([
   "trailer",
 ]);
 /**
- * Not sent to another site after a redirect. Go's client removes only `Authorization` and `Cookie`, but tokens such as
- * `X-Consul-Token` are credentials too. `Referer` can contain a `?token=`.
+ * Not sent to another site after a redirect. Go's client removes only `Authorization` and `Cookie`,
+ * but tokens such as `X-Consul-Token` are credentials too. `Referer` can contain a `?token=`.
  */
 const SENSITIVE_HEADER = /auth|cookie|credential|key|passw|secret|session|token|^referer$/;
 
@@ -167,8 +167,8 @@ async function sendWithRedirects(
 const READ_METHODS = new Set(["GET", "HEAD"]);
 
 /**
- * Returns the request after a redirect with the restrictions that apply to it, or an error message. They depend on the host of
- * the first request, which the operator has chosen.
+ * Returns the request after a redirect with the restrictions that apply to it, or an error message.
+ * They depend on the host of the first request, which the operator has chosen.
  */
 async function restrictRedirect(
   { platform: { network }, apiPorts = [] }: CheckContext,
@@ -180,8 +180,9 @@ async function restrictRedirect(
   if (typeof from === "string" || typeof to === "string") return next;
   const refuse = (problem: string): string =>
     clientError(next.method, showUrl(next.url), `a redirect ${problem} is not followed`);
-  if (apiPorts.includes(to.port) && to.port !== from.port)
+  if (apiPorts.includes(to.port) && to.port !== from.port) {
     return refuse("to the port of the agent's API");
+  }
   if (to.host.toLowerCase() === from.host.toLowerCase()) return next;
   if (!READ_METHODS.has(next.method)) return refuse(`of ${next.method} to another host`);
   const startsOnLoopback = await isLoopbackHost(network, from.host).catch(() => false);

@@ -1,8 +1,9 @@
 /**
- * OS service check: a running service is passing, one that changes its state is warning, any other is critical.
+ * OS service check: a running service is passing, one that changes its state is warning, any other
+ * is critical.
  *
- * Runs `systemctl` on Linux and `sc.exe` on Windows. The definition supplies only the service name, so this does not
- * need script checks to be enabled.
+ * Runs `systemctl` on Linux and `sc.exe` on Windows. The definition supplies only the service name,
+ * so this does not need script checks to be enabled.
  */
 import { formatDuration, MILLISECOND } from "../go/index.ts";
 import type { CheckStatus } from "../model/index.ts";

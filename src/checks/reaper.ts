@@ -1,6 +1,7 @@
 /**
  * Selects the services to deregister because a check has been critical for longer than its
- * `deregister_critical_service_after`. The agent calls this every `REAP_INTERVAL_MS` and deregisters them.
+ * `deregister_critical_service_after`. The agent calls this every `REAP_INTERVAL_MS` and
+ * deregisters them.
  *
  * The time starts again when the agent restarts, so that its own downtime does not count.
  */
@@ -16,7 +17,10 @@ export interface ReapableCheck {
   readonly checkId: string;
   /** Empty for a check of the node, which never deregisters anything. */
   readonly serviceId: string;
-  /** The first of the latest consecutive critical results; undefined if the last result was not critical. */
+  /**
+   * The first of the latest consecutive critical results; undefined if the last result was not
+   * critical.
+   */
   readonly criticalSince: Instant | undefined;
   /** 0 means never. */
   readonly deregisterAfterMs: number;

@@ -1,6 +1,7 @@
 /**
- * Limits the runs of checks that are in progress together, since each needs a socket or a process, and memory. Checks belong to
- * groups, such as those of one service. The checks of one group that never end do not prevent those of others.
+ * Limits the runs of checks that are in progress together, since each needs a socket or a process,
+ * and memory. Checks belong to groups, such as those of one service. The checks of one group that
+ * never end do not prevent those of others.
  */
 import type { Job, Scheduler } from "../platform/index.ts";
 
@@ -24,7 +25,10 @@ export class RunLimit {
     this.#scheduler = scheduler;
   }
 
-  /** Calls `start` in a job. Dispose the result once: when the run has ended, or to cancel its start. */
+  /**
+   * Calls `start` in a job. Dispose the result once: when the run has ended, or to cancel its
+   * start.
+   */
   request(groupName: string, start: () => void): Disposable {
     const group = this.#groups.get(groupName) ?? { runCount: 0, waiting: new Set() };
     this.#groups.set(groupName, group);

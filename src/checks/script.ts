@@ -1,6 +1,6 @@
 /**
- * Script check: exit code 0 is passing, 1 is warning, any other is critical. After the timeout, the command and its
- * child processes are killed, and the output so far is reported.
+ * Script check: exit code 0 is passing, 1 is warning, any other is critical. After the timeout, the
+ * command and its child processes are killed, and the output so far is reported.
  */
 import { formatDuration, MILLISECOND } from "../go/index.ts";
 import type { CheckStatus } from "../model/index.ts";

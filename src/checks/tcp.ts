@@ -1,4 +1,7 @@
-/** TCP check: passing if a connection, with `tcp_use_tls` also the TLS handshake, succeeds. Sends no data. */
+/**
+ * TCP check: passing if a connection, with `tcp_use_tls` also the TLS handshake, succeeds. Sends no
+ * data.
+ */
 import { messageOf } from "../errors/index.ts";
 import { connectPermitted, parseDialAddress } from "../http-client/index.ts";
 import { startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";

@@ -1,4 +1,7 @@
-/** Starts a check with a partial definition, and records its reports and logs. Has targets for HTTP checks. */
+/**
+ * Starts a check with a partial definition, and records its reports and logs. Has targets for HTTP
+ * checks.
+ */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { SECOND } from "../go/index.ts";
@@ -27,7 +30,10 @@ export interface CheckUnderTest extends Disposable {
   readonly log: readonly string[];
 }
 
-/** Starts a check, by default with an interval of one second. The first report arrives within the interval. */
+/**
+ * Starts a check, by default with an interval of one second. The first report arrives within the
+ * interval.
+ */
 export function start(
   platform: Platform,
   fields: Partial<CheckDefinition>,

@@ -6,7 +6,9 @@ import { countResult, initialStreak, thresholdsOf } from "./thresholds.ts";
 
 const STATUS: Readonly<Record<string, CheckStatus>> = { p: "passing", w: "warning", c: "critical" };
 
-/** Returns the effect of each result: its own status, "w" for a warning, or "." if it is ignored. */
+/**
+ * Returns the effect of each result: its own status, "w" for a warning, or "." if it is ignored.
+ */
 function effects(
   results: string,
   successBeforePassing: number,

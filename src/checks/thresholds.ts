@@ -1,7 +1,7 @@
 /**
  * Counts consecutive results against `success_before_passing`, `failures_before_warning` and
- * `failures_before_critical`. Passing and warning both count as success. Enough failures for a warning, but not for
- * critical, make the check a warning.
+ * `failures_before_critical`. Passing and warning both count as success. Enough failures for a
+ * warning, but not for critical, make the check a warning.
  *
  * Both counts start at their threshold, so that the first result always counts.
  */

@@ -112,7 +112,10 @@ describe("timer buckets", () => {
   });
 });
 
-/** Repeats runs that take `durationsMs` in turn, then always the last one. Records each as `start-end`. */
+/**
+ * Repeats runs that take `durationsMs` in turn, then always the last one. Records each as
+ * `start-end`.
+ */
 function repeatRuns(durationsMs: readonly number[], firstDelayMs: number) {
   const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const origin = clock.now();

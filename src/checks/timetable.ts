@@ -1,10 +1,12 @@
 /**
  * Schedules the runs of an agent's active checks.
  *
- * First runs are spread evenly over the interval: each check starts a golden section after the previous one. The first
- * position is random, so that agents that start together do not check at the same time.
+ * First runs are spread evenly over the interval: each check starts a golden section after the
+ * previous one. The first position is random, so that agents that start together do not check at
+ * the same time.
  *
- * Runs due at nearly the same time share a timer. With a timer for each run, the checks use 50 % more CPU time.
+ * Runs due at nearly the same time share a timer. With a timer for each run, the checks use 50 %
+ * more CPU time.
  */
 import type { Clock, Instant, Platform, Random } from "../platform/index.ts";
 import { RunLimit } from "./run-limit.ts";
@@ -89,8 +91,8 @@ export interface Schedule {
 }
 
 /**
- * Repeats `run`, each time one interval after the previous run has ended: runs never overlap, and missed runs are
- * not repeated. Dispose to cancel the next run and abort the current one.
+ * Repeats `run`, each time one interval after the previous run has ended: runs never overlap, and
+ * missed runs are not repeated. Dispose to cancel the next run and abort the current one.
  */
 export function repeat({
   timetable,

@@ -1,6 +1,7 @@
 /**
- * TTL check: the application reports the status through the API, and must do so again within the TTL. Otherwise the
- * check becomes critical until the next report. Its start period, if it is longer than the TTL, delays the first expiry.
+ * TTL check: the application reports the status through the API, and must do so again within the
+ * TTL. Otherwise the check becomes critical until the next report. Its start period, if it is
+ * longer than the TTL, delays the first expiry.
  */
 import { MILLISECOND } from "../go/index.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
@@ -22,8 +23,9 @@ export function startTtl(context: CheckContext): RunningCheck {
   let timer = expireAfter(firstMs);
 
   /**
-   * A timer that fires late shows that the agent was paused, and could not receive a report. The application then gets that time once
-   * more, at most one TTL. The steps of `afterRunningFor` would wake an agent with many TTL checks all the time.
+   * A timer that fires late shows that the agent was paused, and could not receive a report. The
+   * application then gets that time once more, at most one TTL. The steps of `afterRunningFor`
+   * would wake an agent with many TTL checks all the time.
    */
   function expireAfter(durationMs: number): Disposable {
     const dueAt = clock.now() + durationMs;

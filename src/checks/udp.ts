@@ -1,6 +1,7 @@
 /**
- * UDP check: sends an empty datagram. A response is passing, and so is none until the timeout, because few services
- * respond to unknown data. Critical if the address cannot be resolved or the port is closed.
+ * UDP check: sends an empty datagram. A response is passing, and so is none until the timeout,
+ * because few services respond to unknown data. Critical if the address cannot be resolved or the
+ * port is closed.
  */
 import { messageOf } from "../errors/index.ts";
 import { parseDialAddress } from "../http-client/index.ts";

@@ -1,6 +1,7 @@
 /**
- * The interface of a command, and functions that several commands share. A command is a value of type `Command`;
- * `registry.ts` lists all of them, and `run-cli.ts` parses the command line for them.
+ * The interface of a command, and functions that several commands share. A command is a value of
+ * type `Command`; `registry.ts` lists all of them, and `run-cli.ts` parses the command line for
+ * them.
  */
 import type { CommandFlag, CommandFlags } from "./flags.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
@@ -11,7 +12,10 @@ export interface CliHost {
   readonly platform: Platform;
   /** Path of the program, as a shell can run it. */
   readonly program: string;
-  /** Whether the program's file or link has the name `consul`. Scripts then get exactly Consul's formats. */
+  /**
+   * Whether the program's file or link has the name `consul`. Scripts then get exactly Consul's
+   * formats.
+   */
   readonly isCalledAsConsul?: boolean;
   /** Returns the licenses of Rollcall and of everything that is bundled with it. */
   readonly readLicenses: () => Promise<string>;
@@ -27,18 +31,25 @@ export interface CliHost {
   /** Returns the size of the terminal that shows an output, or undefined for a pipe or a file. */
   readonly terminalSize?: (output: OutputName) => TerminalSize | undefined;
   readonly readStdin: () => Promise<Uint8Array>;
-  /** Returns the next line of standard input without its line break, or "" at the end of the input. */
+  /**
+   * Returns the next line of standard input without its line break, or "" at the end of the input.
+   */
   readonly readLine: () => Promise<string>;
   /**
-   * Calls `press` with each typed key until disposed. Ctrl-C is then a key too, and sends no signal.
+   * Calls `press` with each typed key until disposed. Ctrl-C is then a key too, and sends no
+   * signal.
+   *
    * @returns undefined unless both standard input and standard output are a terminal
    */
   readonly onKey?: (press: (key: string) => void) => Disposable | undefined;
-  /** Calls `fire` for each such signal until disposed. The signal's default action is disabled meanwhile. */
+  /**
+   * Calls `fire` for each such signal until disposed. The signal's default action is disabled
+   * meanwhile.
+   */
   readonly onSignal: (name: SignalName, fire: () => void) => Disposable;
   /**
-   * From now on, output does not wait for the program that reads it, and is discarded after that program has closed it. By
-   * default the process waits, and exits then.
+   * From now on, output does not wait for the program that reads it, and is discarded after that
+   * program has closed it. By default the process waits, and exits then.
    */
   readonly ignoreReader: () => void;
   /** Exits immediately, without waiting for pending work. */
@@ -47,6 +58,7 @@ export interface CliHost {
   readonly startChild: (request: ChildRequest) => Promise<Child>;
   /**
    * Tells systemd at this socket that the service is ready.
+   *
    * @returns whether the message came from this process, and not from `systemd-notify`
    */
   readonly notifySystemd?: (address: string) => Promise<boolean>;
@@ -76,8 +88,8 @@ export interface ChildRequest {
   /** "inherit": standard input of this process; "open": text passed to `Child.write`. */
   readonly stdin: Uint8Array | "inherit" | "none" | "open";
   /**
-   * The program ends with this process, even after SIGKILL. `kill` also reaches the processes that the program has started,
-   * and after SIGTERM `ended` waits for them.
+   * The program ends with this process, even after SIGKILL. `kill` also reaches the processes that
+   * the program has started, and after SIGTERM `ended` waits for them.
    */
   readonly isSupervised?: boolean;
 }
@@ -146,7 +158,10 @@ export async function prefixErrors<T>(prefix: string, work: Promise<T>): Promise
   }
 }
 
-/** Like `prefixErrors`, for a stream. The reader of the stream then cannot take its errors for errors in the content. */
+/**
+ * Like `prefixErrors`, for a stream. The reader of the stream then cannot take its errors for
+ * errors in the content.
+ */
 export async function* prefixStreamErrors<T>(
   prefix: string,
   stream: AsyncIterable<T>,
@@ -166,16 +181,22 @@ export function checkArgumentCount(args: readonly string[], max: number): void {
 }
 
 /**
- * Flags end at the first argument, so a later flag would only count as an argument too many. Commands that Consul has keep Consul's message.
+ * Flags end at the first argument, so a later flag would only count as an argument too many.
+ * Commands that Consul has keep Consul's message.
+ *
  * @throws {Failure} if a flag follows an argument
  */
 export function checkFlagOrder(args: readonly string[]): void {
   const late = args.slice(1).find((arg) => arg.startsWith("-"));
-  if (late !== undefined)
+  if (late !== undefined) {
     throw new Failure(`Flags must come first: move ${late} before the argument`);
+  }
 }
 
-/** @throws {RollcallError} with Go's message: `open x: no such file or directory`, `read x: is a directory` */
+/**
+ * @throws {RollcallError} with Go's message: `open x: no such file or directory`, `read x: is a
+ *   directory`
+ */
 export async function readNamedFile(path: string, disk: Disk): Promise<Uint8Array> {
   const bytes = await disk.read(path);
   if (bytes !== undefined) return bytes;
@@ -183,7 +204,8 @@ export async function readNamedFile(path: string, disk: Disk): Promise<Uint8Arra
 }
 
 /**
- * Returns the data that an argument denotes: `-` is standard input, `@file` a file, other text is the data itself.
+ * Returns the data that an argument denotes: `-` is standard input, `@file` a file, other text is
+ * the data itself.
  *
  * @throws {Failure} if the file cannot be read
  */
@@ -214,7 +236,10 @@ export interface Interruption extends Disposable {
   caught(): SignalName | undefined;
 }
 
-/** Handles SIGINT, SIGTERM and `further` signals until disposed, so that a long-running command can clean up. */
+/**
+ * Handles SIGINT, SIGTERM and `further` signals until disposed, so that a long-running command can
+ * clean up.
+ */
 export function abortOnSignal(
   { onSignal }: CliHost,
   ...further: readonly SignalName[]

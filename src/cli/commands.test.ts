@@ -1,4 +1,7 @@
-/** Behavior that the transcripts do not cover: binary values, headers, and intentional differences from Consul 1.8.7. */
+/**
+ * Behavior that the transcripts do not cover: binary values, headers, and intentional differences
+ * from Consul 1.8.7.
+ */
 import { expect, test } from "vitest";
 import packageJson from "../../package.json" with { type: "json" };
 import { VERSION } from "../model/index.ts";

@@ -1,4 +1,7 @@
-/** `rollcall config`: writes, prints, lists and deletes config entries, the cluster-wide settings of the service mesh. */
+/**
+ * `rollcall config`: writes, prints, lists and deletes config entries, the cluster-wide settings of
+ * the service mesh.
+ */
 import { decodeConfigEntry } from "../connect/config-entries/index.ts";
 import { parseHcl, toPlain } from "../hcl/index.ts";
 import {
@@ -38,7 +41,11 @@ function requireFlag(flags: CommandFlags, name: "kind" | "name"): string {
   return value;
 }
 
-/** Reads HCL or JSON. @throws {Failure} */
+/**
+ * Reads HCL or JSON.
+ *
+ * @throws {Failure}
+ */
 async function readEntry(path: string, context: CommandContext): Promise<ConfigEntry> {
   const reading = path === "-" ? context.readStdin() : readNamedFile(path, context.platform.disk);
   const bytes = await prefixErrors("Failed to load data: Failed to read file", reading);

@@ -1,6 +1,6 @@
 /**
- * `rollcall debug`: records the state, metrics and logs of an agent in an archive, for troubleshooting.
- * The layout of the archive and the messages are those of `consul debug` 1.16.
+ * `rollcall debug`: records the state, metrics and logs of an agent in an archive, for
+ * troubleshooting. The layout of the archive and the messages are those of `consul debug` 1.16.
  */
 import { messageOf } from "../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../go/index.ts";
@@ -138,12 +138,13 @@ async function run(context: CommandContext): Promise<number> {
   if (plan.isArchive) {
     const packed = new Map([...files].map(([name, bytes]) => [`${plan.output}/${name}`, bytes]));
     await disk.replace(outputPath, await packFiles(packed, clock.wallMs()));
-  } else
+  } else {
     for (const [name, bytes] of files) {
       const path = `${plan.output}/${name}`;
       await disk.makeDirectory(path.slice(0, path.lastIndexOf("/")));
       await disk.replace(path, bytes);
     }
+  }
   stdout(`    Saved debug archive: ${outputPath}\n`);
   return 0;
 }
@@ -156,7 +157,10 @@ interface Recording {
   readonly stop: AbortSignal;
 }
 
-/** Records the log and the CPU profile of the whole duration, and metrics and the other profiles of each interval. */
+/**
+ * Records the log and the CPU profile of the whole duration, and metrics and the other profiles of
+ * each interval.
+ */
 async function recordIntervals({ context, api, plan, record, stop }: Recording): Promise<void> {
   const { clock } = context.platform;
   const { targets, durationMs, intervalMs } = plan;
@@ -201,7 +205,10 @@ const decodeLogging = jsonDecoder(
   { unknown: "ignore" },
 );
 
-/** Adds the agent's log files that contain lines of the last `sinceMs`. The agent must run on this machine. */
+/**
+ * Adds the agent's log files that contain lines of the last `sinceMs`. The agent must run on this
+ * machine.
+ */
 async function collectLogFiles(
   { platform, stderr }: CommandContext,
   api: ApiClient,

@@ -23,7 +23,11 @@ export const eventFilterFlags: readonly CommandFlag[] = [
   flag("text", "tag", "Regular expression for the tags of services. Requires -service."),
 ];
 
-/** Returns the filters as parameters of `/v1/event/fire`. @throws {Failure} if one is invalid */
+/**
+ * Returns the filters as parameters of `/v1/event/fire`.
+ *
+ * @throws {Failure} if one is invalid
+ */
 export function readEventFilters(flags: CommandFlags): Query {
   for (const filter of FILTERS) {
     const error = findPatternError(flags.text(filter));
@@ -40,7 +44,10 @@ export function readEventFilters(flags: CommandFlags): Query {
   ]);
 }
 
-/** @returns the ID of the event. @throws {RollcallError} */
+/**
+ * @returns the ID of the event.
+ * @throws {RollcallError}
+ */
 export async function fireEvent(
   api: ApiClient,
   name: string,

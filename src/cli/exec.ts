@@ -1,4 +1,7 @@
-/** `rollcall exec`: runs a command on other nodes, and prints their output. `model/remote-exec.ts` describes the protocol. */
+/**
+ * `rollcall exec`: runs a command on other nodes, and prints their output. `model/remote-exec.ts`
+ * describes the protocol.
+ */
 import { refused, RollcallError } from "../errors/index.ts";
 import { encodeKeyText, MILLISECOND } from "../go/index.ts";
 import {
@@ -216,7 +219,11 @@ interface FollowOptions {
   readonly log: (line: string) => void;
 }
 
-/** Prints the results until there are no new ones. @returns the exit code */
+/**
+ * Prints the results until there are no new ones.
+ *
+ * @returns the exit code
+ */
 async function followJob(
   { platform, stdout, stderr }: CommandContext,
   api: ApiClient,
@@ -291,7 +298,10 @@ async function readUntil<T>(
 const exitCodesLast = (a: string, b: string): number =>
   Number(a.endsWith("/exit")) - Number(b.endsWith("/exit"));
 
-/** Puts the node's name before each line. The bytes of the output are not changed: a chunk can end within a character. */
+/**
+ * Puts the node's name before each line. The bytes of the output are not changed: a chunk can end
+ * within a character.
+ */
 function formatOutput(node: string, output: Buffer): Uint8Array {
   const label = `    ${Buffer.from(node).toString("latin1")}: `;
   const lines = output.toString("latin1").split("\n");

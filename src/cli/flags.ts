@@ -1,4 +1,6 @@
-/** The flags of commands. The config module parses them like Go; missing flags have defaults here. */
+/**
+ * The flags of commands. The config module parses them like Go; missing flags have defaults here.
+ */
 import { parseFlags, type Flags, type FlagSpec } from "../config/index.ts";
 
 export interface CommandFlag extends FlagSpec {

@@ -23,8 +23,9 @@ Usage: rollcall info [options]
     const { Stats } = await prefixErrors("Error querying agent", request);
     for (const [section, values] of sortedEntries(Stats ?? {})) {
       context.stdout(`${section}:\n`);
-      for (const [name, value] of sortedEntries(values ?? {}))
+      for (const [name, value] of sortedEntries(values ?? {})) {
         context.stdout(`\t${name} = ${value}\n`);
+      }
     }
     return 0;
   },

@@ -1,4 +1,6 @@
-/** Flags of `rollcall intention` that Consul does not have. testdata/intention.txt has the others. */
+/**
+ * Flags of `rollcall intention` that Consul does not have. testdata/intention.txt has the others.
+ */
 import { expect, test } from "vitest";
 import { runScripted } from "./testkit.ts";
 

@@ -1,4 +1,7 @@
-/** `rollcall intention`: manages intentions, which define the services that may connect to each other. */
+/**
+ * `rollcall intention`: manages intentions, which define the services that may connect to each
+ * other.
+ */
 import { sortedEntries } from "../collections/index.ts";
 import {
   decidingIntention,
@@ -124,15 +127,24 @@ async function readIntention(
   return status === 200 ? body : undefined;
 }
 
-/** Returns the ID, or the source and the destination. @throws {Failure} */
+/**
+ * Returns the ID, or the source and the destination.
+ *
+ * @throws {Failure}
+ */
 function parseTarget(args: readonly string[]): string | Services {
   const [id] = args;
-  if (id === undefined || args.length > 2)
+  if (id === undefined || args.length > 2) {
     throw new Failure("command requires exactly 1 or 2 arguments");
+  }
   return args.length === 1 ? id : parseServices(args);
 }
 
-/** Returns the intentions that the command line defines. @throws {Failure} */
+/**
+ * Returns the intentions that the command line defines.
+ *
+ * @throws {Failure}
+ */
 async function newIntentions(context: CommandContext): Promise<readonly Intention[]> {
   const { args, flags } = context;
   if (flags.bool("allow") && flags.bool("deny")) {
@@ -201,8 +213,9 @@ Usage: rollcall intention create [options] -file FILE...
           if (
             !flags.bool("replace") ||
             !messageOf(error).includes("cannot use legacy intention API")
-          )
+          ) {
             throw error;
+          }
           const { path, query } = exactAddress(intention);
           return api.fetch("PUT", path, { body, query });
         });
@@ -369,7 +382,10 @@ function failCheck(error: unknown): never {
   throw error instanceof Failure ? new Failure(error.message, CHECK_FAILED) : error;
 }
 
-/** Returns lines that name the intention that decides about a connection. Works with servers of Consul too. */
+/**
+ * Returns lines that name the intention that decides about a connection. Works with servers of
+ * Consul too.
+ */
 async function explain(api: ApiClient, { SourceName, DestinationName }: Services): Promise<string> {
   const query = [
     ["by", "destination"],

@@ -1,4 +1,6 @@
-/** `rollcall maint`: lists, enables and disables the maintenance mode of a node and its services. */
+/**
+ * `rollcall maint`: lists, enables and disables the maintenance mode of a node and its services.
+ */
 import { HealthCheck, jsonDecoder, map } from "../model/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./client-flags.ts";

@@ -1,4 +1,7 @@
-/** `rollcall recover`: output and confirmation. The inspection is tested in src/server/disaster-recovery.test.ts. */
+/**
+ * `rollcall recover`: output and confirmation. The inspection is tested in
+ * src/server/disaster-recovery.test.ts.
+ */
 import { expect, test } from "vitest";
 import { kvs } from "../server/endpoints/testkit.ts";
 import { noLogger } from "../platform/index.ts";

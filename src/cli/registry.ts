@@ -1,4 +1,7 @@
-/** All commands and groups. A command is imported when it runs, so that `rollcall kv get` does not load the agent. */
+/**
+ * All commands and groups. A command is imported when it runs, so that `rollcall kv get` does not
+ * load the agent.
+ */
 import type { Command } from "./command.ts";
 
 export interface CommandRow {

@@ -1,4 +1,6 @@
-/** `rollcall rtt`: estimates the round-trip time between two nodes from their network coordinates. */
+/**
+ * `rollcall rtt`: estimates the round-trip time between two nodes from their network coordinates.
+ */
 import { distanceNs, jsonDecoder, list, NodeCoordinate, struct, text } from "../model/index.ts";
 import type { Static } from "../model/index.ts";
 import { createApiClient, readAgentSelf, type ApiClient } from "./api/api-client.ts";

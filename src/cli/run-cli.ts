@@ -1,8 +1,8 @@
 /**
  * Runs a command line: finds the command, prints help, parses the flags, runs the command.
  *
- * Exit codes and streams are those of Consul: requested help goes to stdout with code 0; help after an error goes to
- * stderr with code 1, or 127 for an unknown command.
+ * Exit codes and streams are those of Consul: requested help goes to stdout with code 0; help after
+ * an error goes to stderr with code 1, or 127 for an unknown command.
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { Failure, type CliHost, type Command } from "./command.ts";
@@ -16,7 +16,10 @@ const HELP = new Set(["-h", "-help", "--help"]);
 const VERSION = new Set(["-v", "-version", "--version"]);
 const NO_SUCH_COMMAND = 127;
 
-/** @param argv without the name of the program. @returns the exit code */
+/**
+ * @param argv without the name of the program.
+ * @returns the exit code
+ */
 export async function runCli(argv: readonly string[], host: CliHost): Promise<number> {
   try {
     return (await runAutocomplete(argv, host)) ?? (await dispatch(parseLine(argv), host));
@@ -43,7 +46,11 @@ function reportError(error: unknown, host: CliHost, failurePrefix = ""): number 
 const INSTALL = "-autocomplete-install";
 const UNINSTALL = "-autocomplete-uninstall";
 
-/** Handles shell completion and its flags. @returns undefined for other command lines */
+/**
+ * Handles shell completion and its flags.
+ *
+ * @returns undefined for other command lines
+ */
 async function runAutocomplete(
   argv: readonly string[],
   host: CliHost,
@@ -151,7 +158,10 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
   return 1;
 }
 
-/** @throws {Failure} if an unknown word is in the place of a command. Consul prints only its help then. */
+/**
+ * @throws {Failure} if an unknown word is in the place of a command. Consul prints only its help
+ *   then.
+ */
 async function rejectUnknownCommand(
   { name = "", rest: [word] }: Line,
   host: CliHost,

@@ -1,6 +1,6 @@
 /**
- * Regular expressions in flags. `members -status` matches only short status names, so that a slow pattern is harmless;
- * agents evaluate those of `event`.
+ * Regular expressions in flags. `members -status` matches only short status names, so that a slow
+ * pattern is harmless; agents evaluate those of `event`.
  */
 import { messageOf } from "../errors/index.ts";
 import { Failure } from "./command.ts";
@@ -27,7 +27,9 @@ export function compileStatusPattern(pattern: string): (status: string) => boole
 }
 
 /**
- * Finds errors that are errors in Go too: a pattern that only JavaScript refuses can be valid for the agents.
+ * Finds errors that are errors in Go too: a pattern that only JavaScript refuses can be valid for
+ * the agents.
+ *
  * @returns `error parsing regexp: missing closing ): …`
  */
 export function findPatternError(pattern: string): string | undefined {

@@ -1,4 +1,7 @@
-/** Runs the command line in-process, against an agent with scripted responses, on a simulated platform. */
+/**
+ * Runs the command line in-process, against an agent with scripted responses, on a simulated
+ * platform.
+ */
 import { createServer, type Server } from "node:http";
 import { startTestServer, type Handlers } from "../http/testkit.ts";
 import { connectHistory } from "../embed/connect-history.ts";
@@ -163,7 +166,10 @@ export interface RunningCommand {
   readonly exitCode: Promise<number>;
 }
 
-/** A server with its HTTP API in virtual time, and commands that use it. The test controls their programs. */
+/**
+ * A server with its HTTP API in virtual time, and commands that use it. The test controls their
+ * programs.
+ */
 export interface CommandFixture extends AsyncDisposable {
   readonly platform: SimPlatform;
   readonly delegate: Delegate;

@@ -20,8 +20,9 @@
  *     new| backup.snap 600                       a file that the command has written
  *     $ GET /v1/kv/a 0.Value                     prints values of a response, when `until` matches; only after `direct`
  *
- * Bodies are JSON strings, with the prefix `latin1` if the bytes are not UTF-8. `interop/consul-1.16/cli-compatibility.test.ts`
- * records the transcripts in testdata/ from Consul 1.16.4. `legacy-*.txt` has commands that only Consul 1.8.7 has.
+ * Bodies are JSON strings, with the prefix `latin1` if the bytes are not UTF-8.
+ * `interop/consul-1.16/cli-compatibility.test.ts` records the transcripts in testdata/ from Consul
+ * 1.16.4. `legacy-*.txt` has commands that only Consul 1.8.7 has.
  */
 export interface Exchange {
   readonly request: string;
@@ -275,7 +276,10 @@ function splitWords(line: string): string[] {
   );
 }
 
-/** Keeps only the first line of a usage text, with the program name `consul`. Omits the help that `acl bootstrap` adds to its error. */
+/**
+ * Keeps only the first line of a usage text, with the program name `consul`. Omits the help that
+ * `acl bootstrap` adds to its error.
+ */
 export function withoutUsageTexts(text: string): string {
   const lines: string[] = [];
   for (const line of text.replace(/\nIf you have lost all management tokens.*/s, "").split("\n")) {

@@ -1,13 +1,16 @@
 /**
- * Replays the transcripts in testdata/: with the recorded responses, each command sends the same requests, prints the same
- * output and exits with the same code as Consul's.
+ * Replays the transcripts in testdata/: with the recorded responses, each command sends the same
+ * requests, prints the same output and exits with the same code as Consul's.
  */
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { runScripted } from "./testkit.ts";
 import { listInvocations, parseTranscript, withoutUsageTexts } from "./transcript.testkit.ts";
 
-/** Clients encode the fields of config entries in different orders, and Consul omits more empty ones. */
+/**
+ * Clients encode the fields of config entries in different orders, and Consul omits more empty
+ * ones.
+ */
 const comparable = (request: string, body: string): unknown =>
   request.startsWith("PUT /v1/config")
     ? JSON.parse(body, (_, value: unknown) => (value === "" ? undefined : value))

@@ -5,7 +5,8 @@ import { messageOf, refused, RollcallError } from "../errors/index.ts";
  * Decodes a document in a file or argument, with the error texts of Go's json.Unmarshal.
  *
  * @param decode a decoder for a list or an object
- * @throws {RollcallError} `unexpected end of JSON input`, `invalid character 'x' after top-level value`
+ * @throws {RollcallError} `unexpected end of JSON input`, `invalid character 'x' after top-level
+ *   value`
  */
 export function unmarshalJson<T>(json: string, decode: (json: string) => T): T {
   let value: T;
@@ -22,8 +23,8 @@ export function unmarshalJson<T>(json: string, decode: (json: string) => T): T {
 }
 
 /**
- * Returns the first character after the top-level value, which decoders ignore. Without this check, only the first of two
- * documents in one file would be used.
+ * Returns the first character after the top-level value, which decoders ignore. Without this check,
+ * only the first of two documents in one file would be used.
  *
  * @param json text that begins with a list, an object or null
  */

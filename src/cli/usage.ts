@@ -174,8 +174,9 @@ function usageCommand({ call, help, path, filters = [], formats }: UsageCommand)
       checkFlagOrder(args);
       checkArgumentCount(args, argument === undefined ? 0 : 1);
       const [format, since] = [flags.text("format") || "pretty", flags.text("since") || "30d"];
-      if (!names.includes(format))
+      if (!names.includes(format)) {
         throw new Failure(`Unknown format: ${format}. Use ${names.join(", ")}`);
+      }
       const given = filters.filter(({ name }) => flags.has(name));
       const query = [
         ["since", since] as const,

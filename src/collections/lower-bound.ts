@@ -1,6 +1,9 @@
 /** Binary search in a sorted list. */
 
-/** Returns the index of the first element for which `isBefore` is false. It must be false for all later ones. */
+/**
+ * Returns the index of the first element for which `isBefore` is false. It must be false for all
+ * later ones.
+ */
 export function lowerBound<T>(
   sorted: readonly T[],
   isBefore: (one: T) => boolean,

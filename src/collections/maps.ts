@@ -12,7 +12,10 @@ export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K,
   return groups;
 }
 
-/** Returns the value of a key in a `Map` or a `WeakMap`. If the key is missing, it first stores the result of `create`. */
+/**
+ * Returns the value of a key in a `Map` or a `WeakMap`. If the key is missing, it first stores the
+ * result of `create`.
+ */
 export function getOrCreate<K, V>(
   map: Pick<Map<K, V>, "get"> & { set(key: K, value: V): unknown },
   key: K,
@@ -23,7 +26,10 @@ export function getOrCreate<K, V>(
   return value;
 }
 
-/** Returns a record with the same keys and converted values. It has no prototype, so that `__proto__` is an ordinary key. */
+/**
+ * Returns a record with the same keys and converted values. It has no prototype, so that
+ * `__proto__` is an ordinary key.
+ */
 export function mapValues<From, To>(
   record: Readonly<Record<string, From>>,
   convert: (value: From, key: string) => To,

@@ -6,7 +6,10 @@ import type { Diagnostics } from "./definitions.ts";
 import { isIp } from "./ip.ts";
 import type { Settings } from "./settings.ts";
 
-/** With `LIST_KEYS`, all keys in which Consul 1.16 expands templates. It does so only when it loads its configuration. */
+/**
+ * With `LIST_KEYS`, all keys in which Consul 1.16 expands templates. It does so only when it loads
+ * its configuration.
+ */
 const TEXT_KEYS = [
   "bind_addr",
   "serf_lan",
@@ -71,7 +74,10 @@ export class AddressSettings {
     this.#findings = findings;
   }
 
-  /** Returns the first error or warning about a key that has been read, without the key; "" if there is none. */
+  /**
+   * Returns the first error or warning about a key that has been read, without the key; "" if there
+   * is none.
+   */
   describeFault(key: AddressKey): string {
     const { errors, warnings } = this.#findings;
     const fault = [...errors, ...warnings].find((text) => text.startsWith(`${key}: `));
@@ -105,7 +111,10 @@ export class AddressSettings {
     return undefined;
   }
 
-  /** Returns the entries of a list, unchecked. An entry with a template can result in several; `provider=…` has spaces. */
+  /**
+   * Returns the entries of a list, unchecked. An entry with a template can result in several;
+   * `provider=…` has spaces.
+   */
   list(key: ListKey): string[] {
     return this.#settings
       .texts(key)

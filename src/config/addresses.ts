@@ -35,7 +35,8 @@ export async function deriveAddresses(
   const listenerAddresses = (key: AddressKey): string[] => {
     const own = expand.addresses(key, "ip or socket");
     if (own.length > 0) return own;
-    // Consul uses all of `client_addr` if a template finds nothing, which opens the port to networks that it should exclude.
+    // Consul uses all of `client_addr` if a template finds nothing, which opens the port to
+    // networks that it should exclude.
     return expand.hasTemplate(key) ? clientAddrs.filter(isLoopbackIp) : clientAddrs;
   };
   const listeners = {
@@ -118,11 +119,12 @@ function bindAddress(expand: AddressSettings): string {
 }
 
 /**
- * Returns the only private IPv4 address or public IPv6 address, by the family of the wildcard. IPv4 considers the interfaces
- * that are up, also without a carrier, and loopback only if no other has an address. IPv6 considers all.
+ * Returns the only private IPv4 address or public IPv6 address, by the family of the wildcard. IPv4
+ * considers the interfaces that are up, also without a carrier, and loopback only if no other has
+ * an address. IPv6 considers all.
  *
- * Of several IPv4 addresses, it returns the one from which the machine reaches the agents to join. That does not apply to IPv6,
- * where the kernel prefers temporary addresses, which expire.
+ * Of several IPv4 addresses, it returns the one from which the machine reaches the agents to join.
+ * That does not apply to IPv6, where the kernel prefers temporary addresses, which expire.
  *
  * @param fault why `advertise_addr` has no result, for the error; "" if it is not set
  */
@@ -158,7 +160,10 @@ async function detectAdvertiseAddress(
   throw invalidConfig(lines.join("\n"));
 }
 
-/** Finds the address from which this machine reaches an entry of `retry_join`. The agent there need not run. */
+/**
+ * Finds the address from which this machine reaches an entry of `retry_join`. The agent there need
+ * not run.
+ */
 async function findRoute(
   network: Network,
   joinAddress: string,

@@ -6,7 +6,10 @@ export interface AgentFlag extends FlagSpec {
   readonly key?: string;
 }
 
-/** The list in `Flags` with the values of -config-file and -config-dir, in the order of the command line. */
+/**
+ * The list in `Flags` with the values of -config-file and -config-dir, in the order of the command
+ * line.
+ */
 export const CONFIG_PATHS = "config-paths";
 
 const flag = (name: string, key: string, kind: FlagSpec["kind"], help: string): AgentFlag => ({

@@ -1,9 +1,15 @@
-/** Where backups are stored: the values of `backup.path` and `backup.s3`, and of the flag `-from` of `rollcall backup`. */
+/**
+ * Where backups are stored: the values of `backup.path` and `backup.s3`, and of the flag `-from` of
+ * `rollcall backup`.
+ */
 import { refused } from "../errors/index.ts";
 
 export type BackupLocation =
   | Readonly<{ kind: "directory"; path: string }>
-  /** `region` and `endpoint` are "" if the environment determines them; `prefix` is "" or ends with a slash. */
+  /**
+   * `region` and `endpoint` are "" if the environment determines them; `prefix` is "" or ends with
+   * a slash.
+   */
   | Readonly<{ kind: "s3"; bucket: string; prefix: string; region: string; endpoint: string }>;
 
 const S3_SCHEME = "s3://";
@@ -13,7 +19,9 @@ const PREFIX = /^[\w./-]*$/;
 const PARAMETERS = ["region", "endpoint"];
 
 /**
- * Parses a path, or a URL such as `s3://bucket/folder?region=eu-west-1&endpoint=https://minio.example.com:9000`.
+ * Parses a path, or a URL such as
+ * `s3://bucket/folder?region=eu-west-1&endpoint=https://minio.example.com:9000`.
+ *
  * @throws {RollcallError} `request/refused`
  */
 export function parseBackupLocation(text: string): BackupLocation {

@@ -1,4 +1,7 @@
-/** Checks and services in a configuration file and in a registration request result in the same definitions. */
+/**
+ * Checks and services in a configuration file and in a registration request result in the same
+ * definitions.
+ */
 import { expect, test } from "vitest";
 import { SECOND } from "../go/index.ts";
 import { CheckDefinition, jsonDecoder, ServiceDefinition } from "../model/index.ts";

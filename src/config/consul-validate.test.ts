@@ -1,6 +1,6 @@
 /**
- * Compares the validation of files with Consul 1.8.7. testdata/consul-validate.json has Consul's output,
- * testdata/differences.json the intended differences.
+ * Compares the validation of files with Consul 1.8.7. testdata/consul-validate.json has Consul's
+ * output, testdata/differences.json the intended differences.
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -1,10 +1,12 @@
 /**
- * The format version of a data directory, in its file `data-format`. A directory without the file is new, or Consul has written it.
+ * The format version of a data directory, in its file `data-format`. A directory without the file
+ * is new, or Consul has written it.
  *
- * Raise `FORMAT` with each change of the files that an earlier release would misread, and write it before the first such file.
+ * Raise `FORMAT` with each change of the files that an earlier release would misread, and write it
+ * before the first such file.
  *
- * | Format | Change |
- * | ------ | ------ |
+ * | Format | Change                                                                                  |
+ * | ------ | --------------------------------------------------------------------------------------- |
  * | 2      | The manifest of the log always counts, so no release that ignores it may change the log |
  */
 import { join } from "node:path";
@@ -21,13 +23,18 @@ interface StoredFormat {
   readonly written_by: string;
 }
 
-/** Without an extension: a data directory can also be a `-config-dir`, whose `.json` files are loaded. */
+/**
+ * Without an extension: a data directory can also be a `-config-dir`, whose `.json` files are
+ * loaded.
+ */
 const pathOf = (dataDir: string): string => join(dataDir, "data-format");
 
 /**
  * Changes nothing.
+ *
  * @returns whether the directory has the current format
- * @throws {RollcallError} `config/invalid` if the files are too new or too old for this program, or their format is unknown; `disk/failed`
+ * @throws {RollcallError} `config/invalid` if the files are too new or too old for this program, or
+ *   their format is unknown; `disk/failed`
  */
 export async function validateDataFormat(disk: Disk, dataDir: string): Promise<boolean> {
   const bytes = await disk.read(pathOf(dataDir));
@@ -54,7 +61,11 @@ export async function validateDataFormat(disk: Disk, dataDir: string): Promise<b
   );
 }
 
-/** Writes the current format, unless the directory has it. The caller holds the lock. @throws like `validateDataFormat` */
+/**
+ * Writes the current format, unless the directory has it. The caller holds the lock.
+ *
+ * @throws like `validateDataFormat`
+ */
 export async function recordDataFormat(disk: Disk, dataDir: string): Promise<void> {
   if (await validateDataFormat(disk, dataDir)) return;
   const stored: StoredFormat = { format: FORMAT, written_by: VERSION };

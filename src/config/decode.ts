@@ -1,9 +1,10 @@
 /**
  * Decodes parsed documents to typed settings, with Consul's type checks and error texts.
  *
- * Values are not converted: "true" is not a boolean, and 5 is not a duration. Like in Consul there are two exceptions: a
- * number for an integer is truncated, and a list with one item is accepted as this item, since HCL blocks are lists. Keys
- * are case-insensitive. Unknown keys are collected, so that `unknownKeysError` can report all of them at once.
+ * Values are not converted: "true" is not a boolean, and 5 is not a duration. Like in Consul there
+ * are two exceptions: a number for an integer is truncated, and a list with one item is accepted as
+ * this item, since HCL blocks are lists. Keys are case-insensitive. Unknown keys are collected, so
+ * that `unknownKeysError` can report all of them at once.
  */
 import { formatErrorList, invalidConfig, type RollcallError } from "../errors/index.ts";
 import {
@@ -55,7 +56,8 @@ export interface Decoded {
 /**
  * @param onRepeatedKey called for a key that occurs in upper and in lower case
  * @returns the fields of the document that are not null
- * @throws {RollcallError} `config/invalid`: `1 error(s) decoding:⏎⏎* 'ports.http' expected type 'int', …`
+ * @throws {RollcallError} `config/invalid`: `1 error(s) decoding:⏎⏎* 'ports.http' expected type
+ *   'int', …`
  */
 export function decode(
   document: MapValue,
@@ -73,7 +75,9 @@ function decodeError(errors: readonly string[]): RollcallError {
   return invalidConfig(`${errors.length} error(s) decoding:\n\n${lines.join("\n")}`);
 }
 
-/** Returns Consul's error text with a suggestion: `* invalid config key port (did you mean ports?)`. */
+/**
+ * Returns Consul's error text with a suggestion: `* invalid config key port (did you mean ports?)`.
+ */
 export function unknownKeysError(unknown: readonly UnknownKey[]): RollcallError | undefined {
   if (unknown.length === 0) return undefined;
   return combineErrors(
@@ -212,7 +216,10 @@ function decodeStruct(
   return plainMap(decoded);
 }
 
-/** Returns the known name that is most similar to a mistyped one, or undefined if none is similar enough. */
+/**
+ * Returns the known name that is most similar to a mistyped one, or undefined if none is similar
+ * enough.
+ */
 export function suggest(name: string, known: readonly string[]): string | undefined {
   if (name.length > 64) return undefined;
   const wanted = simplify(name);

@@ -1,7 +1,8 @@
 /**
- * Converts `service` and `check` blocks to the definitions that the agent registers: translates names
- * (`tls_skip_verify` ▶ TLSSkipVerify) and parses durations. Reports the errors that Consul reports at this point. Others,
- * such as a check without an interval, are reported at the registration.
+ * Converts `service` and `check` blocks to the definitions that the agent registers: translates
+ * names (`tls_skip_verify` ▶ TLSSkipVerify) and parses durations. Reports the errors that Consul
+ * reports at this point. Others, such as a check without an interval, are reported at the
+ * registration.
  */
 import { mapValues } from "../collections/index.ts";
 import { invalidConfig } from "../errors/index.ts";
@@ -413,7 +414,10 @@ function proxyConfig(block: PlainMap): ConnectProxyConfig {
   };
 }
 
-/** Returns a warning for each ID of several services or checks: the agent registers only one of them. */
+/**
+ * Returns a warning for each ID of several services or checks: the agent registers only one of
+ * them.
+ */
 export function repeatedIdWarnings(definitions: {
   readonly services: readonly ServiceDefinition[];
   readonly checks: readonly CheckDefinition[];

@@ -1,4 +1,6 @@
-/** Derives the settings of the audit log from `audit.*`, whose keys are those of Consul Enterprise. */
+/**
+ * Derives the settings of the audit log from `audit.*`, whose keys are those of Consul Enterprise.
+ */
 import { goQuote } from "../go/index.ts";
 import type { Plain, PlainMap } from "../hcl/index.ts";
 import type { Diagnostics } from "./definitions.ts";

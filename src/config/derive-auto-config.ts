@@ -1,4 +1,7 @@
-/** Derives the settings of `auto_config`: those of client agents that request their configuration, and of servers. */
+/**
+ * Derives the settings of `auto_config`: those of client agents that request their configuration,
+ * and of servers.
+ */
 import { parseDurationSetting } from "./durations.ts";
 import type { AutoConfigSettings } from "./runtime-config.ts";
 import type { Settings } from "./settings.ts";
@@ -26,7 +29,9 @@ const JWT_SETTINGS = {
   },
 } as const;
 
-/** @param environmentToken the variable `CONSUL_INTRO_TOKEN`, which overrides the configured token */
+/**
+ * @param environmentToken the variable `CONSUL_INTRO_TOKEN`, which overrides the configured token
+ */
 export function deriveAutoConfig(
   settings: Settings,
   serverAddresses: readonly string[],

@@ -1,4 +1,7 @@
-/** Derives the agent's configuration from merged settings. The effect of each key (keys/) says whether it is copied. */
+/**
+ * Derives the agent's configuration from merged settings. The effect of each key (keys/) says
+ * whether it is copied.
+ */
 import { mapValues } from "../collections/index.ts";
 import { goQuote, PORT_MAX, SECOND } from "../go/index.ts";
 import type { CheckDefinition, KvReplication, ServiceDefinition } from "../model/index.ts";
@@ -72,15 +75,17 @@ export async function deriveConfig({
     ),
   };
   const copied = copySettings(settings, findings.errors);
-  if (settings.number("http_config.max_header_bytes") <= 0)
+  if (settings.number("http_config.max_header_bytes") <= 0) {
     putAt(copied, "http.maxHeaderBytes", keyRow("http_config.max_header_bytes")?.default);
+  }
   if (
     settings.texts("primary_gateways").length > 0 &&
     !settings.flag("connect.enable_mesh_gateway_wan_federation")
-  )
+  ) {
     findings.warnings.push(
       "primary_gateways has no effect without connect.enable_mesh_gateway_wan_federation",
     );
+  }
   // A template that finds no address has a warning of its own.
   if (settings.text("client_addr").trim() === "") {
     findings.warnings.push(
@@ -187,8 +192,9 @@ function deriveBootstrap(
   const bootstrap = settings.flag("bootstrap");
   const isWanted = settings.flag("read_replica") || settings.flag("non_voting_server");
   const isReadReplica = isWanted && server && !bootstrap && expect !== 1 && !devMode;
-  if (isWanted && !isReadReplica)
+  if (isWanted && !isReadReplica) {
     warnings.push("read_replica has no effect on a client, or on a server that elects itself");
+  }
   if (expect === 1 && server && !bootstrap) {
     warnings.push(
       "BootstrapExpect is set to 1; this is the same as Bootstrap mode.",
@@ -254,7 +260,10 @@ export function parseLogLevel(name: string): RuntimeConfig["logLevel"] | undefin
   return Object.hasOwn(LOG_LEVELS, upper) ? LOG_LEVELS[upper] : undefined;
 }
 
-/** An unknown level is an error when the agent starts (validations.ts), not when a file is validated. */
+/**
+ * An unknown level is an error when the agent starts (validations.ts), not when a file is
+ * validated.
+ */
 const deriveLogLevel = (name: string): RuntimeConfig["logLevel"] => parseLogLevel(name) ?? "INFO";
 
 function deriveServices(settings: Settings, findings: Diagnostics): ServiceDefinition[] {

@@ -3,7 +3,10 @@ import { BUILT_IN_CA_FIELDS, CA_FIELDS, VAULT_CA_FIELDS } from "./keys/block-fie
 import type { RuntimeConfig } from "./runtime-config.ts";
 import { isPlainMap, type Settings } from "./settings.ts";
 
-/** The settings of `connect.ca_config` by provider, with their names in the API. Files can also have them in snake_case. */
+/**
+ * The settings of `connect.ca_config` by provider, with their names in the API. Files can also have
+ * them in snake_case.
+ */
 const API_NAMES: Readonly<Record<string, readonly string[]>> = {
   consul: Object.keys({ ...CA_FIELDS, ...BUILT_IN_CA_FIELDS }),
   vault: Object.keys({ ...CA_FIELDS, ...VAULT_CA_FIELDS }),
@@ -49,8 +52,8 @@ function deriveCaConfig(
 }
 
 /**
- * Since version 1.14, the service mesh is enabled by default. Here, servers create their certificate authority at the first
- * request for its roots or for a certificate.
+ * Since version 1.14, the service mesh is enabled by default. Here, servers create their
+ * certificate authority at the first request for its roots or for a certificate.
  */
 const isEnabledByDefault = (settings: Settings): boolean =>
   !settings.has("connect.enabled") && isCurrent(settings);

@@ -1,6 +1,7 @@
 /**
- * Derives the TLS settings of each kind of connection, from the keys of Consul 1.8 and from the `tls` block of later
- * releases. In that block, a key for one kind of connection overrides `tls.defaults`, and both override the older keys.
+ * Derives the TLS settings of each kind of connection, from the keys of Consul 1.8 and from the
+ * `tls` block of later releases. In that block, a key for one kind of connection overrides
+ * `tls.defaults`, and both override the older keys.
  */
 import type { TlsConfig, TlsSettings } from "./runtime-config.ts";
 import type { Settings } from "./settings.ts";
@@ -37,7 +38,10 @@ function deriveAutoCertificate(settings: Settings): TlsConfig["autoCertificate"]
 const DEV_GRPC_PORT = 8502;
 const GRPC_TLS_PORT = 8503;
 
-/** Whether the configuration asks for TLS on the gRPC port, which Consul before 1.14 served on `ports.grpc`. */
+/**
+ * Whether the configuration asks for TLS on the gRPC port, which Consul before 1.14 served on
+ * `ports.grpc`.
+ */
 export const wantsGrpcTls = (
   tls: Pick<TlsConfig, "grpc" | "autoCertificate">,
   settings: Settings,
@@ -45,7 +49,10 @@ export const wantsGrpcTls = (
   tls.grpc.certFile !== "" ||
   (tls.autoCertificate.isEnabled && settings.flag("tls.grpc.use_auto_cert"));
 
-/** Returns the gRPC ports that the configuration omits. Port 8503 stays closed on a server on which every handshake would fail. */
+/**
+ * Returns the gRPC ports that the configuration omits. Port 8503 stays closed on a server on which
+ * every handshake would fail.
+ */
 export function defaultGrpcPorts(
   settings: Settings,
   {

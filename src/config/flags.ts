@@ -1,9 +1,17 @@
 /**
- * Parses command-line flags like Go: `-name=v`, `-name v`, `--name`, and booleans as `-x` or `-x=false`, but not
- * `-x false`. Flags end at `--` or at the first argument that is not a flag.
+ * Parses command-line flags like Go: `-name=v`, `-name v`, `--name`, and booleans as `-x` or
+ * `-x=false`, but not `-x false`. Flags end at `--` or at the first argument that is not a flag.
  *
- *     const flags = parseFlags([{ name: "server", kind: "bool" }, { name: "join", kind: "list" }], argv);
- *     flags.bool("server"); flags.list("join"); flags.rest;
+ *     const flags = parseFlags(
+ *       [
+ *         { name: "server", kind: "bool" },
+ *         { name: "join", kind: "list" },
+ *       ],
+ *       argv,
+ *     );
+ *     flags.bool("server");
+ *     flags.list("join");
+ *     flags.rest;
  */
 import { invalidConfig, type RollcallError } from "../errors/index.ts";
 import {
@@ -18,7 +26,10 @@ import {
 
 export interface FlagSpec {
   readonly name: string;
-  /** "uint" gives a bigint of 64 bits, "duration" nanoseconds, "pairs" a map from repeated `key<separator>value`. */
+  /**
+   * "uint" gives a bigint of 64 bits, "duration" nanoseconds, "pairs" a map from repeated
+   * `key<separator>value`.
+   */
   readonly kind: "bool" | "text" | "int" | "uint" | "duration" | "list" | "pairs";
   readonly help?: string;
   /** Separates key and value of "pairs". "=" is required, ":" is optional. */

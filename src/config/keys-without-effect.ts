@@ -1,4 +1,7 @@
-/** Reports the keys of a configuration that have no effect: an error for refused keys, and a warning for most others. */
+/**
+ * Reports the keys of a configuration that have no effect: an error for refused keys, and a warning
+ * for most others.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { formatErrorList } from "../errors/index.ts";
 import type { KeyRow } from "./keys/key-row.ts";

@@ -1,7 +1,7 @@
 /**
- * Checks that each configuration key is in exactly one class: a test shows its effect, it is refused, or it is harmless
- * for a reason. testdata/consul-1.16-names.json has the keys and flags of Consul 1.16.4. It has the keys of a service and of a
- * check only below `service` and `check`.
+ * Checks that each configuration key is in exactly one class: a test shows its effect, it is
+ * refused, or it is harmless for a reason. testdata/consul-1.16-names.json has the keys and flags
+ * of Consul 1.16.4. It has the keys of a service and of a check only below `service` and `check`.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";

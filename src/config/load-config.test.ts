@@ -98,8 +98,9 @@ test("sets every field that a key is copied to", async () => {
   const { config } = await load(["-dev"]);
   const missing: string[] = [];
   const visit = (value: unknown, path: string): void => {
-    if (value === undefined || (typeof value === "number" && Number.isNaN(value)))
+    if (value === undefined || (typeof value === "number" && Number.isNaN(value))) {
       missing.push(path);
+    }
     if (typeof value !== "object" || value === null) return;
     for (const [key, item] of Object.entries(value)) visit(item, `${path}.${key}`);
   };
@@ -281,7 +282,8 @@ test.each([
   expect(await outcomeOf(["-data-dir=/d", "-hcl", hcl])).toContain(message);
 });
 
-// Each setting that enables a protection in Consul, with a value that enables it and one that does not.
+// Each setting that enables a protection in Consul, with a value that enables it and one that does
+// not.
 test.each<[key: string, because: string, on: string, off: string]>([
   [
     "tls.grpc.verify_outgoing",

@@ -1,6 +1,6 @@
 /**
- * Loads and validates the configuration. Sources, in increasing precedence like in Consul: defaults, `-dev` defaults, list
- * flags, files, other flags, `-hcl` fragments.
+ * Loads and validates the configuration. Sources, in increasing precedence like in Consul:
+ * defaults, `-dev` defaults, list flags, files, other flags, `-hcl` fragments.
  */
 import { invalidConfig, messageOf } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
@@ -69,6 +69,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
 
 /**
  * Loads configuration files without flags, for the `validate` command.
+ *
  * @throws {RollcallError} `config/invalid`, with the text of `loadConfig`
  */
 export async function loadConfigFiles(
@@ -81,7 +82,10 @@ export async function loadConfigFiles(
   return { ...loaded, warnings: [...files.warnings, ...loaded.warnings] };
 }
 
-/** Loads the services and checks of configuration files, for `services register`. Ignores other keys. */
+/**
+ * Loads the services and checks of configuration files, for `services register`. Ignores other
+ * keys.
+ */
 export async function loadDefinitions(
   paths: readonly string[],
   disk: Disk,

@@ -1,6 +1,7 @@
 /**
- * The file `raft/node-id`: the ID of the server to which the Raft data belongs. It has a checksum, which the format of
- * `<data_dir>/node-id` does not allow. With another ID, a server would not be in its own Raft configuration.
+ * The file `raft/node-id`: the ID of the server to which the Raft data belongs. It has a checksum,
+ * which the format of `<data_dir>/node-id` does not allow. With another ID, a server would not be
+ * in its own Raft configuration.
  */
 import { join } from "node:path";
 import { validateUuid } from "../model/index.ts";
@@ -8,7 +9,10 @@ import { readReplaceable, verifiedText, withChecksum, type Disk } from "../platf
 
 const pathOf = (dataDir: string): string => join(dataDir, "raft", "node-id");
 
-/** @returns undefined if the file is missing or damaged @throws {RollcallError} `disk/failed` */
+/**
+ * @returns undefined if the file is missing or damaged
+ * @throws {RollcallError} `disk/failed`
+ */
 export async function readRaftNodeId(disk: Disk, dataDir: string): Promise<string | undefined> {
   const bytes = await readReplaceable(disk, pathOf(dataDir));
   try {

@@ -106,7 +106,9 @@ export interface TlsConfig {
 /** The certificate that servers issue to this client agent (`auto_encrypt` and `auto_config`). */
 export interface AutoCertificateConfig {
   readonly isEnabled: boolean;
-  /** Names and IP addresses of that certificate, besides those of this machine's loopback interface. */
+  /**
+   * Names and IP addresses of that certificate, besides those of this machine's loopback interface.
+   */
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
 }
@@ -124,7 +126,9 @@ export interface AutoConfigSettings {
   readonly authorization?: {
     /** The settings of an auth method of type `jwt`. */
     readonly jwt: Readonly<Record<string, unknown>>;
-    /** Filters that must all select the claims. They can contain `${node}`, the name of the node. */
+    /**
+     * Filters that must all select the claims. They can contain `${node}`, the name of the node.
+     */
     readonly claimAssertions: readonly string[];
   };
 }
@@ -214,7 +218,10 @@ export interface RuntimeConfig {
   readonly httpsAddrs: readonly string[];
   readonly grpcAddrs: readonly string[];
   readonly grpcTlsAddrs: readonly string[];
-  /** Whether `ports.grpc_tls` is open by default, and only peers can use it: the server has no certificate of its own. */
+  /**
+   * Whether `ports.grpc_tls` is open by default, and only peers can use it: the server has no
+   * certificate of its own.
+   */
   readonly isGrpcTlsOnlyForPeers: boolean;
   readonly peeringEnabled: boolean;
   readonly dnsAddrs: readonly string[];
@@ -239,7 +246,10 @@ export interface RuntimeConfig {
     readonly exposeMin: number;
     readonly exposeMax: number;
   };
-  /** Owner (name or number), group (number) and mode (octal) of Unix sockets. "": the system's default. */
+  /**
+   * Owner (name or number), group (number) and mode (octal) of Unix sockets. "": the system's
+   * default.
+   */
   readonly unixSockets: { readonly user: string; readonly group: string; readonly mode: string };
   /** The tokens to use, derived from `acl.tokens`. */
   readonly tokens: TokenSlots;
@@ -312,7 +322,10 @@ export interface RuntimeConfig {
   readonly defaultQueryTimeMs: number;
   readonly maxQueryTimeMs: number;
   readonly discoveryMaxStaleMs: number;
-  /** The first two limit the background queries of each cached result. The rate is per second; -1: no limit. */
+  /**
+   * The first two limit the background queries of each cached result. The rate is per second; -1:
+   * no limit.
+   */
   readonly cache: Readonly<Record<"fetchRate" | "fetchMaxBurst" | "persistMs", number>>;
   readonly usage: { readonly isEnabled: boolean };
   readonly history: { readonly retentionMs: number; readonly excludePrefixes: readonly string[] };
@@ -355,7 +368,10 @@ export interface RuntimeConfig {
   readonly connect: {
     /** Whether a server issues certificates for it. A client agent only reports the value. */
     readonly isEnabled: boolean;
-    /** Whether the configuration asks for them. Otherwise the authority is created at the first request. */
+    /**
+     * Whether the configuration asks for them. Otherwise the authority is created at the first
+     * request.
+     */
     readonly isRequested: boolean;
     /** Whether this server issues certificates to client agents without one. */
     readonly signsClientAgents: boolean;
@@ -433,13 +449,19 @@ export interface RuntimeConfig {
   };
   /** KV prefixes to copy from other datacenters. */
   readonly replicate: readonly KvReplication[];
-  /** Config entries that the leader creates if they do not exist. The agent validates them at its start. */
+  /**
+   * Config entries that the leader creates if they do not exist. The agent validates them at its
+   * start.
+   */
   readonly bootstrapEntries: readonly Readonly<Record<string, unknown>>[];
   /** Not validated until the agent starts the watches. */
   readonly watches: readonly Readonly<Record<string, unknown>>[];
 }
 
-/** Returns whether Envoy admits a source to which no intention applies. As in Consul, the default policy applies also without ACLs. */
+/**
+ * Returns whether Envoy admits a source to which no intention applies. As in Consul, the default
+ * policy applies also without ACLs.
+ */
 export function allowsConnectionsByDefault({
   acl,
   defaultIntentionPolicy,
@@ -450,7 +472,10 @@ export function allowsConnectionsByDefault({
 /** A configuration with its warnings. */
 export interface LoadedConfig {
   readonly config: RuntimeConfig;
-  /** Returns the value or default of every key, for "DebugConfig" in `/v1/agent/self`. Durations are Go durations. */
+  /**
+   * Returns the value or default of every key, for "DebugConfig" in `/v1/agent/self`. Durations are
+   * Go durations.
+   */
   readonly debugConfig: () => Readonly<Record<string, unknown>>;
   /** The values of the keys that are set. */
   readonly given: ReadonlyMap<string, unknown>;

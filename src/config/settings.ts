@@ -1,6 +1,7 @@
 /**
- * Merges the settings of all sources to a flat map from dotted key to value. Later sources override scalars, append to
- * lists, and merge maps by key. `service` and `check` are added to `services` and `checks` of the same source.
+ * Merges the settings of all sources to a flat map from dotted key to value. Later sources override
+ * scalars, append to lists, and merge maps by key. `service` and `check` are added to `services`
+ * and `checks` of the same source.
  */
 import { strict as assert } from "node:assert";
 import { mapValues } from "../collections/index.ts";
@@ -133,7 +134,10 @@ export class Settings {
   }
 }
 
-/** Returns the value of every key in the format of "DebugConfig" in `/v1/agent/self`. Invalid durations are unchanged. */
+/**
+ * Returns the value of every key in the format of "DebugConfig" in `/v1/agent/self`. Invalid
+ * durations are unchanged.
+ */
 export function formatSettings(settings: Settings): Readonly<Record<string, unknown>> {
   return Object.fromEntries(KEYS.map((row) => [row.key, formatSetting(row, settings)]));
 }

@@ -45,7 +45,8 @@ export interface ReadResult {
 /**
  * Reads files, and the files of directories in order of their names. Ignores subdirectories.
  *
- * @param format format of all files. Undefined: by extension; other files in directories are skipped with a warning
+ * @param format format of all files. Undefined: by extension; other files in directories are
+ *   skipped with a warning
  */
 export async function readPaths(
   paths: readonly string[],

@@ -28,7 +28,10 @@ const { config: dev } = await deriveConfig({
   platform: simPlatform({ seed: "config", hostname: "n1" }),
 });
 
-/** A server with Consul's defaults and those of `-dev`, without the mesh, gRPC, profiles and the web UI. */
+/**
+ * A server with Consul's defaults and those of `-dev`, without the mesh, gRPC, profiles and the web
+ * UI.
+ */
 export const testConfig: RuntimeConfig = {
   ...dev,
   taggedAddresses: { lan: "127.0.0.1", wan: "127.0.0.1" },

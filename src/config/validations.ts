@@ -1,4 +1,7 @@
-/** Validates the whole configuration with Consul's error texts. Only the first error is reported, like in Consul. */
+/**
+ * Validates the whole configuration with Consul's error texts. Only the first error is reported,
+ * like in Consul.
+ */
 import { formatErrorList, messageOf } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
 import {
@@ -366,7 +369,10 @@ function validateAutoConfig(
     : undefined;
 }
 
-/** Returns Go's error text. The offset is that of the first invalid character, or of an incomplete last group. */
+/**
+ * Returns Go's error text. The offset is that of the first invalid character, or of an incomplete
+ * last group.
+ */
 function validateBase64(text: string): string | undefined {
   const body = text.replace(/={1,2}$/, "");
   const invalidAt = body.search(/[^A-Za-z0-9+/]/);

@@ -1,4 +1,6 @@
-/** The options that all parts of the demo share, and the way in which these parts wait for a result. */
+/**
+ * The options that all parts of the demo share, and the way in which these parts wait for a result.
+ */
 import { messageOf } from "../errors/index.ts";
 import { afterRunningFor, pause, type DisposableScope, type Platform } from "../platform/index.ts";
 
@@ -27,6 +29,7 @@ const WAIT_MAX_MS = 60_000;
 
 /**
  * Repeats `attempt` until it neither throws nor returns false or undefined.
+ *
  * @param goal completes the sentence "Timed out while waiting until …"
  * @throws {Error} after `maxMs`, or the reason of the signal
  */

@@ -14,6 +14,7 @@ interface Step {
   readonly label: string;
   /**
    * Yields a sentence that says what the step does, and then a sentence for each result.
+   *
    * @throws {Error} if a result does not occur
    */
   run(): AsyncGenerator<string, void>;

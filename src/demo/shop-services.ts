@@ -93,7 +93,11 @@ async function fetchPayments({ client, platform }: InstanceContext): Promise<Res
   return platformRuntime(platform).fetch(`http://${address}/`, {});
 }
 
-/** Repeats a request until an instance responds. @throws {Error} if the response is an error */
+/**
+ * Repeats a request until an instance responds.
+ *
+ * @throws {Error} if the response is an error
+ */
 async function call<T>(
   context: InstanceContext,
   service: string,

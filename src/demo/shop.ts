@@ -53,7 +53,11 @@ export class Shop implements AsyncDisposable {
     return this.#running.has(id);
   }
 
-  /** Starts an instance on a free port, and registers it with its agent. @returns the port */
+  /**
+   * Starts an instance on a free port, and registers it with its agent.
+   *
+   * @returns the port
+   */
   async startInstance(id: InstanceId): Promise<number> {
     const { platform, signal, host, ports } = this.#context;
     const { service, node } = INSTANCES[id];
@@ -103,7 +107,11 @@ export class Shop implements AsyncDisposable {
     );
   }
 
-  /** Places an order at the storefront. @returns undefined if the order has failed */
+  /**
+   * Places an order at the storefront.
+   *
+   * @returns undefined if the order has failed
+   */
   async order(): Promise<Order | undefined> {
     const { platform, log } = this.#context;
     const order = await platformRuntime(platform)

@@ -1,4 +1,6 @@
-/** Starts the cluster and the shop of `rollcall demo`, with their files in a temporary directory. */
+/**
+ * Starts the cluster and the shop of `rollcall demo`, with their files in a temporary directory.
+ */
 import { join } from "node:path";
 import { createUuid, demoDirectoryName } from "../model/index.ts";
 import type { Disk } from "../platform/index.ts";

@@ -1,8 +1,9 @@
 /**
- * Parses the text of a discovery, such as `provider=aws tag_key=role tag_value="consul server"` (hashicorp/go-discover: `Parse`).
+ * Parses the text of a discovery, such as `provider=aws tag_key=role tag_value="consul server"`
+ * (hashicorp/go-discover: `Parse`).
  *
- * Names and values that contain spaces, equals signs, backslashes or double quotes are in double quotes, with backslash
- * escapes. Errors contain no values, because some are credentials.
+ * Names and values that contain spaces, equals signs, backslashes or double quotes are in double
+ * quotes, with backslash escapes. Errors contain no values, because some are credentials.
  */
 export type Arguments = ReadonlyMap<string, string>;
 

@@ -1,6 +1,6 @@
 /**
- * Finds AWS credentials in the order of the AWS SDKs: arguments, environment, shared files, web identity (service accounts
- * of EKS), container (ECS and EKS Pod Identity), instance role.
+ * Finds AWS credentials in the order of the AWS SDKs: arguments, environment, shared files, web
+ * identity (service accounts of EKS), container (ECS and EKS Pod Identity), instance role.
  */
 import type { Arguments } from "./arguments.ts";
 import type { AwsCredentials } from "./aws-signature.ts";
@@ -182,7 +182,10 @@ export async function findAwsRegion(cloud: Cloud, args: Arguments): Promise<stri
   return requiredAt(parseJson(await readInstanceMetadata(cloud, path), path), "region");
 }
 
-/** Returns the URL of an API without a final slash: that of an environment variable, or the public one of the region. */
+/**
+ * Returns the URL of an API without a final slash: that of an environment variable, or the public
+ * one of the region.
+ */
 export function awsEndpoint(
   { platform: { host } }: Cloud,
   service: "ec2" | "ecs" | "s3" | "sts",

@@ -1,4 +1,7 @@
-/** Signs requests to AWS APIs (AWS documentation: "Signature Version 4"). The signer of aws4fetch sends nothing itself. */
+/**
+ * Signs requests to AWS APIs (AWS documentation: "Signature Version 4"). The signer of aws4fetch
+ * sends nothing itself.
+ */
 import { AwsV4Signer } from "aws4fetch";
 import type { HeaderLists } from "../http-client/index.ts";
 import { onThreads, secondsTimestamp, type Clock } from "../platform/index.ts";

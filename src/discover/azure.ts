@@ -1,4 +1,7 @@
-/** Finds network interfaces of Azure by their private addresses: those with a tag, or those of a virtual machine scale set. */
+/**
+ * Finds network interfaces of Azure by their private addresses: those with a tag, or those of a
+ * virtual machine scale set.
+ */
 import type { Arguments } from "./arguments.ts";
 import {
   argumentOr,
@@ -56,7 +59,9 @@ export const findAzureAddresses: FindAddresses = async (cloud, args) => {
     .filter((address) => address !== "");
 };
 
-/** Returns an access token for the configured client, or for the managed identity of the machine. */
+/**
+ * Returns an access token for the configured client, or for the managed identity of the machine.
+ */
 async function findToken(cloud: Cloud, args: Arguments): Promise<string> {
   const tenant = argumentOr(cloud, args, "tenant_id", "ARM_TENANT_ID", "AZURE_TENANT_ID");
   const client = argumentOr(cloud, args, "client_id", "ARM_CLIENT_ID", "AZURE_CLIENT_ID");

@@ -1,4 +1,6 @@
-/** The common parts of the providers: requests to their APIs, and tolerant access to the responses. */
+/**
+ * The common parts of the providers: requests to their APIs, and tolerant access to the responses.
+ */
 import {
   fetchBytes,
   type BytesResponse,
@@ -17,6 +19,7 @@ export interface Cloud {
 
 /**
  * Returns the addresses of the machines that the arguments select, some with a port.
+ *
  * @throws {Error} if the provider does not return them
  */
 export type FindAddresses = (cloud: Cloud, args: Arguments) => Promise<readonly string[]>;
@@ -54,7 +57,10 @@ export async function requestBytes(
   throw new Error(`${method} ${origin}${pathname}: ${statusCode} ${statusText}${reason}`);
 }
 
-/** Sends a request to the metadata service of the machine, which must not see a proxy: its responses contain credentials. */
+/**
+ * Sends a request to the metadata service of the machine, which must not see a proxy: its responses
+ * contain credentials.
+ */
 export async function requestMetadata(cloud: Cloud, options: CloudRequest): Promise<string> {
   const { body } = await request(cloud, { ...options, ignoresProxy: true }, METADATA_LIMITS);
   return body;
@@ -96,7 +102,9 @@ export interface Page<T> {
 }
 
 /**
- * Reads all pages of a list. @param read is called with "" for the first page
+ * Reads all pages of a list.
+ *
+ * @param read is called with "" for the first page
  * @throws {Error} if a page leads back to an earlier one
  */
 export async function readPages<T>(
@@ -169,7 +177,11 @@ export function homePath({ platform: { host } }: Cloud, path: string): string | 
   return home === undefined || home === "" ? undefined : `${home}/${path}`;
 }
 
-/** Reads Go's booleans. @throws {Error} naming the argument */
+/**
+ * Reads Go's booleans.
+ *
+ * @throws {Error} naming the argument
+ */
 export function flagOf(args: Arguments, name: string, absent: boolean): boolean {
   const text = args.get(name);
   if (text === undefined) return absent;

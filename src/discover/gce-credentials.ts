@@ -16,8 +16,8 @@ import {
 const TOKEN_URL = "https://oauth2.googleapis.com/token";
 
 /**
- * Returns an access token for the credentials in a file, GOOGLE_APPLICATION_CREDENTIALS or the file of gcloud, or
- * for the service account of the instance.
+ * Returns an access token for the credentials in a file, GOOGLE_APPLICATION_CREDENTIALS or the file
+ * of gcloud, or for the service account of the instance.
  */
 export async function findGoogleToken(cloud: Cloud, scope: string, file = ""): Promise<string> {
   const { host, disk } = cloud.platform;
@@ -37,7 +37,10 @@ export async function findGoogleToken(cloud: Cloud, scope: string, file = ""): P
   return requiredAt(parseJson(text, "token of the instance"), "access_token");
 }
 
-/** Returns the request for an access token: of a service account with a signed assertion (RFC 7523), or of a gcloud user. */
+/**
+ * Returns the request for an access token: of a service account with a signed assertion (RFC 7523),
+ * or of a gcloud user.
+ */
 function grantFor(credentials: unknown, scope: string, wallMs: number): Record<string, string> {
   const type = textAt(credentials, "type");
   if (type === "authorized_user") {

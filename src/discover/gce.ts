@@ -1,4 +1,7 @@
-/** Finds the running instances of Google Compute Engine with a network tag, by their internal addresses. */
+/**
+ * Finds the running instances of Google Compute Engine with a network tag, by their internal
+ * addresses.
+ */
 import { RE2JS } from "re2js";
 import {
   bearer,

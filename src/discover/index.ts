@@ -1,6 +1,7 @@
 /**
- * Finds the addresses of other agents through the APIs of clouds. Loaded only if `retry_join` contains `provider=…`, if
- * backups are in a bucket, or for a login to Vault with the identity of the machine.
+ * Finds the addresses of other agents through the APIs of clouds. Loaded only if `retry_join`
+ * contains `provider=…`, if backups are in a bucket, or for a login to Vault with the identity of
+ * the machine.
  */
 export { awsEndpoint, findAwsCredentials, findAwsRegion } from "./aws-credentials.ts";
 export { signAwsRequest } from "./aws-signature.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds the Kubernetes API and its credentials: in a kubeconfig file, or as a pod of the cluster. Credential plugins (`exec`) are
- * not supported.
+ * Finds the Kubernetes API and its credentials: in a kubeconfig file, or as a pod of the cluster.
+ * Credential plugins (`exec`) are not supported.
  */
 import type { HeaderLists } from "../http-client/index.ts";
 import { hostPort, type TlsOptions } from "../platform/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds instances of a service in the local network with multicast DNS (RFC 6762, "one-shot queries", §5.1). Queries are sent over
- * IPv4; responses can contain addresses of both versions.
+ * Finds instances of a service in the local network with multicast DNS (RFC 6762, "one-shot
+ * queries", §5.1). Queries are sent over IPv4; responses can contain addresses of both versions.
  */
 import { encodeName, isWithin, readName, textOf } from "../dns/index.ts";
 import { RollcallError } from "../errors/index.ts";
@@ -54,7 +54,9 @@ interface Records {
   readonly v6: Map<string, string>;
 }
 
-/** Returns one address with port for each instance, IPv6 if possible. Ignores malformed responses. */
+/**
+ * Returns one address with port for each instance, IPv6 if possible. Ignores malformed responses.
+ */
 export function locate(
   responses: readonly Uint8Array[],
   service: Uint8Array,

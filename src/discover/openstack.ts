@@ -1,4 +1,7 @@
-/** Finds the active servers of an OpenStack project with a metadata entry, by their fixed addresses (Identity API v3). */
+/**
+ * Finds the active servers of an OpenStack project with a metadata entry, by their fixed addresses
+ * (Identity API v3).
+ */
 import type { Arguments } from "./arguments.ts";
 import {
   argumentOr,

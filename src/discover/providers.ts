@@ -1,6 +1,6 @@
 /**
- * The providers of `retry_join = ["provider=…"]`, with the names of their arguments in Consul. To add one, add a row here and
- * to docs/deploy/cloud-auto-join.md.
+ * The providers of `retry_join = ["provider=…"]`, with the names of their arguments in Consul. To
+ * add one, add a row here and to docs/deploy/cloud-auto-join.md.
  */
 import type { Cloud, FindAddresses } from "./cloud.ts";
 import { invalidConfig, messageOf } from "../errors/index.ts";
@@ -79,7 +79,9 @@ export interface Discovery {
 
 /**
  * Parses and validates the text of a discovery.
- * @throws {RollcallError} `config/invalid`, without the values of arguments, which can be credentials
+ *
+ * @throws {RollcallError} `config/invalid`, without the values of arguments, which can be
+ *   credentials
  */
 export function parseDiscovery(text: string): Discovery {
   const args = parsed(text);

@@ -1,4 +1,7 @@
-/** A simulated machine in a cloud: the test answers its requests to any host, also those to https URLs, in plain text. */
+/**
+ * A simulated machine in a cloud: the test answers its requests to any host, also those to https
+ * URLs, in plain text.
+ */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { discover } from "./providers.ts";

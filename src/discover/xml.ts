@@ -13,8 +13,9 @@ const ENTITIES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns an element whose children are the roots of the document. Ignores the entities that the document defines, since they can
- * expand without a bound.
+ * Returns an element whose children are the roots of the document. Ignores the entities that the
+ * document defines, since they can expand without a bound.
+ *
  * @throws {Error} for some malformed documents
  */
 export function parseXml(document: string): XmlElement {

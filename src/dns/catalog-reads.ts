@@ -1,4 +1,7 @@
-/** Catalog reads with the consistency settings of `dns_config`. An unknown datacenter is not an error here. */
+/**
+ * Catalog reads with the consistency settings of `dns_config`. An unknown datacenter is not an
+ * error here.
+ */
 import type { DnsConfig, RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import {
@@ -39,7 +42,10 @@ export function serviceQuery(
   } as const);
 }
 
-/** Includes the agent's node name: a query with `near = "_agent"` sorts by the distance from this node. */
+/**
+ * Includes the agent's node name: a query with `near = "_agent"` sorts by the distance from this
+ * node.
+ */
 export function preparedQuery(
   { dns, nodeName }: RuntimeConfig,
   nameOrId: string,
@@ -70,7 +76,10 @@ export function instancesAtQuery(dns: DnsConfig, address: string): ServiceQuery 
 
 export type VirtualIpQuery = Methods["Catalog.VirtualIPForService"]["args"];
 
-/** Each datacenter assigns its own virtual IPs, so only those of the agent's datacenter are valid here. */
+/**
+ * Each datacenter assigns its own virtual IPs, so only those of the agent's datacenter are valid
+ * here.
+ */
 export const virtualIpQuery = (dns: DnsConfig, ServiceName: string, peer = ""): VirtualIpQuery =>
   Object.freeze({ ...queryOptions(dns, ""), ...toPeer(peer), ServiceName });
 
@@ -117,8 +126,8 @@ function queryOptions(dns: DnsConfig, datacenter: string): QueryOptions {
 }
 
 /**
- * Uses the token for the reads that stay in this datacenter. Other datacenters do not know a token from a login, and would answer as for
- * the anonymous one. A prepared query can fail over to them.
+ * Uses the token for the reads that stay in this datacenter. Other datacenters do not know a token
+ * from a login, and would answer as for the anonymous one. A prepared query can fail over to them.
  */
 export function withLocalToken(
   delegate: Delegate,
@@ -152,6 +161,7 @@ export function cachingDelegate(
 
 function controlOf(method: MethodName, maxAgeMs: number): CacheControl {
   if (maxAgeMs > 0) return { maxAgeMs, staleIfErrorMs: 0 };
-  // Only blocking queries refresh results. Consul returns the first result of a prepared query for as long as clients ask for it.
+  // Only blocking queries refresh results. Consul returns the first result of a prepared query for
+  // as long as clients ask for it.
   return { maxAgeMs: METHODS[method].canBlock ? Infinity : 0, staleIfErrorMs: Infinity };
 }

@@ -1,6 +1,6 @@
 /**
- * Selects the address of a service instance or node for a reply: its own or a tagged one, depending on the question
- * type and on `translate_wan_addrs`.
+ * Selects the address of a service instance or node for a reply: its own or a tagged one, depending
+ * on the question type and on `translate_wan_addrs`.
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { parseIp, type IpBytes } from "../go/index.ts";
@@ -49,7 +49,9 @@ export function serviceAddress(
   return taggedServiceAddress(Service, preferenceOf(Service, context, type));
 }
 
-/** @param name of a port; undefined for the default port. Only that has a number for other networks */
+/**
+ * @param name of a port; undefined for the default port. Only that has a number for other networks
+ */
 export function servicePort(
   { Service }: CheckServiceNode,
   context: AddressContext,
@@ -63,7 +65,10 @@ export function addressRecord(name: Name, ip: IpBytes, ttlS: number): RecordOf<"
   return { name, type: ip.length === 4 ? "A" : "AAAA", ttlS, data: ip };
 }
 
-/** Returns whether the address answers a question of this type. Like Consul, includes addresses for TXT. */
+/**
+ * Returns whether the address answers a question of this type. Like Consul, includes addresses for
+ * TXT.
+ */
 export function matchesType(ip: IpBytes, type: number): boolean {
   const own = ip.length === 4 ? RECORD_TYPES.A.code : RECORD_TYPES.AAAA.code;
   return type === own || type === QUERY_TYPES.ANY || type === RECORD_TYPES.TXT.code;
@@ -77,7 +82,10 @@ export function parseHost(address: string): Host {
   return ip === undefined ? { kind: "name", text: address } : { kind: "ip", ip };
 }
 
-/** Returns lower-case hexadecimal digits: the label of `.addr` names, and a key to compare addresses by. */
+/**
+ * Returns lower-case hexadecimal digits: the label of `.addr` names, and a key to compare addresses
+ * by.
+ */
 export function hexOf(bytes: Uint8Array): string {
   let hex = "";
   for (const byte of bytes) hex += byte.toString(16).padStart(2, "0");

@@ -1,9 +1,9 @@
 /**
- * Compiles a reply: encodes each record once per catalog value. For each query, only a selection of the encoded records
- * is copied.
+ * Compiles a reply: encodes each record once per catalog value. For each query, only a selection of
+ * the encoded records is copied.
  *
- * Compression pointers refer to the question, which has a fixed offset. If an additional record belongs to an SRV target,
- * its name is a placeholder for a pointer to that target.
+ * Compression pointers refer to the question, which has a fixed offset. If an additional record
+ * belongs to an SRV target, its name is a placeholder for a pointer to that target.
  */
 import { sameName, textOf, type Name } from "./names.ts";
 import {
@@ -17,7 +17,10 @@ import type { Answer, Reply } from "./reply.ts";
 
 /** An encoded record that can be copied into any reply to the same question. */
 export interface Block extends EncodedRecord {
-  /** Set if `bytes` starts with a placeholder: the name to write if a pointer cannot reach the target. */
+  /**
+   * Set if `bytes` starts with a placeholder: the name to write if a pointer cannot reach the
+   * target.
+   */
   readonly owner: Uint8Array | undefined;
 }
 export interface Blocks {
@@ -37,7 +40,10 @@ export interface AnswerBlock extends EncodedRecord {
   readonly targetId: number;
   /** All additional records of this answer. */
   readonly full: Blocks;
-  /** The additional records to send if space is limited: an address of the target, and CNAMEs on the way to it. */
+  /**
+   * The additional records to send if space is limited: an address of the target, and CNAMEs on the
+   * way to it.
+   */
   readonly brief: Blocks;
 }
 
@@ -116,7 +122,10 @@ function compileAnswer(
   return { ...written, targetAt, targetId, full, brief };
 }
 
-/** Returns the positions of the first record named `target` and, if it is a CNAME, of the records that it leads to. */
+/**
+ * Returns the positions of the first record named `target` and, if it is a CNAME, of the records
+ * that it leads to.
+ */
 function findTargetRecords(target: Name, records: readonly ResourceRecord[]): number[] {
   const found: number[] = [];
   for (let name: Name | undefined = target; name !== undefined;) {

@@ -1,9 +1,10 @@
 /**
  * DNS over UDP.
  *
- * Resolvers drop replies from another address than the one that they queried. On a wildcard address, the kernel chooses
- * the source address, and Node does not expose the one that was queried. Therefore each address of the host also gets its
- * own socket, which the kernel prefers. The wildcard socket receives the queries to all other addresses.
+ * Resolvers drop replies from another address than the one that they queried. On a wildcard
+ * address, the kernel chooses the source address, and Node does not expose the one that was
+ * queried. Therefore each address of the host also gets its own socket, which the kernel prefers.
+ * The wildcard socket receives the queries to all other addresses.
  */
 import { messageOf } from "../errors/index.ts";
 import {
@@ -33,13 +34,18 @@ interface DatagramServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly handle: Handle;
-  /** A server evaluates its own queries at once, and hundreds of expensive ones can arrive together. */
+  /**
+   * A server evaluates its own queries at once, and hundreds of expensive ones can arrive together.
+   */
   readonly scheduler: Scheduler;
   /** Shared by all addresses. */
   readonly datagrams: { outstanding: number };
 }
 
-/** @throws {RollcallError} `net/bind`; with a wildcard, only logs if a single address cannot be bound */
+/**
+ * @throws {RollcallError} `net/bind`; with a wildcard, only logs if a single address cannot be
+ *   bound
+ */
 export async function serveDatagrams(
   local: IpAddress,
   options: DatagramServerOptions,
@@ -81,7 +87,10 @@ class AddressSockets implements AsyncDisposable {
     this.#options = options;
   }
 
-  /** Opens and closes sockets for the addresses that the host has now. Logs faults; the next call tries again. */
+  /**
+   * Opens and closes sockets for the addresses that the host has now. Logs faults; the next call
+   * tries again.
+   */
   async update(): Promise<void> {
     const faults: string[] = [];
     try {

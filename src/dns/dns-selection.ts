@@ -1,9 +1,9 @@
 /**
- * Explains which instances of a service a DNS reply omits: for an address query over UDP, without EDNS and with the usual
- * EDNS size.
+ * Explains which instances of a service a DNS reply omits: for an address query over UDP, without
+ * EDNS and with the usual EDNS size.
  *
- * Each query gets a random selection. This returns one possible selection, in the order of the catalog. The numbers are
- * the same for all queries.
+ * Each query gets a random selection. This returns one possible selection, in the order of the
+ * catalog. The numbers are the same for all queries.
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import type { CheckServiceNode } from "../model/index.ts";

@@ -1,4 +1,7 @@
-/** Logs at most one failure per second, and the number of those omitted, because one cause can affect every query. */
+/**
+ * Logs at most one failure per second, and the number of those omitted, because one cause can
+ * affect every query.
+ */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { RepeatLimit, type Clock, type LogFields } from "../platform/index.ts";
 

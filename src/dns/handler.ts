@@ -1,8 +1,8 @@
 /**
  * Handles DNS messages, independently of sockets.
  *
- * Any input results in a well-formed reply or in none. If the catalog cannot be read, the reply is SERVFAIL and the
- * error is logged.
+ * Any input results in a well-formed reply or in none. If the catalog cannot be read, the reply is
+ * SERVFAIL and the error is logged.
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf } from "../errors/index.ts";
@@ -48,8 +48,10 @@ export interface HandlerOptions extends Pick<ResolverOptions, "memory" | "waitFo
 
 /**
  * Handles one message. A reply for TCP starts with its length.
+ *
  * @param client IP address of the sender, if known
- * @param token the secret with which the catalog of this datacenter is read; default: the token `dns` of the agent
+ * @param token the secret with which the catalog of this datacenter is read; default: the token
+ *   `dns` of the agent
  * @returns undefined if no reply must be sent
  */
 export type Handle = (

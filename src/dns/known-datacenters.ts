@@ -1,8 +1,9 @@
 /**
  * The names of all datacenters, to tell `dc2.consul` from a name that does not exist.
  *
- * Hosts with `consul` in their DNS search list send many queries for names such as `printer.consul`. So the datacenters are
- * read in the background, and a query waits for the servers only if they have never been read.
+ * Hosts with `consul` in their DNS search list send many queries for names such as
+ * `printer.consul`. So the datacenters are read in the background, and a query waits for the
+ * servers only if they have never been read.
  */
 import type { Clock, Instant } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";

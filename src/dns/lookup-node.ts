@@ -1,4 +1,7 @@
-/** `<node>.node`: the address of a node, and its metadata as TXT records (RFC 1464, with Consul's escapes). */
+/**
+ * `<node>.node`: the address of a node, and its metadata as TXT records (RFC 1464, with Consul's
+ * escapes).
+ */
 import type { Node } from "../model/index.ts";
 import {
   addressRecord,
@@ -53,7 +56,9 @@ export async function nodeReply(
 /** For keys with this prefix, the record contains only the value. */
 const PLAIN_KEY_PREFIX = "rfc1035-";
 
-/** Longer metadata is omitted, because a record is limited to 64 KiB. Escapes can double the length. */
+/**
+ * Longer metadata is omitted, because a record is limited to 64 KiB. Escapes can double the length.
+ */
 const TEXT_MAX_CHARS = 8192;
 
 export function metaRecords(node: Node, name: Name, ttlS: number): RecordOf<"TXT">[] {
@@ -62,7 +67,10 @@ export function metaRecords(node: Node, name: Name, ttlS: number): RecordOf<"TXT
     .map(([key, value]) => ({ name, type: "TXT", ttlS, data: metaText(key, value) }));
 }
 
-/** Returns `key=value`. A backtick escapes "=" and outer spaces in the key; backticks are doubled in both. */
+/**
+ * Returns `key=value`. A backtick escapes "=" and outer spaces in the key; backticks are doubled in
+ * both.
+ */
 export function metaText(key: string, value: string): string {
   if (key.toLowerCase().startsWith(PLAIN_KEY_PREFIX)) return value;
   const quoted = key

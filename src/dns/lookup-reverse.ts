@@ -1,7 +1,8 @@
 /**
  * PTR: finds the node, or else the service, with an address, in the agent's datacenter only.
  *
- * Servers can filter services by address, but not nodes, so the list of all nodes is read first, as in Consul.
+ * Servers can filter services by address, but not nodes, so the list of all nodes is read first, as
+ * in Consul.
  */
 import { getOrCreate } from "../collections/index.ts";
 import type { DnsConfig } from "../config/index.ts";
@@ -48,7 +49,9 @@ export class ReverseLookup {
     return names.get(hexOf(address));
   }
 
-  /** Compares text, as Consul does, so it finds only addresses that are registered in Go's notation. */
+  /**
+   * Compares text, as Consul does, so it finds only addresses that are registered in Go's notation.
+   */
   async #serviceAt(
     delegate: Delegate,
     address: IpBytes,

@@ -174,8 +174,9 @@ test.each(["A", "SRV"])(
     }));
     vi.spyOn(delegate, "call").mockResolvedValue({ value: { Nodes }, meta });
     const replies = [];
-    for (let left = 30; left > 0; left -= 1)
+    for (let left = 30; left > 0; left -= 1) {
       replies.push(await sendQuery("web.service.consul", type));
+    }
     expect(replies[0]?.answer).toHaveLength(3);
     // Instances after the first 16,384.
     expect(JSON.stringify(replies)).toMatch(/10\.0\.(6[4-9]|7\d)\./);

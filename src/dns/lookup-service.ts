@@ -1,8 +1,10 @@
 /**
- * `<service>.service` and `<name or ID>.query`: the instances of a service, as addresses or SRV records (RFC 2782).
+ * `<service>.service` and `<name or ID>.query`: the instances of a service, as addresses or SRV
+ * records (RFC 2782).
  *
- * A reply contains all instances, up to `ANSWERS_MAX`; truncate.ts selects some of them for each query. Unless other names had to be
- * resolved, a reply depends only on the catalog value, the question and the configuration, and can be cached.
+ * A reply contains all instances, up to `ANSWERS_MAX`; truncate.ts selects some of them for each
+ * query. Unless other names had to be resolved, a reply depends only on the catalog value, the
+ * question and the configuration, and can be cached.
  */
 import { parseDuration, parseIp, SECOND } from "../go/index.ts";
 import { portNamed, WEIGHT_MAX, type CheckServiceNode } from "../model/index.ts";
@@ -40,7 +42,10 @@ const SRV_PRIORITY = 1;
 const MESSAGE_MAX_BYTES = 65_535;
 /** Size of a record with a compressed name and without data. */
 const RECORD_MIN_BYTES = 12;
-/** Four times the addresses that fit into a message. A larger service has a random selection, because all answers are encoded at once. */
+/**
+ * Four times the addresses that fit into a message. A larger service has a random selection,
+ * because all answers are encoded at once.
+ */
 const ANSWERS_MAX = 16_384;
 
 export interface ServiceQuestion extends AddressContext {
@@ -81,14 +86,16 @@ export async function serviceReply(
     port === undefined ? all : all.filter(({ Service }) => portNamed(Service, port) !== undefined);
   const isSampled = matching.length > ANSWERS_MAX && question.isSorted !== true;
   const nodes = isSampled ? shuffled(matching, randomInt) : matching;
-  if (nodes.length === 0)
+  if (nodes.length === 0) {
     return { reply: negativeReply("NXDOMAIN", question.zone), reusable: false };
+  }
   const ttlS = question.ttlS ?? serviceTtlS(question);
   if (question.type === RECORD_TYPES.SRV.code) {
     const reusable = !nodes.some((node) =>
       needsNameResolution(instanceOf(node, question), question.zone),
     );
-    // A reply with resolved names is used only once, so it has no more answers than needed to detect truncation.
+    // A reply with resolved names is used only once, so it has no more answers than needed to
+    // detect truncation.
     const inOrder = reusable || question.isSorted === true ? nodes : shuffled(nodes, randomInt);
     const targets = srvTargets(inOrder, question, reusable ? ANSWERS_MAX : question.answerMax + 1);
     if (targets.length === 0) return noData(question);
@@ -308,7 +315,8 @@ async function srvAnswers(
       return i < question.answerMax ? resolveAddresses(name, ttlS, question, resolveName) : [];
     }),
   );
-  // Metadata is sent only if all of it fits into the message (truncate.ts). Otherwise the rest of it is not needed.
+  // Metadata is sent only if all of it fits into the message (truncate.ts). Otherwise the rest of
+  // it is not needed.
   let metaSpaceBytes = question.config.dns.enableAdditionalNodeMetaTxt ? MESSAGE_MAX_BYTES : 0;
   return targets.map(({ instance: { node }, name: target, port, nodeName }, i) => {
     const isMetaNeeded = metaSpaceBytes > 0 && nodeName !== undefined;
@@ -320,13 +328,19 @@ async function srvAnswers(
   });
 }
 
-/** Each instance repeats the metadata of its node. The version would make replies too long for some clients, such as HAProxy. */
+/**
+ * Each instance repeats the metadata of its node. The version would make replies too long for some
+ * clients, such as HAProxy.
+ */
 function withoutVersion(node: Node): Node {
   const { "consul-version": _version, ...Meta } = node.Meta ?? {};
   return { ...node, Meta };
 }
 
-/** Returns `Weights.Warning` if a check of the instance or its node has a warning, else `Weights.Passing`. */
+/**
+ * Returns `Weights.Warning` if a check of the instance or its node has a warning, else
+ * `Weights.Passing`.
+ */
 function srvWeight({ Service, Checks }: CheckServiceNode): number {
   const hasWarning = (Checks ?? []).some(({ Status }) => Status === "warning");
   const weight = hasWarning ? Service.Weights.Warning : Service.Weights.Passing;

@@ -7,7 +7,8 @@
  *     +-------+-------+-------+-------+-------+-------+----------+----------------+
  *     flags: QR, opcode (4 bits), AA, TC, RD, RA, Z, AD, CD, rcode (4 bits)
  *
- * Responses and packets that are not DNS messages are ignored, because replying to them would enable reflection attacks.
+ * Responses and packets that are not DNS messages are ignored, because replying to them would
+ * enable reflection attacks.
  */
 import { RollcallError } from "../errors/index.ts";
 import { ipText } from "../go/index.ts";
@@ -99,6 +100,7 @@ export function decodeQuery(message: Uint8Array): Decoded {
 
 /**
  * Finds the OPT record. Like Consul, accepts a message that ends early between two records.
+ *
  * @param precedingCount number of records before the additional section
  */
 function readEdns(
@@ -124,10 +126,16 @@ function readEdns(
   return edns;
 }
 
-/** Its data: family (u16), source prefix length (u8), scope prefix length (u8), address (RFC 7871 §6). */
+/**
+ * Its data: family (u16), source prefix length (u8), scope prefix length (u8), address (RFC 7871
+ * §6).
+ */
 export const OPTION_CLIENT_SUBNET = 8;
 const SUBNET_ADDRESS_OFFSET = 4;
-/** By address family (RFC 7871 §6): 1 is IPv4, 2 is IPv6. `dig +subnet=0` sends family 0 to hide the address. */
+/**
+ * By address family (RFC 7871 §6): 1 is IPv4, 2 is IPv6. `dig +subnet=0` sends family 0 to hide the
+ * address.
+ */
 const SUBNET_BITS_MAX = new Map([
   [0, 0],
   [1, 32],
@@ -140,8 +148,9 @@ function readClientSubnet(options: Uint8Array): Uint8Array | undefined {
     if (at + 4 > options.length) throw malformed("option header is cut off");
     const end = at + 4 + u16(options, at + 2);
     if (end > options.length) throw malformed("option data is cut off");
-    if (u16(options, at) === OPTION_CLIENT_SUBNET)
+    if (u16(options, at) === OPTION_CLIENT_SUBNET) {
       found ??= validateSubnet(options.slice(at + 4, end));
+    }
     at = end;
   }
   return found;
@@ -161,7 +170,10 @@ export function u16(bytes: Uint8Array, at: number): number {
   return ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
 }
 
-/** Returns the address in a client subnet option that was validated by `decodeQuery`. Omitted bits are 0. */
+/**
+ * Returns the address in a client subnet option that was validated by `decodeQuery`. Omitted bits
+ * are 0.
+ */
 export function subnetAddressOf(option: Uint8Array): string {
   const isIpv6 = option[1] === 2;
   const bytes = new Uint8Array(isIpv6 ? 16 : 4);

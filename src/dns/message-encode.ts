@@ -1,8 +1,9 @@
 /**
- * Encodes messages: header, question, the selected records, and OPT if the query had one (RFC 1035 §4.1,
- * RFC 6891 §6.1).
+ * Encodes messages: header, question, the selected records, and OPT if the query had one (RFC 1035
+ * §4.1, RFC 6891 §6.1).
  *
- * Encoding a reply only copies compiled records, first to a shared scratch buffer, then to a buffer of the right size.
+ * Encoding a reply only copies compiled records, first to a shared scratch buffer, then to a buffer
+ * of the right size.
  */
 import type { AnswerBlock, Block, Blocks, CompiledReply } from "./compile.ts";
 import {

@@ -1,17 +1,25 @@
 /**
- * Domain names in wire format (RFC 1035 §3.1, §4.1.4): labels with a length byte each, and an empty last label.
+ * Domain names in wire format (RFC 1035 §3.1, §4.1.4): labels with a length byte each, and an empty
+ * last label.
  *
- * This module represents names in uncompressed wire format and keeps their case; comparisons ignore it.
+ * This module represents names in uncompressed wire format and keeps their case; comparisons ignore
+ * it.
  */
 import { RollcallError } from "../errors/index.ts";
 
-/** Uncompressed, with the final zero byte. At most 255 bytes, with labels of at most 63 (RFC 1035 §2.3.4). */
+/**
+ * Uncompressed, with the final zero byte. At most 255 bytes, with labels of at most 63 (RFC 1035
+ * §2.3.4).
+ */
 export type Name = Uint8Array;
 
 export const NAME_MAX_BYTES = 255;
 const LABEL_MAX_BYTES = 63;
 const POINTER_BITS = 0xc0;
-/** A name has at most 127 labels, and needs no more pointers. A chain could have 8,000, for each name of a message. */
+/**
+ * A name has at most 127 labels, and needs no more pointers. A chain could have 8,000, for each
+ * name of a message.
+ */
 const POINTERS_MAX = 127;
 /** The name that `readName` is decoding. */
 const labelBytes = new Uint8Array(NAME_MAX_BYTES);
@@ -23,8 +31,9 @@ export interface ReadName {
 }
 
 /**
- * Decodes a name with compression pointers. Each pointer must point before the start of the current labels, which
- * prevents loops.
+ * Decodes a name with compression pointers. Each pointer must point before the start of the current
+ * labels, which prevents loops.
+ *
  * @throws {RollcallError} `wire/malformed`
  */
 export function readName(message: Uint8Array, offset: number): ReadName {
@@ -57,6 +66,7 @@ export function readName(message: Uint8Array, offset: number): ReadName {
 
 /**
  * Encodes a dotted name, with or without a final dot.
+ *
  * @returns undefined if a label is empty or too long, or the name exceeds 255 bytes
  */
 export function encodeName(text: string): Name | undefined {
@@ -74,7 +84,10 @@ export function encodeName(text: string): Name | undefined {
   return Uint8Array.from(bytes);
 }
 
-/** Returns the labels in lower case. Escapes dots, backslashes and bytes outside printable ASCII (RFC 1035 §5.1). */
+/**
+ * Returns the labels in lower case. Escapes dots, backslashes and bytes outside printable ASCII
+ * (RFC 1035 §5.1).
+ */
 export function labelsOf(name: Name): string[] {
   const labels: string[] = [];
   for (let at = 0; ;) {

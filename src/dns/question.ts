@@ -1,8 +1,8 @@
 /**
  * Parses the names of Consul's DNS interface, without the catalog.
  *
- * After removing the domain, searches the labels from the right for a keyword such as `service`. The name is to its
- * left, an optional datacenter and port name to its right.
+ * After removing the domain, searches the labels from the right for a keyword such as `service`.
+ * The name is to its left, an optional datacenter and port name to its right.
  *
  *     prod.web.service.dc2.consul       service "web" with tag "prod" in dc2
  *     web.service.http.port.dc2.dc.consul   port "http" of service "web" in dc2
@@ -48,7 +48,10 @@ export type Lookup =
   | Readonly<{ kind: "zone-transfer" }>
   | Readonly<{ kind: "out-of-zone" }>;
 
-/** Lower-case labels of `domain` and `alt_domain`, the longer one first: it may end in the shorter one. */
+/**
+ * Lower-case labels of `domain` and `alt_domain`, the longer one first: it may end in the shorter
+ * one.
+ */
 export type Zones = readonly (readonly string[])[];
 
 const REVERSE_ZONES = { v4: ["in-addr", "arpa"], v6: ["ip6", "arpa"] };
@@ -58,8 +61,8 @@ const NXDOMAIN: Lookup = { kind: "nxdomain" };
 type LookupParser = (name: readonly string[], suffix: readonly string[]) => Lookup;
 
 /**
- * Parses `<datacenter>`, or `<port>.port` and one of `<datacenter>.dc` and `<peer>.peer`. Consul has other pairs for namespaces and
- * partitions, which do not exist here.
+ * Parses `<datacenter>`, or `<port>.port` and one of `<datacenter>.dc` and `<peer>.peer`. Consul
+ * has other pairs for namespaces and partitions, which do not exist here.
  */
 function parseScope(labels: readonly string[]): Scope | undefined {
   if (labels.length === 1) return { datacenter: labels[0] ?? "", port: undefined };

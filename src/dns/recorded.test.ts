@@ -1,6 +1,7 @@
 /**
- * Compares replies with those recorded from Consul 1.8.7, with the services in testdata/catalog.json and several
- * configurations. If Consul selects answers at random, records are compared without their data.
+ * Compares replies with those recorded from Consul 1.8.7, with the services in
+ * testdata/catalog.json and several configurations. If Consul selects answers at random, records
+ * are compared without their data.
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -50,16 +51,20 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
   "malformed:notify": "NOTIFY is not implemented; Consul handles it like a query",
 };
 
-/** Names without records, but with names below them. After Consul's NXDOMAIN, strict resolvers do not query the names below (RFC 8020). */
+/**
+ * Names without records, but with names below them. After Consul's NXDOMAIN, strict resolvers do
+ * not query the names below (RFC 8020).
+ */
 const EMPTY_NON_TERMINAL =
   /^((node|service|query|addr|connect|ingress)\.)?(consul|zone\.test) (A|SRV|ANY)$/;
 
 const SOA = expect.stringContaining(" IN SOA ") as string;
 
 /**
- * Converts a recorded reply to that of later versions: an address of another type than requested is an additional record
- * (1.11), unknown addresses do not exist (1.17), and names in replies are in the domain of the question (1.10). Names of
- * networks exist, and a CNAME leads only to addresses of the requested type, unlike in Consul (RFC 8020, RFC 1034).
+ * Converts a recorded reply to that of later versions: an address of another type than requested is
+ * an additional record (1.11), unknown addresses do not exist (1.17), and names in replies are in
+ * the domain of the question (1.10). Names of networks exist, and a CNAME leads only to addresses
+ * of the requested type, unlike in Consul (RFC 8020, RFC 1034).
  */
 function ofLaterVersions(question: string, recorded: ShownMessage): ShownMessage {
   const [name = "", type = ""] = question.split(" ");
@@ -71,8 +76,9 @@ function ofLaterVersions(question: string, recorded: ShownMessage): ShownMessage
   if (/^A+$/.test(type) && recorded.answer.some((record) => record.includes(" IN CNAME "))) {
     const isWanted = (record: string): boolean =>
       [type, "CNAME"].includes(record.split(" ")[3] ?? "");
-    if (!recorded.answer.every(isWanted))
+    if (!recorded.answer.every(isWanted)) {
       return { ...recorded, answer: recorded.answer.filter(isWanted) };
+    }
   }
   if (name.endsWith("alt.example")) {
     const inAltDomain = (records: readonly string[]): string[] =>
@@ -141,7 +147,10 @@ function comparable(message: ShownMessage | null, isRandom: boolean): ShownMessa
   };
 }
 
-/** Returns a record without the data that depends on the selected instance, as in `web.service.consul. 0 IN A`. */
+/**
+ * Returns a record without the data that depends on the selected instance, as in
+ * `web.service.consul. 0 IN A`.
+ */
 function withoutData(record: string): string {
   const [name = "", ttl = "", kind = "", type = ""] = record.split(" ");
   const owner = name.replace(/^[^.]+\.(node|addr)\./, "*.$1.");

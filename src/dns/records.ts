@@ -1,8 +1,8 @@
 /**
  * Record types and their encoding. To add a type, add a row to `RECORD_TYPES`.
  *
- * Compression pointers (RFC 1035 §4.1.4) refer only to the question's name, which has a fixed offset. An encoded record
- * can therefore be copied to any position in any reply to that question.
+ * Compression pointers (RFC 1035 §4.1.4) refer only to the question's name, which has a fixed
+ * offset. An encoded record can therefore be copied to any position in any reply to that question.
  */
 import { findSharedSuffix, type Name } from "./names.ts";
 

@@ -20,7 +20,10 @@ const CATALOG: readonly Registration[] = [
   { Node: "n3", Address: "10.0.0.3", Service: { Service: "in", Address: "web.service.consul" } },
 ];
 
-/** Returns the response of a simulated recursor, or undefined for none. `bytes` replaces the other fields. */
+/**
+ * Returns the response of a simulated recursor, or undefined for none. `bytes` replaces the other
+ * fields.
+ */
 type Script = (
   name: string,
   received: dnsPacket.DecodedMessage,
@@ -51,7 +54,11 @@ async function start(recursors: readonly string[], strategy = "sequential") {
   });
   onTestFinished(() => server[Symbol.asyncDispose]());
 
-  /** Starts a recursor. @returns the queries that it receives */
+  /**
+   * Starts a recursor.
+   *
+   * @returns the queries that it receives
+   */
   const recursor = async (
     host: string,
     script: Script,

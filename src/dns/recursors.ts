@@ -1,10 +1,11 @@
 /**
- * Forwards queries for names outside our zones to the DNS servers in `recursors`, one after the other, until one has an
- * answer.
+ * Forwards queries for names outside our zones to the DNS servers in `recursors`, one after the
+ * other, until one has an answer.
  *
- * To prevent spoofing, each attempt has a random ID and its own socket and port, which accepts datagrams only from that
- * recursor (RFC 5452 §9.2). A response must repeat the ID and the question in the same upper and lower case
- * ("0x20", draft-vixie-dnsext-dns0x20). After a mismatch, the query is sent again with another ID and port.
+ * To prevent spoofing, each attempt has a random ID and its own socket and port, which accepts
+ * datagrams only from that recursor (RFC 5452 §9.2). A response must repeat the ID and the question
+ * in the same upper and lower case ("0x20", draft-vixie-dnsext-dns0x20). After a mismatch, the
+ * query is sent again with another ID and port.
  *
  * Responses are not cached.
  */
@@ -73,6 +74,7 @@ export class Recursors implements Disposable {
 
   /**
    * Forwards a client's query unchanged, over the same transport.
+   *
    * @returns the response with the client's ID, or undefined if no recursor had an answer
    */
   async relay(
@@ -93,7 +95,10 @@ export class Recursors implements Disposable {
     return response === undefined ? undefined : withId(response.bytes, id);
   }
 
-  /** Returns the records of a name that have the type, with CNAMEs; none if it has none or no recursor responds. */
+  /**
+   * Returns the records of a name that have the type, with CNAMEs; none if it has none or no
+   * recursor responds.
+   */
   addressesOf(
     name: Name,
     recursion: Recursion,
@@ -128,9 +133,11 @@ export class Recursors implements Disposable {
         responseMaxBytes,
       });
     let response = await queryOver("udp", UDP_PLAIN_MAX_BYTES);
-    // A truncated response often has no records at all. If TCP fails, those that it has are better than none.
-    if (response !== undefined && (u16(response.bytes, 2) & FLAGS.TC) !== 0)
+    // A truncated response often has no records at all. If TCP fails, those that it has are better
+    // than none.
+    if (response !== undefined && (u16(response.bytes, 2) & FLAGS.TC) !== 0) {
       response = (await queryOver("tcp", Number.POSITIVE_INFINITY)) ?? response;
+    }
     if (response === undefined) return [];
     try {
       return addressRecords(response);
@@ -340,7 +347,11 @@ function readRecord(bytes: Uint8Array, at: number): RecordSpan {
   };
 }
 
-/** Returns the A, AAAA and CNAME records of the answer section. @throws {RollcallError} `wire/malformed` */
+/**
+ * Returns the A, AAAA and CNAME records of the answer section.
+ *
+ * @throws {RollcallError} `wire/malformed`
+ */
 function addressRecords({ bytes, answers }: RecursorResponse): ResourceRecord[] {
   return answers.flatMap((span): ResourceRecord[] => {
     if (span.class !== CLASS_IN) return [];

@@ -1,6 +1,6 @@
 /**
- * Replies before encoding, with all records that a lookup found. For each query, truncate.ts selects the answers that
- * fit, and their order.
+ * Replies before encoding, with all records that a lookup found. For each query, truncate.ts
+ * selects the answers that fit, and their order.
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import type { Rcode } from "./message-decode.ts";
@@ -21,7 +21,9 @@ export interface Reply {
   readonly recursionAvailable: boolean;
   readonly answers: readonly Answer[];
   readonly authority: readonly ResourceRecord[];
-  /** Records that do not belong to a single answer. The last ones are omitted if they do not fit. */
+  /**
+   * Records that do not belong to a single answer. The last ones are omitted if they do not fit.
+   */
   readonly additional: readonly ResourceRecord[];
   readonly order: "random" | "fixed";
   /** Applies to all transports. Omitting answers beyond this limit does not set the TC flag. */
@@ -89,7 +91,10 @@ export function isInZone(name: Name, { settings: { domain, altDomain } }: Zone):
   return isWithin(name, domain) || (altDomain !== undefined && isWithin(name, altDomain));
 }
 
-/** Returns a reply for a name that does not exist, or has no record of the requested type (RFC 2308). */
+/**
+ * Returns a reply for a name that does not exist, or has no record of the requested type (RFC
+ * 2308).
+ */
 export function negativeReply(rcode: "NXDOMAIN" | "NOERROR", zone: Zone): Reply {
   return reply({ rcode, authority: [zone.soa] });
 }
@@ -116,7 +121,11 @@ function startOfAuthority(config: RuntimeConfig, domain: Name, serial: number): 
   };
 }
 
-/** Prepends labels to a domain. @returns undefined if the name is too long or has an empty label */
+/**
+ * Prepends labels to a domain.
+ *
+ * @returns undefined if the name is too long or has an empty label
+ */
 export function subdomainOf(domain: Name, ...labels: readonly string[]): Name | undefined {
   const front = encodeName(labels.join("."));
   if (front === undefined || front.length - 1 + domain.length > NAME_MAX_BYTES) return undefined;

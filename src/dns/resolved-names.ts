@@ -1,14 +1,18 @@
 /**
- * The names that one query resolves: services and nodes can have names in place of addresses, and these can lead to other
- * such names. Without limits, the work would be the product of the instances at each level.
+ * The names that one query resolves: services and nodes can have names in place of addresses, and
+ * these can lead to other such names. Without limits, the work would be the product of the
+ * instances at each level.
  *
- * Each name is resolved once per level. Only SRV queries resolve several names, at the first level. Each of them leads to
- * at most one name at each further level, because a name has only one CNAME.
+ * Each name is resolved once per level. Only SRV queries resolve several names, at the first level.
+ * Each of them leads to at most one name at each further level, because a name has only one CNAME.
  */
 import { textOf, type Name } from "./names.ts";
 import type { ResourceRecord } from "./records.ts";
 
-/** Services can refer to each other's names, so the number of levels is limited. The last one is for other domains. */
+/**
+ * Services can refer to each other's names, so the number of levels is limited. The last one is for
+ * other domains.
+ */
 export const LEVELS_MAX = 4;
 /** More additional records rarely fit into a reply. Clients look up the other names themselves. */
 export const NAMES_PER_LEVEL_MAX = 32;
@@ -21,7 +25,10 @@ export class ResolvedNames {
   readonly #levels = Array.from({ length: LEVELS_MAX }, () => new Map<string, Records>());
   readonly #waitForStart: () => Promise<void> | undefined;
 
-  /** @param waitForStart called before each name. Reading many large services at once would block the event loop. */
+  /**
+   * @param waitForStart called before each name. Reading many large services at once would block
+   *   the event loop.
+   */
   constructor(answerMax: number, waitForStart: () => Promise<void> | undefined) {
     this.#waitForStart = waitForStart;
     this.answerMax = answerMax;

@@ -1,6 +1,6 @@
 /**
- * Tests the reply cache: after any sequence of writes, a handler with a cache returns the same replies as a new handler
- * with the same state, also for names that refer to other names.
+ * Tests the reply cache: after any sequence of writes, a handler with a cache returns the same
+ * replies as a new handler with the same state, also for names that refer to other names.
  */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
@@ -21,8 +21,8 @@ import { createHandler, type Handle } from "./handler.ts";
 import { query, showMessage, testConfig, testRecursors, type ShownMessage } from "./testkit.ts";
 
 /**
- * Names to register in place of addresses. Each sequence uses only one, because DNS selects one of several names at
- * random.
+ * Names to register in place of addresses. Each sequence uses only one, because DNS selects one of
+ * several names at random.
  */
 const TARGETS = [
   "web.service.consul",

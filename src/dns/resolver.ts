@@ -1,8 +1,8 @@
 /**
  * Resolves questions: reads the catalog, builds a reply and compiles it.
  *
- * Compiled replies are cached for each catalog value. While the catalog returns the same value, a repeated question
- * costs one map lookup.
+ * Compiled replies are cached for each catalog value. While the catalog returns the same value, a
+ * repeated question costs one map lookup.
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { unreachable } from "../errors/index.ts";
@@ -61,7 +61,9 @@ import { UDP_PLAIN_ANSWERS_MAX } from "./truncate.ts";
 /** Maximum number of records for an instance whose address is a name, if the query has no EDNS. */
 const RESOLVED_RECORDS_PLAIN_MAX = 5;
 
-/** Returns approximate bytes. A record of about 32 bytes needs 16 times as many with its objects. */
+/**
+ * Returns approximate bytes. A record of about 32 bytes needs 16 times as many with its objects.
+ */
 const memoryOf = ({ total, additional }: CompiledReply): number =>
   1024 + 16 * (total.sizeBytes + additional.sizeBytes);
 
@@ -69,7 +71,10 @@ export interface ParsedQuestion {
   readonly name: Name;
   readonly type: number;
   readonly hasEdns: boolean;
-  /** The domain that contains the name, `alt_domain` or else `domain`. Names in the reply are in the same one. */
+  /**
+   * The domain that contains the name, `alt_domain` or else `domain`. Names in the reply are in the
+   * same one.
+   */
   readonly domain: Name;
   readonly lookup: Lookup;
   readonly read: CatalogRead;
@@ -156,13 +161,16 @@ function readOf(lookup: Lookup, config: RuntimeConfig): CatalogRead {
     const { service, tag, datacenter, peer } = lookup;
     return { kind, query: serviceQuery(dns, service, tag, datacenter, peer) };
   }
-  if (kind === "ingress")
+  if (kind === "ingress") {
     return { kind, query: serviceQuery(dns, lookup.service, undefined, lookup.datacenter) };
-  if (kind === "connect")
+  }
+  if (kind === "connect") {
     return { kind: "mesh", query: serviceQuery(dns, lookup.service, undefined, lookup.datacenter) };
+  }
   if (kind === "virtual") return { kind, query: virtualIpQuery(dns, lookup.service, lookup.peer) };
-  if (kind === "node")
+  if (kind === "node") {
     return { kind, query: nodeQuery(dns, lookup.node, lookup.datacenter, lookup.peer) };
+  }
   if (kind === "query") {
     return { kind, query: preparedQuery(config, lookup.query, lookup.datacenter) };
   }
@@ -281,7 +289,10 @@ export class Resolver {
     this.#cachedBytes = 0;
   }
 
-  /** Negative replies differ only in the compression of the SOA record, so they are shared between questions. */
+  /**
+   * Negative replies differ only in the compression of the SOA record, so they are shared between
+   * questions.
+   */
   #compileNegative(
     rcode: "NXDOMAIN" | "NOERROR",
     question: ParsedQuestion,
@@ -349,8 +360,9 @@ export class Resolver {
   }
 
   /**
-   * Builds a reply. Its catalog result has an account from the first other name that the reply needs: on a client agent, each
-   * query has a copy of its own, which can have megabytes.
+   * Builds a reply. Its catalog result has an account from the first other name that the reply
+   * needs: on a client agent, each query has a copy of its own, which can have megabytes.
+   *
    * @throws {LimitError} `memory_requests`
    */
   async #build(
@@ -485,7 +497,10 @@ export class Resolver {
     }
   }
 
-  /** A query for one type of address gets only that type behind a CNAME (RFC 1034 §3.6.2). Consul adds the other type. */
+  /**
+   * A query for one type of address gets only that type behind a CNAME (RFC 1034 §3.6.2). Consul
+   * adds the other type.
+   */
   #nameResolver(
     settings: DnsSettings,
     zone: Zone,

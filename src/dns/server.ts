@@ -1,8 +1,9 @@
 /**
  * The DNS server: listens on UDP and TCP, by default on port 8600.
  *
- * Outstanding queries and connections are limited. Excess datagrams are dropped, because clients retry. A new connection
- * above the limit replaces the one that has been idle longest, or is refused if none is idle.
+ * Outstanding queries and connections are limited. Excess datagrams are dropped, because clients
+ * retry. A new connection above the limit replaces the one that has been idle longest, or is
+ * refused if none is idle.
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { formatErrorList, messageOf, RollcallError } from "../errors/index.ts";
@@ -48,7 +49,10 @@ export interface DnsServer extends AsyncDisposable {
   readonly handle?: Handle;
 }
 
-/** @throws {RollcallError} `net/bind`, which lists all addresses that cannot be bound; closes the others */
+/**
+ * @throws {RollcallError} `net/bind`, which lists all addresses that cannot be bound; closes the
+ *   others
+ */
 export async function startDnsServer(options: DnsServerOptions): Promise<DnsServer> {
   const { platform, logger, config } = options;
   const { dnsAddrs, ports } = config();
@@ -106,8 +110,9 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
     await open("tcp", local, serveStreams(local, platform, streams, connections));
     addresses.push(local);
   }
-  if (faults.length === 0)
+  if (faults.length === 0) {
     return { addresses, handle: streams.handle, [Symbol.asyncDispose]: close };
+  }
   await close();
   throw new RollcallError("net/bind", formatErrorList(faults));
 }

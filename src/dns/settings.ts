@@ -1,4 +1,6 @@
-/** The DNS settings of a configuration, parsed once: the zones that are served, and the recursors. */
+/**
+ * The DNS settings of a configuration, parsed once: the zones that are served, and the recursors.
+ */
 import type { RuntimeConfig } from "../config/index.ts";
 import { invalidConfig, type RollcallError } from "../errors/index.ts";
 import { PORT_MAX } from "../go/index.ts";
@@ -55,7 +57,9 @@ function parseDomain(text: string): Name {
 }
 
 /**
- * Parses `10.0.0.2`, `10.0.0.2:5353`, `::1`, `[::1]:5353` or a host name, which is resolved for each query.
+ * Parses `10.0.0.2`, `10.0.0.2:5353`, `::1`, `[::1]:5353` or a host name, which is resolved for
+ * each query.
+ *
  * @throws {RollcallError} `config/invalid`
  */
 export function parseRecursor(text: string): IpAddress {

@@ -1,6 +1,6 @@
 /**
- * Random order of answers. A query can need hundreds of random numbers, so a fast generator creates them. It is
- * seeded once from the platform, which keeps simulations reproducible.
+ * Random order of answers. A query can need hundreds of random numbers, so a fast generator creates
+ * them. It is seeded once from the platform, which keeps simulations reproducible.
  */
 import type { Random } from "../platform/index.ts";
 
@@ -26,9 +26,11 @@ export function createRandomInt(random: Random): RandomInt {
 }
 
 /**
- * Runs one step of a Fisher–Yates shuffle: moves a random value from position `i` or later to `i`, and returns it.
+ * Runs one step of a Fisher–Yates shuffle: moves a random value from position `i` or later to `i`,
+ * and returns it.
  *
- * Steps 0 to k-1 select k random values in random order, independent of the previous order, so `order` can be reused.
+ * Steps 0 to k-1 select k random values in random order, independent of the previous order, so
+ * `order` can be reused.
  */
 export function shuffleStep(order: Uint32Array, i: number, randomInt: RandomInt): number {
   const j = i + randomInt(order.length - i);

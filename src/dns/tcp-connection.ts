@@ -1,9 +1,10 @@
 /**
- * DNS over TCP: each message follows its length (RFC 1035 §4.2.2). Replies to pipelined queries are sent as soon as they
- * are ready (RFC 7766 §6.2.1.1).
+ * DNS over TCP: each message follows its length (RFC 1035 §4.2.2). Replies to pipelined queries are
+ * sent as soon as they are ready (RFC 7766 §6.2.1.1).
  *
- * Stops reading while a client has too many outstanding queries or does not read its replies. Closes the connection if the
- * client neither completes a query nor reads a reply within `IDLE_TIMEOUT_MS`.
+ * Stops reading while a client has too many outstanding queries or does not read its replies.
+ * Closes the connection if the client neither completes a query nor reads a reply within
+ * `IDLE_TIMEOUT_MS`.
  */
 import type { Duplex } from "node:stream";
 import type { Clock, Instant, Scheduler } from "../platform/index.ts";
@@ -29,7 +30,9 @@ export interface ConnectionOptions {
 export interface Connection {
   /** Time of the last query or reply. */
   readonly lastActiveAt: Instant;
-  /** Whether all queries have been answered and all replies sent, or the client has closed its side. */
+  /**
+   * Whether all queries have been answered and all replies sent, or the client has closed its side.
+   */
   readonly isIdle: boolean;
   readonly end: () => void;
 }
@@ -60,7 +63,9 @@ export function serveConnection({
   }
 
   /**
-   * Handles complete messages until there are none, too many queries are outstanding, or the scheduler delays the next one.
+   * Handles complete messages until there are none, too many queries are outstanding, or the
+   * scheduler delays the next one.
+   *
    * @param isScheduled whether the scheduler has started the first message
    */
   function handleMessages(isScheduled = false): void {

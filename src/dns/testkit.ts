@@ -66,7 +66,10 @@ interface FakeNode {
   readonly checks: Map<string, HealthCheck>;
 }
 
-/** Serves reads from registrations. Returns the same value for the same arguments until the next `register`. */
+/**
+ * Serves reads from registrations. Returns the same value for the same arguments until the next
+ * `register`.
+ */
 export class FakeCatalog implements Delegate {
   readonly #nodes = new Map<string, FakeNode>();
   readonly #values = new Map<string, object>();
@@ -115,8 +118,9 @@ export class FakeCatalog implements Delegate {
     this.callCount += 1;
     if (this.failure !== undefined) throw this.failure;
     const Datacenter = "Datacenter" in args ? (args.Datacenter ?? "") : "";
-    if (Datacenter !== "" && Datacenter === this.unreachableDatacenter)
+    if (Datacenter !== "" && Datacenter === this.unreachableDatacenter) {
       throw new RollcallError("raft/no-leader");
+    }
     if (Datacenter !== "" && Datacenter !== "dc1") throw new RollcallError("dc/unknown");
     if (method === "Catalog.ListDatacenters") return ["dc1"];
     if (method === "Catalog.VirtualIPForService") return "";
@@ -132,16 +136,18 @@ export class FakeCatalog implements Delegate {
       return this.#readHealthy(args as Methods["Health.ServiceNodes"]["args"]);
     }
     // The recorded catalog has no proxies and no gateways.
-    if (method === "Health.ConnectNodes" || method === "Health.IngressNodes")
+    if (method === "Health.ConnectNodes" || method === "Health.IngressNodes") {
       return { Nodes: [], Excluded: [] };
+    }
     if (method === "Catalog.NodeServices") {
       const { Node } = args as Methods["Catalog.NodeServices"]["args"];
       const found = this.#nodes.get(Node.toLowerCase());
       if (found === undefined) return { NodeServices: null };
       return { NodeServices: { Node: found.node, Services: Object.fromEntries(found.services) } };
     }
-    if (method === "Catalog.ListNodes")
+    if (method === "Catalog.ListNodes") {
       return { Nodes: this.#sortedNodes().map(({ node }) => node) };
+    }
     if (method === "Catalog.ServiceNodes") {
       const { ServiceAddress } = args as Methods["Catalog.ServiceNodes"]["args"];
       const found = this.#instances().filter(({ Service }) => {
@@ -223,7 +229,11 @@ export interface TestQuery {
   readonly class?: string;
 }
 
-/** Encodes a query. @param options `edns` is the UDP size for the OPT record */
+/**
+ * Encodes a query.
+ *
+ * @param options `edns` is the UDP size for the OPT record
+ */
 export function query(name: string, type: string, options: TestQuery = {}): Uint8Array {
   const opt = { type: "OPT", name: ".", udpPayloadSize: options.edns, flags: 0, options: [] };
   return dnsPacket.encode({

@@ -1,6 +1,7 @@
 /**
  * Tests the selection of answers with an independent parser: limits, subsets, TC, and uniform
  * random selection.
+ *
  * @module-tag slow
  */
 import * as dnsPacket from "dns-packet";

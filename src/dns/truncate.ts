@@ -2,12 +2,13 @@
  * Selects the answers for a query: in random order, as many as the transport and the client allow.
  *
  * The rules are Consul's, and apply to all lookups:
- *   - UDP without EDNS: 512 bytes, and at most `udp_answer_limit` instances, but never more than 8. If this limit applies,
- *     the size is calculated without compression.
- *   - UDP with EDNS: the client's UDP size. TCP: 64 KiB and a fixed number of answers.
- *   - Before answers are omitted, the additional section is reduced to one address for each SRV target.
- *   - At least one answer is sent, even if it exceeds the limit.
- *   - A reply counts as truncated (TC) only if an answer was omitted.
+ *
+ * - UDP without EDNS: 512 bytes, and at most `udp_answer_limit` instances, but never more than 8. If
+ *   this limit applies, the size is calculated without compression.
+ * - UDP with EDNS: the client's UDP size. TCP: 64 KiB and a fixed number of answers.
+ * - Before answers are omitted, the additional section is reduced to one address for each SRV target.
+ * - At least one answer is sent, even if it exceeds the limit.
+ * - A reply counts as truncated (TC) only if an answer was omitted.
  */
 import type { AnswerBlock, Blocks, CompiledReply } from "./compile.ts";
 import { shuffleStep, type RandomInt } from "./shuffle.ts";
@@ -23,7 +24,10 @@ const UDP_MARGIN_BYTES = 7;
 const TCP_MAX_BYTES = 65_523;
 const TCP_ANSWERS_MAX = 4096;
 const TCP_SRV_ANSWERS_MAX = 1024;
-/** If the reply exceeds the limit by at most this, Consul omits an answer even if fewer additional records would do. */
+/**
+ * If the reply exceeds the limit by at most this, Consul omits an answer even if fewer additional
+ * records would do.
+ */
 const SMALL_EXCESS_BYTES = 100;
 /** Compression pointers have 14 bits (RFC 1035 §4.1.4). */
 export const POINTER_REACH_BYTES = 0x4000;
@@ -82,6 +86,7 @@ export interface Selection {
 
 /**
  * Moves the selected answers to the start of `reply.order`.
+ *
  * @param fixedBytes size of header and question
  */
 export function selectAnswers(
@@ -128,7 +133,10 @@ export function selectAnswers(
   return { count, additional: "brief", isTruncated: count < wanted };
 }
 
-/** Returns the answer at position `i`, selected at random unless the order is fixed. Call with 0, 1, 2 … */
+/**
+ * Returns the answer at position `i`, selected at random unless the order is fixed. Call with 0, 1,
+ * 2 …
+ */
 function selectAnswer(reply: CompiledReply, i: number, randomInt: RandomInt): AnswerBlock {
   const at = reply.order === undefined ? i : shuffleStep(reply.order, i, randomInt);
   const answer = reply.answers[at];
@@ -157,7 +165,10 @@ const sizeWithNames: Measure = {
   blocks: (blocks) => blocks.sizeWithNamesBytes,
 };
 
-/** Additional records point to the SRV target. If it may be out of reach of a pointer, counts their names in full. */
+/**
+ * Additional records point to the SRV target. If it may be out of reach of a pointer, counts their
+ * names in full.
+ */
 function compressedMeasure(reply: CompiledReply): Measure {
   return reply.packed.length > POINTER_REACH_BYTES / 2 ? sizeWithNames : sizeWithPointers;
 }

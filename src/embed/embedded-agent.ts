@@ -22,20 +22,23 @@ import type { Settings } from "./settings.ts";
 
 export interface AgentOptions {
   /**
-   * `dev` (default): a datacenter of its own, in memory, on free ports, reachable only from this machine. `server`
-   * and `client`: as `rollcall agent` with and without `-server`. Both require `data_dir`.
+   * `dev` (default): a datacenter of its own, in memory, on free ports, reachable only from this
+   * machine. `server` and `client`: as `rollcall agent` with and without `-server`. Both require
+   * `data_dir`.
    */
   readonly mode?: "dev" | "server" | "client";
   /**
-   * The ports that `settings` does not define. `free`: any free ports (default in mode `dev`). `standard`: Consul's
-   * ports, such as 8500, 8600 and 8301 (default in the other modes).
+   * The ports that `settings` does not define. `free`: any free ports (default in mode `dev`).
+   * `standard`: Consul's ports, such as 8500, 8600 and 8301 (default in the other modes).
    */
   readonly ports?: "free" | "standard";
   /** The keys of the configuration files, with the same names. */
   readonly settings?: Settings;
   /** Receives each line of the log. `log_level` sets the level. */
   readonly log?: (line: string) => void;
-  /** Called when the agent has stopped by itself: after a leave over HTTP, or because of a failure. */
+  /**
+   * Called when the agent has stopped by itself: after a leave over HTTP, or because of a failure.
+   */
   readonly onEnd?: (reason: EndReason) => void;
 }
 export type EndReason = Readonly<{ kind: "left" } | { kind: "failed"; message: string }>;
@@ -68,7 +71,10 @@ type StartOptions = AgentOptions & {
   readonly readWebUi?: () => Promise<Uint8Array | undefined>;
 };
 
-/** @throws {RollcallError} `config/invalid` with Consul's text for invalid settings, `net/bind` for a port in use */
+/**
+ * @throws {RollcallError} `config/invalid` with Consul's text for invalid settings, `net/bind` for
+ *   a port in use
+ */
 export async function startEmbedded(
   platform: Platform,
   options: StartOptions = {},
@@ -125,7 +131,8 @@ async function start(
   let closing: Promise<void> | undefined;
   const handleEnd = (reason: EndReason): void => {
     if (closing !== undefined) return;
-    // The agent can fail before it has started. If `startAgent` rejects, `startEmbedded` throws the reason.
+    // The agent can fail before it has started. If `startAgent` rejects, `startEmbedded` throws the
+    // reason.
     closing = starting.then(
       async (started) => {
         await started[Symbol.asyncDispose]();

@@ -1,8 +1,9 @@
 /**
- * Errors that callers can handle. Add a code only if a caller reacts to it; `status` is the HTTP status. Any other
- * error is a bug, and is logged with its stack.
+ * Errors that callers can handle. Add a code only if a caller reacts to it; `status` is the HTTP
+ * status. Any other error is a bug, and is logged with its stack.
  *
- * Texts that Consul's clients match on are mostly created where the error occurs, and passed as `detail`.
+ * Texts that Consul's clients match on are mostly created where the error occurs, and passed as
+ * `detail`.
  */
 export const ERRORS = {
   "request/bad": { status: 400, text: "Bad request" },

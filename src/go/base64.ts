@@ -1,6 +1,6 @@
 /**
- * Standard Base64 (RFC 4648 §4), decoded like in Go: line breaks are skipped, padding is required, trailing bits are
- * ignored, and errors have Go's offsets.
+ * Standard Base64 (RFC 4648 §4), decoded like in Go: line breaks are skipped, padding is required,
+ * trailing bits are ignored, and errors have Go's offsets.
  */
 import { RollcallError } from "../errors/index.ts";
 import { ByteArena, dataViewOf } from "../msgpack/index.ts";
@@ -9,8 +9,9 @@ const BASE64_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012
 const PADDING = 0x3d;
 const INVALID = 0xff;
 const DECODE = new Uint8Array(256).fill(INVALID);
-for (let sextet = 0; sextet < BASE64_ALPHABET.length; sextet++)
+for (let sextet = 0; sextet < BASE64_ALPHABET.length; sextet++) {
   DECODE[BASE64_ALPHABET.charCodeAt(sextet)] = sextet;
+}
 
 export function encodeBase64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
@@ -21,6 +22,7 @@ const memory = new ByteArena();
 
 /**
  * Decodes the characters from `start` to `end`.
+ *
  * @returns undefined if they are invalid, or contain a line break
  */
 export function tryDecodeBase64(
@@ -65,7 +67,11 @@ function fillPairs(): void {
 export const base64PairOf = (bits: number): number =>
   (BASE64_ALPHABET.charCodeAt(bits >> 6) << 8) | BASE64_ALPHABET.charCodeAt(bits & 0x3f);
 
-/** Decodes groups of four characters without padding. @returns whether all are valid */
+/**
+ * Decodes groups of four characters without padding.
+ *
+ * @returns whether all are valid
+ */
 function decodeGroups(text: DataView, start: number, end: number, into: Uint8Array): boolean {
   if (!hasPairs) fillPairs();
   let valid = VALID_PAIR;

@@ -1,6 +1,6 @@
 /**
- * Go durations: "300ms", "1h30m", "-1.5s", "0". They are nanoseconds in a number: exact up to 104 days, and within a few
- * hundred nanoseconds up to Go's maximum of 290 years.
+ * Go durations: "300ms", "1h30m", "-1.5s", "0". They are nanoseconds in a number: exact up to 104
+ * days, and within a few hundred nanoseconds up to Go's maximum of 290 years.
  */
 import { goQuote } from "./strconv.ts";
 
@@ -103,7 +103,10 @@ function decimal(ns: number, unit: number): string {
 
 const NEVER = "never";
 
-/** Formats the time since a server's last contact with the leader: "0" on the leader, "never" without a leader. */
+/**
+ * Formats the time since a server's last contact with the leader: "0" on the leader, "never"
+ * without a leader.
+ */
 export function formatLastContact(lastContactMs: number | undefined): string {
   if (lastContactMs === undefined) return NEVER;
   return lastContactMs === 0 ? "0" : formatDuration(lastContactMs * MILLISECOND);

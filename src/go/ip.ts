@@ -7,7 +7,9 @@ const MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 /** An address has up to 45 characters, or more with leading zeros. */
 const IP_MAX_CHARS = 64;
 
-/** @returns undefined if `text` is not an address; an address with a zone (`fe80::1%eth0`) is not */
+/**
+ * @returns undefined if `text` is not an address; an address with a zone (`fe80::1%eth0`) is not
+ */
 export function parseIp(text: string): IpBytes | undefined {
   if (text.length > IP_MAX_CHARS) return undefined;
   if (!text.includes(":")) return parseIpv4(text);
@@ -24,7 +26,10 @@ export function parseZonedIp(text: string): IpBytes | undefined {
 const isMapped = (bytes: Uint8Array): boolean =>
   MAPPED_PREFIX.every((byte, i) => bytes[i] === byte);
 
-/** Formats an address (RFC 5952): `::` replaces the first of the longest runs of at least two zero groups. */
+/**
+ * Formats an address (RFC 5952): `::` replaces the first of the longest runs of at least two zero
+ * groups.
+ */
 export function ipText(ip: IpBytes): string {
   if (ip.length === 4) return ip.join(".");
   if (isMapped(ip)) return ipText(ip.subarray(12));

@@ -1,6 +1,6 @@
 /**
- * Converts KV keys, which are arbitrary bytes, to JavaScript strings and back without loss, like other Go strings: different
- * keys always have different strings.
+ * Converts KV keys, which are arbitrary bytes, to JavaScript strings and back without loss, like
+ * other Go strings: different keys always have different strings.
  */
 import { decodeGoText, encodeGoText } from "../msgpack/index.ts";
 
@@ -44,10 +44,16 @@ export function percentDecodeKey(path: string, { isPlusSpace = false } = {}): st
   return decodeKeyText(bytes.subarray(0, at));
 }
 
-/** Longer ranges are halved first: V8 compares two slices much faster than a loop compares their code units. */
+/**
+ * Longer ranges are halved first: V8 compares two slices much faster than a loop compares their
+ * code units.
+ */
 const LOOP_MAX_UNITS = 64;
 
-/** Like `text.startsWith(prefix)`, but much faster for long prefixes, which V8 compares character by character. */
+/**
+ * Like `text.startsWith(prefix)`, but much faster for long prefixes, which V8 compares character by
+ * character.
+ */
 export const startsWith = (text: string, prefix: string): boolean =>
   prefix.length > LOOP_MAX_UNITS
     ? text.slice(0, prefix.length) === prefix
@@ -69,7 +75,8 @@ export function commonLengthOf(a: string, b: string): number {
 /**
  * Compares keys by their bytes. Returns a negative number, 0 or a positive number.
  *
- * The result differs from a comparison of UTF-16 units only if one of the first different units is a surrogate.
+ * The result differs from a comparison of UTF-16 units only if one of the first different units is
+ * a surrogate.
  */
 export function compareKeys(a: string, b: string): number {
   if (a === b) return 0;
@@ -86,8 +93,8 @@ export function compareKeys(a: string, b: string): number {
 }
 
 /**
- * Compares the keys of one collection like `compareKeys`, but three times as fast while no key has a surrogate. Call
- * `admit` for each key before you add it to the collection.
+ * Compares the keys of one collection like `compareKeys`, but three times as fast while no key has
+ * a surrogate. Call `admit` for each key before you add it to the collection.
  */
 export class KeyComparator {
   #isPlain = true;

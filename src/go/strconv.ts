@@ -1,6 +1,6 @@
 /**
- * Parses numbers and booleans like Go's strconv package, with its error texts, which Consul's clients see:
- * `strconv.ParseUint: parsing "-1": invalid syntax`.
+ * Parses numbers and booleans like Go's strconv package, with its error texts, which Consul's
+ * clients see: `strconv.ParseUint: parsing "-1": invalid syntax`.
  */
 
 /** A value or an error text. */
@@ -28,7 +28,10 @@ export function parseUint(text: string): Parsed<bigint> {
   return { value };
 }
 
-/** Parses a signed decimal. Numbers above Number.MAX_SAFE_INTEGER are out of range, although Go's int has 64 bits. */
+/**
+ * Parses a signed decimal. Numbers above Number.MAX_SAFE_INTEGER are out of range, although Go's
+ * int has 64 bits.
+ */
 export function atoi(text: string): Parsed<number> {
   if (!/^[+-]?[0-9]+$/.test(text)) return { error: syntaxError("Atoi", text) };
   const negative = text.startsWith("-");
@@ -44,10 +47,16 @@ const BASES: readonly (readonly [digits: RegExp, prefix: string])[] = [
   [/^0[oO]?([0-7_]+)$/, "0o"],
   [/^(0|[1-9][0-9_]*)$/, ""],
 ];
-/** A digit must follow each underscore. One expression for digits and underscores would need a stack as long as the text. */
+/**
+ * A digit must follow each underscore. One expression for digits and underscores would need a stack
+ * as long as the text.
+ */
 const INVALID_UNDERSCORE = /_(?![0-9a-fA-F])/;
 
-/** Parses with base 0: the prefix 0x, 0b, 0o or 0 selects the base, and underscores may separate digits. */
+/**
+ * Parses with base 0: the prefix 0x, 0b, 0o or 0 selects the base, and underscores may separate
+ * digits.
+ */
 export function parseInt64(text: string): Parsed<bigint> {
   const magnitude = parseMagnitude(text.replace(/^[+-]/, ""));
   if (magnitude === undefined) return { error: syntaxError("ParseInt", text) };
@@ -105,7 +114,10 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   "\v": "\\v",
 };
 
-/** Characters of a text in an error. A client can send megabytes, each of which takes seconds to quote. */
+/**
+ * Characters of a text in an error. A client can send megabytes, each of which takes seconds to
+ * quote.
+ */
 const QUOTED_MAX = 4096;
 
 /** The characters that a backslash and one more character stand for in a string literal of Go. */
@@ -126,7 +138,9 @@ export function goQuote(text: string): string {
   return text.length <= QUOTED_MAX ? goLiteral(text) : `${goLiteral(text.slice(0, QUOTED_MAX))}…`;
 }
 
-/** Formats a Go string literal like `%q`. Bytes that are not UTF-8 (see key-text.ts) become `\xNN`. */
+/**
+ * Formats a Go string literal like `%q`. Bytes that are not UTF-8 (see key-text.ts) become `\xNN`.
+ */
 export function goLiteral(text: string): string {
   if (!SPECIAL.test(text)) return `"${text}"`;
   return `"${Array.from(text, quoteCharacter).join("")}"`;

@@ -1,4 +1,7 @@
-/** Go's time.Time in JSON (RFC 3339 with up to nine decimals), and its conversion from and to wall-clock time. */
+/**
+ * Go's time.Time in JSON (RFC 3339 with up to nine decimals), and its conversion from and to
+ * wall-clock time.
+ */
 /* oxlint-disable no-restricted-globals -- `Date` only converts given times in UTC here, and reads no clock */
 import type { GoTime } from "../msgpack/index.ts";
 
@@ -59,7 +62,10 @@ export function parseTime(text: string): GoTime | undefined {
 const DAY_SECONDS = 86_400;
 const DAY_MS = DAY_SECONDS * 1000;
 
-/** Returns the days from 1970 until a date. `Date.UTC` would take the years 0 to 99 for years of the 20th century. */
+/**
+ * Returns the days from 1970 until a date. `Date.UTC` would take the years 0 to 99 for years of the
+ * 20th century.
+ */
 const daysUntil = (year: number, month: number, day: number): number =>
   new Date(0).setUTCFullYear(year, month - 1, day) / DAY_MS;
 
@@ -69,6 +75,9 @@ function formatDate(days: number): string {
   return `${pad(date.getUTCFullYear(), 4)}-${pad(date.getUTCMonth() + 1)}-${pad(date.getUTCDate())}`;
 }
 
-/** Go's error text for a JSON string that is not a time. It quotes the string with its quotation marks. */
+/**
+ * Go's error text for a JSON string that is not a time. It quotes the string with its quotation
+ * marks.
+ */
 export const timeError = (text: string): string =>
   `parsing time ""${text}"" as ""2006-01-02T15:04:05Z07:00"": cannot parse "${text}"" as "2006"`;

@@ -1,7 +1,10 @@
 /** Escapes URLs as Go does, so that error messages and access logs are the same as Consul's. */
 import { encodeKeyText } from "./key-text.ts";
 
-/** Escapes a path, except slashes and "$&+,:;=@". The path can contain bytes that are not UTF-8 (see key-text.ts). */
+/**
+ * Escapes a path, except slashes and "$&+,:;=@". The path can contain bytes that are not UTF-8 (see
+ * key-text.ts).
+ */
 export function escapePath(path: string): string {
   return escape(path, ALLOWED_IN_PATH);
 }

@@ -1,8 +1,10 @@
 /**
- * Local health score of this node (Lifeguard, arXiv:1707.00788, "Local Health Multiplier"; memberlist: awareness.go).
+ * Local health score of this node (Lifeguard, arXiv:1707.00788, "Local Health Multiplier";
+ * memberlist: awareness.go).
  *
- * Failed probes, missing nacks, refutations and event loop lag raise it; successful probes lower it. A higher score
- * means longer probe timeouts, so that a slow node does not suspect healthy members.
+ * Failed probes, missing nacks, refutations and event loop lag raise it; successful probes lower
+ * it. A higher score means longer probe timeouts, so that a slow node does not suspect healthy
+ * members.
  */
 export class Awareness {
   readonly #max: number;

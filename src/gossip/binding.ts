@@ -47,7 +47,10 @@ export async function bindUdpAndTcp(
   }
 }
 
-/** Returns the address to announce: the configured one, or an address of this machine instead of a wildcard. */
+/**
+ * Returns the address to announce: the configured one, or an address of this machine instead of a
+ * wildcard.
+ */
 export function advertisedAddress(
   network: Pick<Network, "interfaces">,
   options: { readonly bind: IpAddress; readonly advertise?: IpAddress },

@@ -1,4 +1,7 @@
-/** Messages that are piggybacked on packets: membership updates first, then broadcasts of the delegate. */
+/**
+ * Messages that are piggybacked on packets: membership updates first, then broadcasts of the
+ * delegate.
+ */
 import {
   COMPOUND_PART_BYTES,
   COMPOUND_PARTS_MAX,
@@ -43,7 +46,9 @@ export class Broadcasts {
     onAdded();
   }
 
-  /** Returns messages that fit into the rest of a compound packet, including their length fields. */
+  /**
+   * Returns messages that fit into the rest of a compound packet, including their length fields.
+   */
   take(limitBytes: number, memberCount: number): Uint8Array[] {
     const taken = this.#queue.take({
       overheadBytes: COMPOUND_PART_BYTES,
@@ -57,7 +62,8 @@ export class Broadcasts {
     const overheadBytes = COMPOUND_PART_BYTES + MESSAGE_TYPE_BYTES;
     if (restBytes <= overheadBytes) return taken;
     for (const body of this.#delegate.broadcasts(overheadBytes, restBytes)) {
-      // Broadcasts of the delegate that exceed the limits are dropped: gossip tolerates lost messages.
+      // Broadcasts of the delegate that exceed the limits are dropped: gossip tolerates lost
+      // messages.
       const costBytes = body.length + overheadBytes;
       if (costBytes > restBytes || taken.length >= COMPOUND_PARTS_MAX - 1) continue;
       restBytes -= costBytes;

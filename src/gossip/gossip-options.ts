@@ -1,6 +1,6 @@
 /**
- * Options of a gossip node, the delegate that it calls (memberlist: `Delegate`, `EventDelegate` …), the interface of a
- * running node, and the default profiles.
+ * Options of a gossip node, the delegate that it calls (memberlist: `Delegate`, `EventDelegate` …),
+ * the interface of a running node, and the default profiles.
  */
 import type { IpAddress, Logger, Meter, Network, Platform } from "../platform/index.ts";
 import type { Keyring } from "./keyring.ts";
@@ -13,7 +13,10 @@ export interface GossipDelegate {
   meta(): Uint8Array;
   /** Called for a user message, from a packet or a stream. The callee owns `bytes`. */
   onUserMessage(bytes: Uint8Array): void;
-  /** Returns messages to piggyback. Each costs its length and `overheadBytes`, together at most `limitBytes`. */
+  /**
+   * Returns messages to piggyback. Each costs its length and `overheadBytes`, together at most
+   * `limitBytes`.
+   */
   broadcasts(overheadBytes: number, limitBytes: number): readonly Uint8Array[];
   /** User state to send in a push/pull. */
   localState(join: boolean): Uint8Array;
@@ -29,7 +32,10 @@ export interface GossipDelegate {
   /** @throws to reject an alive message */
   checkAlive(member: GossipMember): void;
   ackPayload(): Uint8Array | undefined;
-  /** Called for an ack that arrived over UDP within the probe timeout. `payload` is empty if there was none. */
+  /**
+   * Called for an ack that arrived over UDP within the probe timeout. `payload` is empty if there
+   * was none.
+   */
   onPingComplete(member: GossipMember, rttMs: number, payload: Uint8Array): void;
 }
 
@@ -51,7 +57,10 @@ export interface GossipOptions {
   readonly name: string;
   /** Address for UDP and TCP. Port 0 picks a port that is free for both. */
   readonly bind: IpAddress;
-  /** Address to announce. Port 0 stands for the bound port. Default: `bind`, or an address of this machine. */
+  /**
+   * Address to announce. Port 0 stands for the bound port. Default: `bind`, or an address of this
+   * machine.
+   */
   readonly advertise?: IpAddress;
   /** Six version bytes, see `GossipMember.vsn`. */
   readonly vsn: Uint8Array;
@@ -60,16 +69,25 @@ export interface GossipOptions {
   readonly keyring?: Keyring;
   /** Appended to the error of a join with a member that has none of the keys. */
   readonly keyAdvice?: string | undefined;
-  /** Called for each message, so that the result can change while a cluster migrates to encryption. Default: both true. */
+  /**
+   * Called for each message, so that the result can change while a cluster migrates to encryption.
+   * Default: both true.
+   */
   readonly verification?: () => Verification;
   /** Messages with another label are rejected (memberlist 0.3 and later). */
   readonly label?: string;
   readonly delegate: GossipDelegate;
-  /** For simulations only. The node starts with these members, itself included, without calling the delegate. */
+  /**
+   * For simulations only. The node starts with these members, itself included, without calling the
+   * delegate.
+   */
   readonly sharedMembers?: SharedMembers;
 }
 
-/** A running node. Disposing it stops it at once, without informing other members: call `leave` first. */
+/**
+ * A running node. Disposing it stops it at once, without informing other members: call `leave`
+ * first.
+ */
 export interface Gossip extends AsyncDisposable {
   readonly local: GossipMember;
   readonly address: IpAddress;
@@ -80,7 +98,10 @@ export interface Gossip extends AsyncDisposable {
   readonly aliveCount: number;
   /** Lifeguard's local health score: 0 is healthy. */
   readonly healthScore: number;
-  /** Names of the live members that have not answered a direct ping for 20 probe intervals; at most 16. */
+  /**
+   * Names of the live members that have not answered a direct ping for 20 probe intervals; at most
+   * 16.
+   */
   readonly indirectMembers: readonly string[];
   member(name: string): GossipMember | undefined;
   /** Pings over TCP, and returns whether a node with this name responds at this address. */
@@ -89,7 +110,8 @@ export interface Gossip extends AsyncDisposable {
    * Runs a push/pull with each address: `host`, `host:port` or `name/host:port`.
    *
    * @returns the number of successful exchanges
-   * @throws {RollcallError} `net/dial` with the reason for each address if all failed; the signal's reason
+   * @throws {RollcallError} `net/dial` with the reason for each address if all failed; the signal's
+   *   reason
    */
   join(
     addresses: readonly string[],
@@ -101,9 +123,17 @@ export interface Gossip extends AsyncDisposable {
   ): Promise<number>;
   /** Returns the members that the nodes at the addresses know, without joining them. */
   survey(addresses: readonly string[], limits: SurveyLimits): Promise<readonly MemberList[]>;
-  /** Announces `delegate.meta()` again. @throws {RollcallError} `request/refused` if the broadcast times out */
+  /**
+   * Announces `delegate.meta()` again.
+   *
+   * @throws {RollcallError} `request/refused` if the broadcast times out
+   */
   updateMeta(options: { readonly timeoutMs: number; readonly signal?: AbortSignal }): Promise<void>;
-  /** Announces that this node leaves, and waits until the broadcast was sent. @throws as `updateMeta` */
+  /**
+   * Announces that this node leaves, and waits until the broadcast was sent.
+   *
+   * @throws as `updateMeta`
+   */
   leave(options: { readonly timeoutMs: number }): Promise<void>;
   /** Starts to gossip the delegate's broadcasts, until it returns no more. */
   broadcastSoon(): void;
@@ -116,8 +146,8 @@ export interface Gossip extends AsyncDisposable {
 }
 
 /**
- * Protocol parameters. memberlist's three default configurations are below (`DefaultLANConfig` and its siblings). To
- * change one, spread it: `{ ...LAN_PROFILE, gossipNodes: 4 }`.
+ * Protocol parameters. memberlist's three default configurations are below (`DefaultLANConfig` and
+ * its siblings). To change one, spread it: `{ ...LAN_PROFILE, gossipNodes: 4 }`.
  */
 export interface GossipProfile {
   readonly tcpTimeoutMs: number;
@@ -126,7 +156,10 @@ export interface GossipProfile {
   readonly retransmitMult: number;
   /** Minimum suspicion timeout: `suspicionMult * max(1, log10(n)) * probeIntervalMs`. */
   readonly suspicionMult: number;
-  /** Maximum suspicion timeout, as a multiple of the minimum. 1 disables Lifeguard's dynamic timeout. */
+  /**
+   * Maximum suspicion timeout, as a multiple of the minimum. 1 disables Lifeguard's dynamic
+   * timeout.
+   */
   readonly suspicionMaxTimeoutMult: number;
   /** Time between push/pulls, scaled with the number of members; 0 disables them. */
   readonly pushPullIntervalMs: number;
@@ -138,14 +171,21 @@ export interface GossipProfile {
   readonly repeatsPings: boolean;
   /** Upper limit of the health score, exclusive. 1 disables it. */
   readonly awarenessMax: number;
-  /** Whether event loop lag affects probes and health score (loop-lag.ts). memberlist ignores it. */
+  /**
+   * Whether event loop lag affects probes and health score (loop-lag.ts). memberlist ignores it.
+   */
   readonly loopLag: "counts" | "ignored";
   /** Number of members that a gossip round sends to; 0 disables gossip. */
   readonly gossipNodes: number;
   readonly gossipIntervalMs: number;
-  /** Time for which a dead member still receives gossip, and is kept: if it is alive, it can refute. */
+  /**
+   * Time for which a dead member still receives gossip, and is kept: if it is alive, it can refute.
+   */
   readonly gossipToTheDeadMs: number;
-  /** Time after which another address can take over a dead member's name; 0: only the name of a member that left. */
+  /**
+   * Time after which another address can take over a dead member's name; 0: only the name of a
+   * member that left.
+   */
   readonly deadNodeReclaimMs: number;
   /** Compression of streams. Packets are sent uncompressed. Both are accepted either way. */
   readonly compression: "lzw" | "none";

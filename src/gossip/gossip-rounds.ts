@@ -1,4 +1,7 @@
-/** Gossip rounds: sends broadcasts to a few random members per interval, while any are queued (SWIM §4.1). */
+/**
+ * Gossip rounds: sends broadcasts to a few random members per interval, while any are queued (SWIM
+ * §4.1).
+ */
 import type { Clock, Meter } from "../platform/index.ts";
 import type { LoopLag } from "./loop-lag.ts";
 import { addressOf, CRC_PROTOCOL, highestProtocol, isPresent, type Entry } from "./member.ts";
@@ -18,7 +21,9 @@ interface GossipRoundsOptions {
 export class GossipRounds implements Disposable {
   readonly #options: GossipRoundsOptions;
   #timer: Disposable | undefined;
-  /** Time of the next or last round. Rounds stay aligned to the interval. Undefined while stopped. */
+  /**
+   * Time of the next or last round. Rounds stay aligned to the interval. Undefined while stopped.
+   */
   #roundAt: number | undefined;
 
   constructor(options: GossipRoundsOptions) {
@@ -58,7 +63,8 @@ export class GossipRounds implements Disposable {
     const isTarget = ({ member, changedAt }: Entry): boolean => {
       if (member.name === self) return false;
       const stateAgeMs = startedAt - changedAt;
-      // Also a member that left, unlike memberlist: if the message was forged, the member must learn of it to refute.
+      // Also a member that left, unlike memberlist: if the message was forged, the member must
+      // learn of it to refute.
       return isPresent(member) || stateAgeMs <= profile.gossipToTheDeadMs;
     };
     let sentCount = 0;

@@ -6,8 +6,8 @@
  *        └────────────┘                      │ suspect
  *                                         prober
  *
- * membership.ts applies messages, prober.ts detects failures, broadcasts.ts spreads updates, push-pull.ts repairs
- * missed ones.
+ * membership.ts applies messages, prober.ts detects failures, broadcasts.ts spreads updates,
+ * push-pull.ts repairs missed ones.
  */
 import { invalidConfig, refused, RollcallError } from "../errors/index.ts";
 import { noMeter, type Clock, type IpAddress, type Logger } from "../platform/index.ts";
@@ -42,8 +42,8 @@ export function validateMemberName(name: string): void {
 }
 
 /**
- * Binds the sockets and starts to probe and to gossip. The node knows no other member until it joins one or is
- * joined.
+ * Binds the sockets and starts to probe and to gossip. The node knows no other member until it
+ * joins one or is joined.
  *
  * @throws {RollcallError} `net/bind`; `config/invalid` for an invalid name, version or address
  */
@@ -198,8 +198,9 @@ class GossipNode implements Gossip {
     this.#membershipDriver.perform(this.#membership.announce(this.#ownMeta(), this.#clock.now()));
     this.#prober.start(random.float() * profile.probeIntervalMs);
     this.#rounds.start(random.float() * profile.gossipIntervalMs);
-    if (profile.pushPullIntervalMs > 0)
+    if (profile.pushPullIntervalMs > 0) {
       this.#schedulePushPull(random.float() * this.#pushPullIntervalMs);
+    }
   }
 
   receive(bytes: Uint8Array, from: IpAddress): void {

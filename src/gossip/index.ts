@@ -1,6 +1,7 @@
 /**
- * SWIM membership with Lifeguard, compatible with memberlist 0.2. Usable without Serf and Consul: call `startGossip`
- * with a delegate. Read membership.ts for the rules, gossip.ts for how the components work together.
+ * SWIM membership with Lifeguard, compatible with memberlist 0.2. Usable without Serf and Consul:
+ * call `startGossip` with a delegate. Read membership.ts for the rules, gossip.ts for how the
+ * components work together.
  */
 export { startGossip, validateMemberName } from "./gossip.ts";
 export {

@@ -1,5 +1,6 @@
 /**
  * Members that a node reaches only through others, or only over TCP.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

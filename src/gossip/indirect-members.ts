@@ -1,9 +1,10 @@
 /**
- * Finds the members that this node reaches only through others, or only over TCP. SWIM keeps them alive, although other traffic
- * between the two probably fails too. memberlist has no such detection.
+ * Finds the members that this node reaches only through others, or only over TCP. SWIM keeps them
+ * alive, although other traffic between the two probably fails too. memberlist has no such
+ * detection.
  *
- * In a large pool, the next probe of a member comes after minutes. So after a probe without a direct ack, the member is pinged
- * once per probe interval, until it answers or is dead.
+ * In a large pool, the next probe of a member comes after minutes. So after a probe without a
+ * direct ack, the member is pinged once per probe interval, until it answers or is dead.
  */
 import { RepeatLimit, type Clock, type Logger } from "../platform/index.ts";
 import type { GossipProfile } from "./gossip-options.ts";
@@ -12,9 +13,15 @@ import { addressOf, isPresent } from "./member.ts";
 import type { Membership } from "./membership.ts";
 import type { Packets } from "./packets.ts";
 
-/** Unanswered pings after which a member is reported. At 30 % packet loss, one series in 700,000 is lost by chance. */
+/**
+ * Unanswered pings after which a member is reported. At 30 % packet loss, one series in 700,000 is
+ * lost by chance.
+ */
 const LOST_PINGS_MIN = 20;
-/** Maximum number of members that are pinged. The other side of each further pair can still report it. */
+/**
+ * Maximum number of members that are pinged. The other side of each further pair can still report
+ * it.
+ */
 const MEMBERS_MAX = 16;
 const WARNING_INTERVAL_MS = 300_000;
 

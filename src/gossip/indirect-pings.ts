@@ -1,9 +1,9 @@
 /**
- * Indirect pings: this node pings a member for another one that received no ack (SWIM §3.1, "ping-req"; memberlist:
- * `handleIndirectPing`).
+ * Indirect pings: this node pings a member for another one that received no ack (SWIM §3.1,
+ * "ping-req"; memberlist: `handleIndirectPing`).
  *
- * If the member does not respond, the requester receives a nack if it requested one. Without acks and nacks, the
- * requester is probably the one with a problem (Lifeguard).
+ * If the member does not respond, the requester receives a nack if it requested one. Without acks
+ * and nacks, the requester is probably the one with a problem (Lifeguard).
  */
 import type { IpAddress } from "../platform/index.ts";
 import type { IndirectPing } from "./wire/index.ts";

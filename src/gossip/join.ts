@@ -18,11 +18,12 @@ interface JoinOptions {
 }
 
 /**
- * Joins the addresses one after the other, and continues after a failure. If a host name has several addresses, all
- * are joined: one of them may be this node's own (memberlist: `Join`).
+ * Joins the addresses one after the other, and continues after a failure. If a host name has
+ * several addresses, all are joined: one of them may be this node's own (memberlist: `Join`).
  *
  * @returns the number of successful exchanges
- * @throws {RollcallError} `net/dial` with the reason for each address if all failed; the signal's reason
+ * @throws {RollcallError} `net/dial` with the reason for each address if all failed; the signal's
+ *   reason
  */
 export async function joinAll(addresses: readonly string[], options: JoinOptions): Promise<number> {
   const { logger, signal, keyAdvice } = options;
@@ -78,7 +79,8 @@ function allFailed(failures: readonly string[]): RollcallError {
 }
 
 /**
- * Parses `host`, `host:port` or `[v6]:port`, each optionally after `name/` (memberlist: `resolveAddr`).
+ * Parses `host`, `host:port` or `[v6]:port`, each optionally after `name/` (memberlist:
+ * `resolveAddr`).
  *
  * @throws {RollcallError} `request/bad` for an invalid address
  */

@@ -1,6 +1,7 @@
 /**
- * The encryption keys of a cluster (memberlist: keyring.go). Messages are encrypted with the first key, the primary,
- * and decrypted with any. To rotate: install the new key on every member, then use it, then remove the old one.
+ * The encryption keys of a cluster (memberlist: keyring.go). Messages are encrypted with the first
+ * key, the primary, and decrypted with any. To rotate: install the new key on every member, then
+ * use it, then remove the old one.
  */
 import { refused } from "../errors/index.ts";
 import { gossipKey, type GossipKey } from "./wire/index.ts";
@@ -20,6 +21,7 @@ export class Keyring {
 
   /**
    * Adds a key; the first becomes the primary. An installed key is ignored.
+   *
    * @throws {RollcallError} as the constructor
    */
   install(bytes: Uint8Array): void {
@@ -27,7 +29,11 @@ export class Keyring {
     if (this.#find(bytes) === undefined) this.#keys = [...this.#keys, key];
   }
 
-  /** Makes an installed key the primary. @throws {RollcallError} `request/refused` */
+  /**
+   * Makes an installed key the primary.
+   *
+   * @throws {RollcallError} `request/refused`
+   */
   use(bytes: Uint8Array): void {
     const key = this.#find(bytes);
     if (key === undefined) {
@@ -36,7 +42,11 @@ export class Keyring {
     this.#keys = [key, ...this.#keys.filter((other) => other !== key)];
   }
 
-  /** Removes a key; an unknown one is ignored. @throws {RollcallError} `request/refused` for the primary */
+  /**
+   * Removes a key; an unknown one is ignored.
+   *
+   * @throws {RollcallError} `request/refused` for the primary
+   */
   remove(bytes: Uint8Array): void {
     const key = this.#find(bytes);
     if (key === undefined) return;

@@ -1,10 +1,10 @@
 /**
  * Measures how late timers fire, which shows that this node's event loop was blocked.
  *
- * Lifeguard's local health (arXiv:1707.00788) detects a slow node by its failed probes. Event loop lag shows it
- * earlier: while the loop is blocked no socket is read, so expected acks may have arrived already. Lag therefore
- * raises the health score, and a `deadline` that fires late first waits again, so that received packets are processed
- * before a member is suspected or marked dead.
+ * Lifeguard's local health (arXiv:1707.00788) detects a slow node by its failed probes. Event loop
+ * lag shows it earlier: while the loop is blocked no socket is read, so expected acks may have
+ * arrived already. Lag therefore raises the health score, and a `deadline` that fires late first
+ * waits again, so that received packets are processed before a member is suspected or marked dead.
  */
 import type { Awareness } from "./awareness.ts";
 import type { Clock, Instant } from "../platform/index.ts";
@@ -41,7 +41,11 @@ export class LoopLag {
     return mode === "counts" && lateMs > awareness.scaled(probeTimeoutMs / 2);
   }
 
-  /** As `Clock.after`. @param fire receives the delay if it was a stall, else 0 */
+  /**
+   * As `Clock.after`.
+   *
+   * @param fire receives the delay if it was a stall, else 0
+   */
   after(delayMs: number, fire: (lateMs: number) => void): Disposable {
     const { clock } = this.#options;
     const dueAt = clock.now() + delayMs;
@@ -55,8 +59,8 @@ export class LoopLag {
   }
 
   /**
-   * As `after`, but if the timer is late, it first waits for the same time again, at most `graceMs` and a limited
-   * number of times.
+   * As `after`, but if the timer is late, it first waits for the same time again, at most `graceMs`
+   * and a limited number of times.
    *
    * @param fire receives the delay if it was a stall, else 0
    */

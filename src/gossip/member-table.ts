@@ -1,8 +1,9 @@
 /**
  * All known members, in the order in which they are probed.
  *
- * Probes go round the list. It is shuffled after each round, and a new member is inserted at a random position. So
- * every member is probed once per round, and a failure is detected within two rounds (SWIM §4.3).
+ * Probes go round the list. It is shuffled after each round, and a new member is inserted at a
+ * random position. So every member is probed once per round, and a failure is detected within two
+ * rounds (SWIM §4.3).
  */
 import type { Instant, Random } from "../platform/index.ts";
 import { MEMBERS_MAX, type MemberMessage } from "./wire/index.ts";

@@ -63,8 +63,9 @@ const VERSION_FIELDS = [
 ] as const;
 
 /**
- * Whether each member's current version is in the range of the other, and that of `one` in its own range. memberlist
- * checks this only in a push/pull, but a forged alive message with other versions would make all later push/pulls fail.
+ * Whether each member's current version is in the range of the other, and that of `one` in its own
+ * range. memberlist checks this only in a push/pull, but a forged alive message with other versions
+ * would make all later push/pulls fail.
  */
 export function areCompatible(one: Uint8Array, other: Uint8Array): boolean {
   if (one.length < VSN_BYTES || other.length < VSN_BYTES) return true;
@@ -78,7 +79,8 @@ export function areCompatible(one: Uint8Array, other: Uint8Array): boolean {
 }
 
 /**
- * Checks that every member uses versions that all alive members understand (memberlist: `verifyProtocol`).
+ * Checks that every member uses versions that all alive members understand (memberlist:
+ * `verifyProtocol`).
  *
  * @throws {RollcallError} `request/refused`, with memberlist's text
  */
@@ -102,7 +104,10 @@ export function verifyProtocol(members: Iterable<GossipMember>): void {
   }
 }
 
-/** What gossip passes to its network as a destination. A network that leads through gateways routes by the name. */
+/**
+ * What gossip passes to its network as a destination. A network that leads through gateways routes
+ * by the name.
+ */
 export interface MemberAddress extends IpAddress {
   readonly name?: string;
 }

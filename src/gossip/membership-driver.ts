@@ -23,7 +23,10 @@ interface MembershipDriverOptions {
   readonly delegate: Pick<GossipDelegate, "onJoin" | "onLeave" | "onUpdate" | "onConflict">;
 }
 
-/** Metric names. Not concatenated for each message, because a large cluster receives thousands per second. */
+/**
+ * Metric names. Not concatenated for each message, because a large cluster receives thousands per
+ * second.
+ */
 const COUNTERS = {
   alive: "memberlist.msg.alive",
   suspect: "memberlist.msg.suspect",

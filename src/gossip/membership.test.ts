@@ -32,8 +32,8 @@ function parseMember(text: string): GossipMember | undefined {
 }
 
 /**
- * Parses `alive@3`, `suspect@3` or `dead@3`, with the incarnation. `alive@3 moved` has another address, `alive@3 changed`
- * other metadata.
+ * Parses `alive@3`, `suspect@3` or `dead@3`, with the incarnation. `alive@3 moved` has another
+ * address, `alive@3 changed` other metadata.
  */
 function parseMessage(text: string): MemberMessage {
   const [message = "", variant] = text.split(" ");

@@ -1,16 +1,18 @@
 /**
  * SWIM membership: the state of every known member, and the rules that change it.
  *
- * Sans-IO. `apply` takes a message and the current time, changes this object, and returns the effects that its caller
- * performs, in order. Nothing here reads a clock, sends or awaits.
+ * Sans-IO. `apply` takes a message and the current time, changes this object, and returns the
+ * effects that its caller performs, in order. Nothing here reads a clock, sends or awaits.
  *
  * Invariants:
- *   1. A member's incarnation never goes back, unless another address takes over its name.
- *   2. Only the member itself raises its incarnation, to refute.
- *   3. A dead member comes back only through an `alive` with a higher incarnation.
  *
- * Read `decide` first, then `Membership`. Suspicion timeouts are in suspicion.ts, encodings in wire/. Sources: SWIM
- * (Das, Gupta, Motivala, DSN 2002) §4.2; Lifeguard (arXiv:1707.00788); memberlist: state.go.
+ * 1. A member's incarnation never goes back, unless another address takes over its name.
+ * 2. Only the member itself raises its incarnation, to refute.
+ * 3. A dead member comes back only through an `alive` with a higher incarnation.
+ *
+ * Read `decide` first, then `Membership`. Suspicion timeouts are in suspicion.ts, encodings in
+ * wire/. Sources: SWIM (Das, Gupta, Motivala, DSN 2002) §4.2; Lifeguard (arXiv:1707.00788);
+ * memberlist: state.go.
  */
 import { unreachable } from "../errors/index.ts";
 import type { Instant, Random } from "../platform/index.ts";
@@ -33,8 +35,8 @@ import {
 import { Suspicion, SuspicionQueue, type SuspicionSettings } from "./suspicion.ts";
 
 /**
- * `confirm`: the message confirms a suspicion. `refute`: it is a false message about this node. `conflict`: two
- * addresses use the same name.
+ * `confirm`: the message confirms a suspicion. `refute`: it is a false message about this node.
+ * `conflict`: two addresses use the same name.
  */
 type Decision = "ignore" | "accept" | "confirm" | "refute" | "conflict";
 
@@ -53,8 +55,9 @@ const INCARNATION_MAX = 0xffff_ffff;
 const INCARNATION_HALF = 2 ** 31;
 
 /**
- * Compares incarnations as serial numbers (RFC 1982): 1 follows the maximum. So a member can refute a forged message with any
- * incarnation. memberlist compares them as numbers; this differs only for distances of 2^31 and more, which no pool reaches.
+ * Compares incarnations as serial numbers (RFC 1982): 1 follows the maximum. So a member can refute
+ * a forged message with any incarnation. memberlist compares them as numbers; this differs only for
+ * distances of 2^31 and more, which no pool reaches.
  */
 function isOlder(one: number, other: number): boolean {
   const distance = (other - one) >>> 0;
@@ -66,8 +69,9 @@ function nextIncarnation(incarnation: number): number {
 }
 
 /**
- * Returns how to treat a message (SWIM §4.2). The newer incarnation wins. At the same incarnation `suspect` and
- * `dead` win over `alive`, and only the member itself can refute them with the next one.
+ * Returns how to treat a message (SWIM §4.2). The newer incarnation wins. At the same incarnation
+ * `suspect` and `dead` win over `alive`, and only the member itself can refute them with the next
+ * one.
  */
 export function decide(message: MemberMessage, context: MessageContext): Decision {
   switch (message.kind) {
@@ -96,7 +100,10 @@ function canReuseName({ state }: GossipMember, context: MessageContext): boolean
   return state === "dead" && deadNodeReclaimMs > 0 && stateAgeMs > deadNodeReclaimMs;
 }
 
-/** Refutes an alive message about this node that differs from its last one: it is from before a restart, or forged. */
+/**
+ * Refutes an alive message about this node that differs from its last one: it is from before a
+ * restart, or forged.
+ */
 function decideOwnAlive(known: GossipMember, body: Alive): Decision {
   if (isOlder(body.Incarnation, known.incarnation)) return "ignore";
   const isOwn =
@@ -140,7 +147,10 @@ export interface MembershipOptions extends SuspicionSettings {
   readonly deadNodeReclaimMs: number;
   readonly random: Random;
   readonly sharedMembers?: SharedMembers | undefined;
-  /** Whether the delegate accepts an alive message. Called only for messages that would change something. */
+  /**
+   * Whether the delegate accepts an alive message. Called only for messages that would change
+   * something.
+   */
   readonly isAdmitted: (member: GossipMember) => boolean;
   /** Whether an alive member certainly has this address instead of the known one. */
   readonly isAt?: (member: GossipMember) => boolean;
@@ -340,7 +350,10 @@ function isValidAlive({ Node, Addr, Port, Meta, Vsn }: Alive, local: GossipMembe
   );
 }
 
-/** Returns `current` if the bytes are equal: thousands of members share the same versions. Otherwise, returns a copy: a view keeps its message in memory. */
+/**
+ * Returns `current` if the bytes are equal: thousands of members share the same versions.
+ * Otherwise, returns a copy: a view keeps its message in memory.
+ */
 function reuseBytes(bytes: Uint8Array, current: Uint8Array | undefined): Uint8Array {
   if (bytes.length === 0) return NO_BYTES;
   return current !== undefined && Buffer.compare(bytes, current) === 0
@@ -348,7 +361,10 @@ function reuseBytes(bytes: Uint8Array, current: Uint8Array | undefined): Uint8Ar
     : new Uint8Array(bytes);
 }
 
-/** @param memberName the string from the member table, so that the one decoded from the message can be freed */
+/**
+ * @param memberName the string from the member table, so that the one decoded from the message can
+ *   be freed
+ */
 function broadcast(memberName: string, message: MemberMessage): Effect {
   return { kind: "broadcast", memberName, message };
 }

@@ -1,7 +1,8 @@
 /**
- * Checks whether a member with a new address still responds at its former one. An alive message after a forged `left` or `dead`
- * can announce a member at a wrong address. The member would never learn of it, because nothing is sent to its real address
- * any more, and a few such messages could separate all servers for good.
+ * Checks whether a member with a new address still responds at its former one. An alive message
+ * after a forged `left` or `dead` can announce a member at a wrong address. The member would never
+ * learn of it, because nothing is sent to its real address any more, and a few such messages could
+ * separate all servers for good.
  *
  *     announced at a new address ──► ping the former address ──ack──► tell the member what is believed about it
  *                                                                     └─► it refutes: its former address is accepted again
@@ -14,12 +15,20 @@ import { addressOf, hasOtherAddress, type GossipMember } from "./member.ts";
 import type { Membership } from "./membership.ts";
 import type { Packets } from "./packets.ts";
 
-/** Pings are sent after this time, and again after twice, four times … the time: for 16 s in total. */
+/**
+ * Pings are sent after this time, and again after twice, four times … the time: for 16 s in total.
+ */
 const FIRST_RETRY_MS = 250;
 const PINGS_MAX = 7;
-/** After this number of pings with an ack, a push/pull follows: the member may have refuted before it was known to respond. */
+/**
+ * After this number of pings with an ack, a push/pull follows: the member may have refuted before
+ * it was known to respond.
+ */
 const PINGS_BEFORE_EXCHANGE = 2;
-/** Delays the first ping by a random time of up to this much per member, so that a large pool does not flood one address. */
+/**
+ * Delays the first ping by a random time of up to this much per member, so that a large pool does
+ * not flood one address.
+ */
 const SPREAD_MS_PER_MEMBER = 5;
 const CHECKS_MAX = 4096;
 /** Concurrent push/pulls. Each response can need 100 MB. */
@@ -73,7 +82,9 @@ export class MovedMembers implements Disposable {
     this.#pingAfter(check, random.float() * membership.table.size * SPREAD_MS_PER_MEMBER);
   }
 
-  /** Whether the member is known to respond at this address, although it was announced at another. */
+  /**
+   * Whether the member is known to respond at this address, although it was announced at another.
+   */
   respondsAt(member: GossipMember): boolean {
     const check = this.#checks.get(member.name);
     return check !== undefined && check.hasResponded && !hasOtherAddress(check.former, member);
@@ -106,7 +117,10 @@ export class MovedMembers implements Disposable {
     check.pingCount += 1;
   }
 
-  /** Starts a push/pull unless too many are running. Ignores its errors: the next ping follows in any case. */
+  /**
+   * Starts a push/pull unless too many are running. Ignores its errors: the next ping follows in
+   * any case.
+   */
   #tryExchange(former: GossipMember): void {
     if (this.#exchangeCount === EXCHANGES_MAX) return;
     this.#exchangeCount += 1;

@@ -1,4 +1,7 @@
-/** Sends and receives packets (memberlist: net.go). Broadcasts are piggybacked on the messages to a member. */
+/**
+ * Sends and receives packets (memberlist: net.go). Broadcasts are piggybacked on the messages to a
+ * member.
+ */
 import { refused, RollcallError } from "../errors/index.ts";
 import type { Clock, DatagramSocket, IpAddress, Logger, Meter } from "../platform/index.ts";
 import {
@@ -18,7 +21,10 @@ import type { WrapPolicy } from "./wrap-policy.ts";
 /** Whether a packet has a CRC-32 checksum, which requires protocol 5. */
 type Checksum = "crc32" | "none";
 
-/** Time for received messages in one iteration of the event loop; further ones are dropped. Usual ones take microseconds. */
+/**
+ * Time for received messages in one iteration of the event loop; further ones are dropped. Usual
+ * ones take microseconds.
+ */
 const ITERATION_MS = 200;
 /** Shorter packets do not count, to save timers. */
 const MEASURED_MS = 2;
@@ -70,7 +76,11 @@ export class Packets {
     );
   }
 
-  /** Sends as many broadcasts as fit. @returns false if there were none */
+  /**
+   * Sends as many broadcasts as fit.
+   *
+   * @returns false if there were none
+   */
   sendBroadcasts(to: IpAddress, checksum: Checksum): boolean {
     const { broadcasts, memberCount } = this.#options;
     const messages = broadcasts.take(this.#contentBytesMax, memberCount());

@@ -1,6 +1,7 @@
 /**
- * Simulations of whole clusters in virtual time. Each scenario runs with several seeds; `SEED=41` runs only that one.
- * scripts/sim/gossip-figures.mjs runs larger clusters and measures the figures in docs/internals/gossip.md.
+ * Simulations of whole clusters in virtual time. Each scenario runs with several seeds; `SEED=41`
+ * runs only that one. scripts/sim/gossip-figures.mjs runs larger clusters and measures the figures
+ * in docs/internals/gossip.md.
  */
 import { describe, expect, test } from "vitest";
 import { noLogger } from "../platform/index.ts";
@@ -34,7 +35,10 @@ async function pool(
   return cluster;
 }
 
-/** Waits until all nodes have complete member lists. Push/pulls add the few updates that gossip misses. */
+/**
+ * Waits until all nodes have complete member lists. Push/pulls add the few updates that gossip
+ * misses.
+ */
 async function waitUntilConverged(cluster: SimCluster, limitMs = 400_000): Promise<number> {
   const tookMs = await cluster.runUntil(() => cluster.isConverged, limitMs);
   expect(cluster.findWrongViews()).toEqual([]);
@@ -85,7 +89,8 @@ describe.each(SEEDS)("seed %s", (seed) => {
     await using cluster = await pool(20, seed);
     const { links } = cluster.world.network;
     const [blocked, suspect] = [cluster.nodes[4]!, cluster.nodes[9]!];
-    // A member is marked as suspect everywhere. Its refutation arrives while the other node is blocked.
+    // A member is marked as suspect everywhere. Its refutation arrives while the other node is
+    // blocked.
     {
       using _mute = links.pause(suspect.host);
       const isSuspected = () => blocked.gossip.member(suspect.name)?.state === "suspect";
@@ -135,8 +140,8 @@ describe.each(SEEDS)("seed %s", (seed) => {
     {
       using _cut = cluster.world.network.links.cut([muted!.host], rest);
       await cluster.advance(60_000);
-      // Its acks are lost, so the others mark it as dead. It still receives their messages, so it must refute this and
-      // mark them as alive after the fault.
+      // Its acks are lost, so the others mark it as dead. It still receives their messages, so it
+      // must refute this and mark them as alive after the fault.
       expect(others.every(({ gossip }) => gossip.member(muted!.name)?.state !== "alive")).toBe(
         true,
       );
@@ -192,7 +197,8 @@ describe.each(SEEDS)("seed %s", (seed) => {
   });
 });
 
-// One node receives everything ten seconds late, sees no acks in time, and spreads false suspicions.
+// One node receives everything ten seconds late, sees no acks in time, and spreads false
+// suspicions.
 test("Lifeguard avoids most false deaths caused by one slow member", async () => {
   const falseDeaths = async (profile: GossipProfile): Promise<number> => {
     await using cluster = await pool(32, "slow", { profile });

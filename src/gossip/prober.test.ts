@@ -14,7 +14,9 @@ import {
   VSN,
 } from "./testkit.ts";
 
-/** A node with one member, a scripted peer that sends no acks by itself and does not listen on TCP. */
+/**
+ * A node with one member, a scripted peer that sends no acks by itself and does not listen on TCP.
+ */
 async function startWithPeer(profile = SIM_PROFILE) {
   const cluster = new SimCluster({ profile });
   await cluster.start(1);

@@ -1,15 +1,17 @@
 /**
- * Failure detection: pings one member per interval. Without an ack, other members ping it, and it is pinged over TCP.
- * If that fails too, it is marked as suspect (SWIM §3.1; Lifeguard, "LHA-Probe"; memberlist: `probeNode`).
+ * Failure detection: pings one member per interval. Without an ack, other members ping it, and it
+ * is pinged over TCP. If that fails too, it is marked as suspect (SWIM §3.1; Lifeguard,
+ * "LHA-Probe"; memberlist: `probeNode`).
  *
  *     0            probeTimeoutMs                          interval × (score + 1)
  *     │ ping       │ indirect pings, TCP ping              │ suspect
  *     │    │  │  │ │  │  │  │  pings are repeated until there is an ack
  *     └── ack, with a round-trip time ────────────┴── ack
  *
- * Two differences from memberlist: after a stall of the event loop the result of a probe is ignored (loop-lag.ts),
- * and pings are repeated, because a packet may have been lost. At 30 % packet loss memberlist suspects one in fifteen
- * healthy members that it probes, and a large cluster cannot spread all suspicions and refutations in time.
+ * Two differences from memberlist: after a stall of the event loop the result of a probe is ignored
+ * (loop-lag.ts), and pings are repeated, because a packet may have been lost. At 30 % packet loss
+ * memberlist suspects one in fifteen healthy members that it probes, and a large cluster cannot
+ * spread all suspicions and refutations in time.
  */
 import { messageOf, unreachable } from "../errors/index.ts";
 import {
@@ -57,7 +59,9 @@ interface ProberOptions {
   readonly onAck: (member: GossipMember, rttMs: number, payload: Uint8Array) => void;
 }
 
-/** Pings per `probeTimeoutMs`. On a healthy network an ack rarely takes longer than a quarter of it. */
+/**
+ * Pings per `probeTimeoutMs`. On a healthy network an ack rarely takes longer than a quarter of it.
+ */
 const PINGS_PER_TIMEOUT = 4;
 
 /** `unknown`: our event loop was blocked. */
@@ -65,7 +69,10 @@ type Outcome = "acked" | "acked indirectly" | "acked over TCP" | "failed" | "unk
 
 interface Probe {
   readonly target: GossipMember;
-  /** Sequence numbers of the pings. Each ping has its own, so that an ack gives an exact round-trip time. */
+  /**
+   * Sequence numbers of the pings. Each ping has its own, so that an ack gives an exact round-trip
+   * time.
+   */
   readonly numbers: number[];
   readonly startedAt: Instant;
   readonly endsAt: number;
@@ -256,7 +263,9 @@ export class Prober implements Disposable {
   }
 }
 
-/** Returns by how much a failed probe raises our own health score: by the number of missing nacks. */
+/**
+ * Returns by how much a failed probe raises our own health score: by the number of missing nacks.
+ */
 function failureScore({ nacksExpected, nacksReceived }: Probe): number {
   return nacksExpected === 0 ? 1 : Math.max(0, nacksExpected - nacksReceived);
 }

@@ -1,6 +1,7 @@
 /**
- * Push/pull: two nodes exchange their full state when one joins, and periodically, so that missed messages are
- * recovered and a healed partition converges (memberlist: `pushPullNode`, `mergeRemoteState`).
+ * Push/pull: two nodes exchange their full state when one joins, and periodically, so that missed
+ * messages are recovered and a healed partition converges (memberlist: `pushPullNode`,
+ * `mergeRemoteState`).
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import {
@@ -125,7 +126,10 @@ export class PushPulls {
     return { Join, nodes, userState: delegate.localState(Join) };
   }
 
-  /** @throws if versions are incompatible or the delegate rejects the members; nothing is merged then */
+  /**
+   * @throws if versions are incompatible or the delegate rejects the members; nothing is merged
+   *   then
+   */
   *#merge({ nodes, userState }: PushPull, purpose: Purpose): Generator<void, void> {
     const { membership, membershipDriver, delegate, port, scheduler } = this.#options;
     const members = nodes.map((node) => memberOfNode(node, port));
@@ -145,7 +149,8 @@ export class PushPulls {
 const PUSH_PULL_BASE_MEMBERS = 32;
 
 /**
- * Returns the interval of push/pulls: longer by `baseMs` for each doubling beyond 32 members (memberlist: util.go).
+ * Returns the interval of push/pulls: longer by `baseMs` for each doubling beyond 32 members
+ * (memberlist: util.go).
  *
  * @param n number of known members, this node included
  */
@@ -180,8 +185,8 @@ export function memberOfNode(node: PushPullNode, defaultPort: number): GossipMem
 }
 
 /**
- * Converts a member's state on another node into a message. A dead member becomes suspect first, so that it can
- * refute.
+ * Converts a member's state on another node into a message. A dead member becomes suspect first, so
+ * that it can refute.
  *
  * @param self name of this node, which becomes the source of a suspicion
  */

@@ -2,7 +2,10 @@
 import { messageOf } from "../errors/index.ts";
 import { RepeatLimit, type Clock, type IpAddress, type Logger } from "../platform/index.ts";
 
-/** Matches the errors of `wire/` for a sender with another key, or with another setting of encryption. */
+/**
+ * Matches the errors of `wire/` for a sender with another key, or with another setting of
+ * encryption.
+ */
 const KEY_MISMATCH = /could decrypt|is (not )?encrypted/;
 
 /** memberlist's texts, on which alerts match. */
@@ -15,7 +18,10 @@ export type LogReceiveFailure = (
   from: IpAddress,
 ) => void;
 
-/** A wrong key is an error of the operator, and is logged once a minute for each sender. Other failures are for debugging. */
+/**
+ * A wrong key is an error of the operator, and is logged once a minute for each sender. Other
+ * failures are for debugging.
+ */
 export function createReceiveFailureLog(
   logger: Logger,
   clock: Pick<Clock, "now">,
@@ -30,7 +36,8 @@ export function createReceiveFailureLog(
       return;
     }
     const admitted = limit.admit(`${kind} ${from}`);
-    if (admitted !== undefined)
+    if (admitted !== undefined) {
       mismatches.error(`${MISMATCH_TEXTS[kind]}: ${reason}`, { from, ...admitted });
+    }
   };
 }

@@ -22,9 +22,14 @@ import {
 import { createReceiveFailureLog, type LogReceiveFailure } from "./receive-failures.ts";
 import type { WrapPolicy } from "./wrap-policy.ts";
 
-/** Maximum number of incoming streams. Further ones are closed. memberlist limits only push/pulls. */
+/**
+ * Maximum number of incoming streams. Further ones are closed. memberlist limits only push/pulls.
+ */
 const INCOMING_MAX = 128;
-/** For the messages of all incoming streams, until they are merged. The state of 10,000 members uses about 10 MB. */
+/**
+ * For the messages of all incoming streams, until they are merged. The state of 10,000 members uses
+ * about 10 MB.
+ */
 const INCOMING_BYTES_MAX = 64 * 1024 * 1024;
 
 interface Incoming {
@@ -54,8 +59,8 @@ export interface StreamResponse {
 }
 
 /**
- * Runs a step of a stream as a job: a compressed message of 700 bytes can take 100 ms to decode, and as long to answer and to merge.
- * Rejects if the stream's signal aborts first.
+ * Runs a step of a stream as a job: a compressed message of 700 bytes can take 100 ms to decode,
+ * and as long to answer and to merge. Rejects if the stream's signal aborts first.
  */
 type RunStep = <T>(work: () => T) => Promise<T>;
 
@@ -80,8 +85,8 @@ export class Streams {
   }
 
   /**
-   * Sends a message and reads the response. If the receiver does not have the key, sends it again in the key of the
-   * response.
+   * Sends a message and reads the response. If the receiver does not have the key, sends it again
+   * in the key of the response.
    *
    * @throws {RollcallError} `net/dial`, `wire/malformed`; the signal's reason
    */
@@ -103,8 +108,9 @@ export class Streams {
       wrapPolicy.useOtherKey(to, reply.key);
       reply = await this.#exchangeOnce(to, message, reply.key, signal);
     }
-    if (reply.message.kind === "err")
+    if (reply.message.kind === "err") {
       throw new RollcallError("net/dial", `remote error: ${reply.message.body.Error}`);
+    }
     return reply.message;
   }
 
@@ -120,7 +126,11 @@ export class Streams {
     });
   }
 
-  /** Sends a message, and resolves when the system has accepted it. @throws as `exchange` */
+  /**
+   * Sends a message, and resolves when the system has accepted it.
+   *
+   * @throws as `exchange`
+   */
   async send(
     to: IpAddress,
     message: StreamMessage,
@@ -131,7 +141,11 @@ export class Streams {
     );
   }
 
-  /** Runs the work for a response in turn with that of all streams. @throws its errors; `net/dial` after the timeout */
+  /**
+   * Runs the work for a response in turn with that of all streams.
+   *
+   * @throws its errors; `net/dial` after the timeout
+   */
   async run(steps: Steps, from: IpAddress): Promise<void> {
     if (this.#isClosed) throw stoppedError();
     using deadline = this.#deadline(this.#options.timeoutMs);
@@ -175,8 +189,8 @@ export class Streams {
   }
 
   /**
-   * Closes a connection of the host that uses the most, so that one host cannot lock out the others: the connection that uses the
-   * most, or the oldest of several.
+   * Closes a connection of the host that uses the most, so that one host cannot lock out the
+   * others: the connection that uses the most, or the oldest of several.
    */
   #makeRoom(usageOf: (incoming: Incoming) => number): void {
     const byHost = new Map<string, number>();
@@ -219,7 +233,8 @@ export class Streams {
    * Reads one message and leaves the stream open.
    *
    * @param onUsed receives the memory of the message after each chunk
-   * @throws {RollcallError} `wire/malformed` for invalid bytes; `net/dial` if the stream ends early; the signal's reason
+   * @throws {RollcallError} `wire/malformed` for invalid bytes; `net/dial` if the stream ends
+   *   early; the signal's reason
    */
   async #read(
     stream: Duplex,
@@ -338,7 +353,11 @@ interface Received {
   readonly key: GossipKey | undefined;
 }
 
-/** Resolves with the next bytes, and pauses the stream. @throws {RollcallError} `net/dial` at its end; the signal's reason */
+/**
+ * Resolves with the next bytes, and pauses the stream.
+ *
+ * @throws {RollcallError} `net/dial` at its end; the signal's reason
+ */
 function readChunk(stream: Duplex, signal: AbortSignal): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
@@ -375,7 +394,10 @@ interface DeadlineSignal extends Disposable {
   abort(reason: unknown): void;
 }
 
-/** Returns a signal that aborts after a time, with `other`, or by `abort`. Dispose it when the work is done. */
+/**
+ * Returns a signal that aborts after a time, with `other`, or by `abort`. Dispose it when the work
+ * is done.
+ */
 export function deadlineSignal(clock: Clock, afterMs: number, other?: AbortSignal): DeadlineSignal {
   const controller = new AbortController();
   const timer = afterRunningFor(clock, afterMs, () => {

@@ -1,9 +1,9 @@
 /**
  * Suspicion timeouts: the time that a suspect has to refute (memberlist: suspicion.go).
  *
- * Source: Lifeguard (Dadgar, Phillips, Currey; arXiv:1707.00788), "LHA-Suspicion": the timeout starts long, and gets
- * shorter as other members confirm the suspicion. So one slow member cannot evict a healthy one, and a failed member
- * is detected as fast as in SWIM.
+ * Source: Lifeguard (Dadgar, Phillips, Currey; arXiv:1707.00788), "LHA-Suspicion": the timeout
+ * starts long, and gets shorter as other members confirm the suspicion. So one slow member cannot
+ * evict a healthy one, and a failed member is detected as fast as in SWIM.
  */
 import { strict as assert } from "node:assert";
 import type { Instant } from "../platform/index.ts";
@@ -113,8 +113,9 @@ interface HeapEntry {
 }
 
 /**
- * The suspicions of all members, as a binary heap by deadline. Each entry knows its index, as most suspicions are
- * refuted before they expire. A large cluster on a lossy network has thousands, and removes hundreds per second.
+ * The suspicions of all members, as a binary heap by deadline. Each entry knows its index, as most
+ * suspicions are refuted before they expire. A large cluster on a lossy network has thousands, and
+ * removes hundreds per second.
  */
 export class SuspicionQueue {
   readonly #byName = new Map<string, HeapEntry>();

@@ -58,8 +58,9 @@ test("returns the same encoding for equal messages", () => {
   const first = MEMBER_MESSAGES.map(encodeShared);
   expect(first).toEqual(MEMBER_MESSAGES.map((message) => encodeGossipMessage(message)));
   expect(new Set(first).size).toBe(MEMBER_MESSAGES.length);
-  for (const message of MEMBER_MESSAGES)
+  for (const message of MEMBER_MESSAGES) {
     expect(encodeShared(structuredClone(message))).toBe(encodeShared(message));
+  }
 });
 
 test("keeps only the latest messages of each member", () => {

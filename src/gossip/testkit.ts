@@ -1,4 +1,7 @@
-/** Simulated clusters: any number of nodes, each on its own host, in virtual time; and a scripted peer. */
+/**
+ * Simulated clusters: any number of nodes, each on its own host, in virtual time; and a scripted
+ * peer.
+ */
 import {
   noLogger,
   SizedCache,
@@ -85,7 +88,10 @@ export interface SimNode extends AsyncDisposable {
   readonly loop: SimEventLoop;
 }
 
-/** The event loop of one node. As in libuv, timers that expired during a stall fire before the sockets are read. */
+/**
+ * The event loop of one node. As in libuv, timers that expired during a stall fire before the
+ * sockets are read.
+ */
 class SimEventLoop {
   readonly clock: Clock;
   readonly #links: SimLinks;
@@ -166,7 +172,10 @@ export class SimCluster implements AsyncDisposable {
     for (let i = 0; i < count; i += 1) await this.startNode(`n${this.nodes.length}`);
   }
 
-  /** Starts `count` nodes that know each other without joining, and share member objects to save memory. */
+  /**
+   * Starts `count` nodes that know each other without joining, and share member objects to save
+   * memory.
+   */
   async startConverged(count: number): Promise<void> {
     const names = Array.from({ length: count }, (_, i) => `n${i}`);
     const members = names.map((name, i) => memberAt(name, hostAt(i)));
@@ -243,7 +252,9 @@ export class SimCluster implements AsyncDisposable {
     return this.nowMs - startMs;
   }
 
-  /** Lists the running nodes whose members are not exactly the running nodes, with the differences. */
+  /**
+   * Lists the running nodes whose members are not exactly the running nodes, with the differences.
+   */
   findWrongViews(): string[] {
     const right = new Set(this.nodes.map(({ name }) => name));
     return this.nodes.flatMap(({ name, gossip }) => {
@@ -307,11 +318,14 @@ interface EncodedMessage {
 type EncodedBySender = SizedCache<EncodedMessage, string | number>;
 
 /**
- * Shares members and encoded messages between simulated nodes. Without it, 10,000 nodes would keep 100 million member
- * objects, and as many encoded messages.
+ * Shares members and encoded messages between simulated nodes. Without it, 10,000 nodes would keep
+ * 100 million member objects, and as many encoded messages.
  */
 export class SharedMemberCache implements SharedMembers {
-  /** Members known from the start. Never modified: a member table copies an entry before its first change. */
+  /**
+   * Members known from the start. Never modified: a member table copies an entry before its first
+   * change.
+   */
   readonly entries: ReadonlyMap<string, Readonly<Entry>>;
   /** By member name; each list oldest first. */
   readonly #members = new Map<string, GossipMember[]>();

@@ -1,11 +1,12 @@
 /**
- * The queue of broadcasts, each sent a limited number of times (memberlist: queue.go; SWIM §4.1, "infection style").
+ * The queue of broadcasts, each sent a limited number of times (memberlist: queue.go; SWIM §4.1,
+ * "infection style").
  *
- * A packet is filled with the messages that were sent least often; among these the largest that fit, then the newest.
- * A message with a key replaces the previous one with the same key.
+ * A packet is filled with the messages that were sent least often; among these the largest that
+ * fit, then the newest. A message with a key replaces the previous one with the same key.
  *
- * Messages are grouped into tiers by transmit count, so that filling a packet is cheap however many are queued: on a
- * lossy network that may be one per member of a large cluster.
+ * Messages are grouped into tiers by transmit count, so that filling a packet is cheap however many
+ * are queued: on a lossy network that may be one per member of a large cluster.
  */
 import { lowerBound } from "../collections/index.ts";
 
@@ -84,7 +85,10 @@ export class TransmitQueue {
     return taken.map(({ message }) => message);
   }
 
-  /** Drops messages until at most `max` are left: the most transmitted first, then the shortest, then the oldest. */
+  /**
+   * Drops messages until at most `max` are left: the most transmitted first, then the shortest,
+   * then the oldest.
+   */
   prune(max: number): void {
     for (let i = this.#tiers.length - 1; i >= 0 && this.#length > max;) {
       const entry = this.#tiers[i]?.dropLast();
@@ -115,7 +119,10 @@ export class TransmitQueue {
   }
 }
 
-/** Returns the transmit limit for `n` known members, this node included (SWIM §4.1; memberlist: util.go). */
+/**
+ * Returns the transmit limit for `n` known members, this node included (SWIM §4.1; memberlist:
+ * util.go).
+ */
 export function retransmitLimit(mult: number, n: number): number {
   return mult * Math.ceil(Math.log10(n + 1));
 }
@@ -137,8 +144,8 @@ interface FreeSpace {
 }
 
 /**
- * Messages with the same transmit count, grouped by length: most broadcasts have one of a few lengths. The next
- * message is found without a search, and lengths that do not fit are skipped.
+ * Messages with the same transmit count, grouped by length: most broadcasts have one of a few
+ * lengths. The next message is found without a search, and lengths that do not fit are skipped.
  */
 class TransmitTier {
   /** By message length; each list is non-empty, oldest first. */
@@ -205,7 +212,10 @@ class TransmitTier {
   }
 }
 
-/** Searches from the end with doubling steps: a list can have thousands of messages, and most IDs are recent. */
+/**
+ * Searches from the end with doubling steps: a list can have thousands of messages, and most IDs
+ * are recent.
+ */
 function indexOfId(list: readonly QueuedMessage[], id: number): number {
   const isBefore = (other: QueuedMessage): boolean => other.id < id;
   let end = list.length;

@@ -1,8 +1,9 @@
 /**
  * Options for wrapping outgoing messages and unwrapping incoming ones: keys, label and compression.
  *
- * Messages are encrypted with the primary key, or with another one for a member that does not have it. memberlist uses
- * only the primary key, so that the pool splits if a key is used before all members have it.
+ * Messages are encrypted with the primary key, or with another one for a member that does not have
+ * it. memberlist uses only the primary key, so that the pool splits if a key is used before all
+ * members have it.
  */
 import { hostPort, type Instant, type IpAddress, type Random } from "../platform/index.ts";
 import {
@@ -53,18 +54,25 @@ export class WrapPolicy {
     return { keys: keyring?.keys ?? [], verifyIncoming, label: this.#label };
   }
 
-  /** Packets are not compressed: they fit into a frame, and compression would take most of the CPU time of gossip. */
+  /**
+   * Packets are not compressed: they fit into a frame, and compression would take most of the CPU
+   * time of gossip.
+   */
   forPacket(to: IpAddress): Omit<WrapOptions, "crc"> {
     return this.#optionsFor(this.keyFor(to), false);
   }
 
-  /** @param sizeBytes size of the message: a compressed stream stays compressed even if it is larger */
+  /**
+   * @param sizeBytes size of the message: a compressed stream stays compressed even if it is larger
+   */
   forStream(key: GossipKey | undefined, sizeBytes: number): Omit<WrapOptions, "crc"> {
     const { compression } = this.#options.profile;
     return this.#optionsFor(key, compression === "lzw" && sizeBytes >= COMPRESS_FROM_BYTES);
   }
 
-  /** Returns the key for messages to a member: the primary key, unless the member does not have it. */
+  /**
+   * Returns the key for messages to a member: the primary key, unless the member does not have it.
+   */
   keyFor(to: IpAddress): GossipKey | undefined {
     const { primary } = this;
     if (this.#otherKeys.size === 0) return primary;
@@ -81,7 +89,10 @@ export class WrapPolicy {
     return primary;
   }
 
-  /** Encrypts messages to a member with `key` for some time, because it does not have the primary key. */
+  /**
+   * Encrypts messages to a member with `key` for some time, because it does not have the primary
+   * key.
+   */
   useOtherKey(to: IpAddress, key: GossipKey): void {
     if (this.#otherKeys.size >= OTHER_KEYS_MAX) this.#otherKeys.clear();
     const since = this.#options.platform.clock.now();

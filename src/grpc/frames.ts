@@ -24,7 +24,10 @@ export function toFrames(messages: readonly Uint8Array[]): Frames {
 
 const NO_BYTES = Buffer.alloc(0);
 
-/** Splits received bytes into messages. Its buffer grows by doubling, so that small chunks cost little. */
+/**
+ * Splits received bytes into messages. Its buffer grows by doubling, so that small chunks cost
+ * little.
+ */
 export class FrameReader {
   messageMaxBytes: number;
   #buffer = NO_BYTES;

@@ -1,6 +1,6 @@
 /**
- * A gRPC client for calls between agents, also with streams in both directions. Unlike `GrpcClient`, it does not use Node's HTTP/2,
- * and so also runs in virtual time.
+ * A gRPC client for calls between agents, also with streams in both directions. Unlike
+ * `GrpcClient`, it does not use Node's HTTP/2, and so also runs in virtual time.
  */
 import type { Duplex } from "node:stream";
 import type { Clock } from "../platform/index.ts";
@@ -25,7 +25,11 @@ export interface ChannelRequest {
 export interface ResponseHandler {
   /** Takes ownership of the bytes. */
   receive(message: Uint8Array): void;
-  /** Called once. @param error undefined for the status "ok" */
+  /**
+   * Called once.
+   *
+   * @param error undefined for the status "ok"
+   */
   closed(error: GrpcError | undefined, metadata: Headers): void;
 }
 
@@ -101,7 +105,11 @@ export class GrpcChannel implements Disposable {
     };
   }
 
-  /** Calls a method with one request and one response. @throws {GrpcError}, or the signal's reason */
+  /**
+   * Calls a method with one request and one response.
+   *
+   * @throws {GrpcError} , or the signal's reason
+   */
   unary(
     request: ChannelRequest,
     message: Uint8Array,

@@ -1,4 +1,7 @@
-/** A gRPC client on one connection of the platform. Its errors have the texts of grpc-go, which health checks report. */
+/**
+ * A gRPC client on one connection of the platform. Its errors have the texts of grpc-go, which
+ * health checks report.
+ */
 import { STATUS_CODES } from "node:http";
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
 import type { Duplex } from "node:stream";
@@ -19,7 +22,10 @@ export interface CallRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Starts an HTTP/2 session on a connected stream. Requests name their real authority in a header: some are invalid in a URL. */
+/**
+ * Starts an HTTP/2 session on a connected stream. Requests name their real authority in a header:
+ * some are invalid in a URL.
+ */
 export async function openSession(stream: Duplex): Promise<ClientHttp2Session> {
   stream.on("error", () => {}); // The session reports it too.
   // Loaded on first use, which makes agents start faster.
@@ -52,7 +58,11 @@ export class GrpcClient implements Disposable {
     keepAlive(clock, session);
   }
 
-  /** Calls a method with one response. @throws like `call`, also if there is no response */
+  /**
+   * Calls a method with one response.
+   *
+   * @throws like `call`, also if there is no response
+   */
   async unary(request: CallRequest): Promise<Uint8Array> {
     let response: Uint8Array | undefined;
     await this.call(request, (message) => (response ??= message));
@@ -62,6 +72,7 @@ export class GrpcClient implements Disposable {
 
   /**
    * Calls a method, and resolves when it has ended with the status "ok".
+   *
    * @param receive takes ownership of each response; an error of it cancels the call
    * @throws {GrpcError} for any other end, or the signal's reason
    */
@@ -87,8 +98,9 @@ export class GrpcClient implements Disposable {
       await new Promise<void>((resolve, reject) => {
         abort = () => reject(signal?.reason);
         signal?.addEventListener("abort", abort);
-        if (timeoutMs)
+        if (timeoutMs) {
           deadline = afterRunningFor(this.#clock, timeoutMs, () => reject(deadlineExceeded()));
+        }
         this.#read(call, new FrameReader(request.responseMaxBytes), receive).then(resolve, reject);
       });
     } finally {
@@ -156,7 +168,10 @@ export class GrpcClient implements Disposable {
 /** Consul's servers close a connection whose pings are less than 15 s apart. */
 const PING_EVERY_MS = 30_000;
 
-/** Pings the peer until the session closes. Destroys the session if a ping has no response before the next one. */
+/**
+ * Pings the peer until the session closes. Destroys the session if a ping has no response before
+ * the next one.
+ */
 function keepAlive(clock: Clock, session: ClientHttp2Session): void {
   let hasResponded = true;
   const pings = every(clock, PING_EVERY_MS, () => {

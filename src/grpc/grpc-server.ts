@@ -1,6 +1,7 @@
 /**
- * A gRPC server on connections of the platform ("gRPC over HTTP2" in the documentation of gRPC). It knows no service. It limits the
- * time and the memory that callers use before their permissions are known.
+ * A gRPC server on connections of the platform ("gRPC over HTTP2" in the documentation of gRPC). It
+ * knows no service. It limits the time and the memory that callers use before their permissions are
+ * known.
  */
 import type { Duplex } from "node:stream";
 import { CONNECTION_BYTES, StreamMemory, type MemoryBudget } from "../limits/index.ts";
@@ -21,7 +22,10 @@ export interface GrpcServerOptions {
   readonly messageMaxBytes: number;
   /** Concurrent calls of one connection. Clients wait with further ones. */
   readonly callsMax: number;
-  /** Whether a connection is closed unless a caller is accepted soon. Otherwise its port limits the connections. */
+  /**
+   * Whether a connection is closed unless a caller is accepted soon. Otherwise its port limits the
+   * connections.
+   */
   readonly closesUnaccepted?: boolean;
 }
 
@@ -34,13 +38,17 @@ export class GrpcServer implements Disposable {
     this.#options = options;
   }
 
-  /** Takes ownership of an accepted connection. @param from the IP address of the client */
+  /**
+   * Takes ownership of an accepted connection.
+   *
+   * @param from the IP address of the client
+   */
   accept(socket: Duplex, from = ""): void {
     socket.on("error", () => {});
     if (this.#isClosed || socket.destroyed) return void socket.destroy();
     const { clock, scheduler, memory, callsMax } = this.#options;
-    // With `closesUnaccepted`, `#awaitCaller` charges the connection to the memory budget. Without it, the connection is charged
-    // here.
+    // With `closesUnaccepted`, `#awaitCaller` charges the connection to the memory budget. Without
+    // it, the connection is charged here.
     const isCounted = this.#options.closesUnaccepted === true;
     if (!isCounted && !new StreamMemory(memory, socket, from).add(CONNECTION_BYTES)) return;
     const unsent = memory.open("replies", from, () => void socket.destroy());
@@ -54,7 +62,8 @@ export class GrpcServer implements Disposable {
     const owner: CallOwner = {
       ...this.#options,
       from,
-      // The deadline restarts when the last accepted call ends, for example because its token was deleted.
+      // The deadline restarts when the last accepted call ends, for example because its token was
+      // deleted.
       countAccepted: (more) => {
         acceptedCount += more;
         pending?.[Symbol.dispose]();
@@ -85,7 +94,10 @@ export class GrpcServer implements Disposable {
     for (const socket of this.#connections.keys()) socket.destroy();
   }
 
-  /** Closes the connection after `ACCEPT_WITHIN_MS`, or earlier if memory is short, unless the result is disposed before. */
+  /**
+   * Closes the connection after `ACCEPT_WITHIN_MS`, or earlier if memory is short, unless the
+   * result is disposed before.
+   */
   #awaitCaller(socket: Duplex, from: string): Disposable | undefined {
     const { clock, memory, closesUnaccepted = false } = this.#options;
     if (!closesUnaccepted || socket.destroyed) return undefined;

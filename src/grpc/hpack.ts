@@ -1,4 +1,6 @@
-/** The compression of HTTP/2 headers (RFC 7541). Names and values have one character for each byte. */
+/**
+ * The compression of HTTP/2 headers (RFC 7541). Names and values have one character for each byte.
+ */
 import { RollcallError } from "../errors/index.ts";
 
 type Header = readonly [name: string, value: string];
@@ -18,7 +20,10 @@ const STATIC_TABLE =
       return [name, value];
     });
 
-/** Appendix B: the length of the code of each symbol, in base 36. The code is canonical, so the lengths define it. */
+/**
+ * Appendix B: the length of the code of each symbol, in base 36. The code is canonical, so the
+ * lengths define it.
+ */
 const CODE_LENGTHS = [
   "dnsssssssoussussssssssusssssssss6aacd68baa8b8666555666666678f6cad677777777777777777777",
   "77878djde6f56565666577666567655677777fbedskmkkmmmnmnnnnnonoomnonnnnlmnmnnomlkmmnnlnmmo",
@@ -49,7 +54,9 @@ export class HeaderDecoder {
 
   /**
    * Returns the first value of each name.
-   * @throws {RollcallError} `wire/malformed`, also for more than `maxBytes`; the decoder is unusable afterwards
+   *
+   * @throws {RollcallError} `wire/malformed`, also for more than `maxBytes`; the decoder is
+   *   unusable afterwards
    */
   decode(block: Buffer, maxBytes: number): ReadonlyMap<string, string> {
     const reader = new BlockReader(block);

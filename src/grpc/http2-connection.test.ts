@@ -1,4 +1,7 @@
-/** Frames of a careless or hostile client, on a connection that shares the limits of port 8300. `FUZZ_RUNS` sets the number of runs. */
+/**
+ * Frames of a careless or hostile client, on a connection that shares the limits of port 8300.
+ * `FUZZ_RUNS` sets the number of runs.
+ */
 import { readFileSync } from "node:fs";
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";

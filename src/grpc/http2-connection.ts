@@ -1,9 +1,10 @@
 /**
- * One side of an HTTP/2 connection (RFC 9113), as far as gRPC needs it. Node's HTTP/2 module needs twice the CPU of Consul to
- * send one small message on each of thousands of connections.
+ * One side of an HTTP/2 connection (RFC 9113), as far as gRPC needs it. Node's HTTP/2 module needs
+ * twice the CPU of Consul to send one small message on each of thousands of connections.
  *
- * Received data is passed on at once, and its windows are extended: the receiver limits its own memory. A violation of the protocol
- * closes the connection. Frames for streams that are closed are ignored.
+ * Received data is passed on at once, and its windows are extended: the receiver limits its own
+ * memory. A violation of the protocol closes the connection. Frames for streams that are closed are
+ * ignored.
  */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
@@ -23,7 +24,10 @@ const FLAG = { endStream: 1, ack: 1, endHeaders: 4, padded: 8, priority: 0x20 } 
 const SETTING = { push: 2, maxStreams: 3, initialWindow: 4, maxHeaderBytes: 6 } as const;
 const ERROR = { none: 0, refusedStream: 7, cancel: 8 } as const;
 const HEADERS_MAX_BYTES = 16_384;
-/** A silent client gets a ping after one to two such intervals, and must respond within the next one. */
+/**
+ * A silent client gets a ping after one to two such intervals, and must respond within the next
+ * one.
+ */
 const KEEPALIVE_MS = 30_000;
 const NO_BYTES = Buffer.alloc(0);
 
@@ -43,7 +47,10 @@ export interface StreamHandler {
 export interface Http2ConnectionOptions {
   readonly clock: Clock;
   readonly streamsMax: number;
-  /** Must set the handler of the stream before it uses the stream. Without it, this side is the client. */
+  /**
+   * Must set the handler of the stream before it uses the stream. Without it, this side is the
+   * client.
+   */
   readonly accept?: (stream: Http2Stream, headers: Headers) => void;
   /** Receives the changes of the bytes that are not sent yet. It may destroy the socket. */
   readonly countUnsent: (moreBytes: number) => void;
@@ -260,7 +267,10 @@ export class Http2Connection {
   }
 }
 
-/** Returns a payload without its padding, and without the first `skippedBytes` after the padding's length. */
+/**
+ * Returns a payload without its padding, and without the first `skippedBytes` after the padding's
+ * length.
+ */
 function contentOf(payload: Buffer, flags: number, skippedBytes: number): Buffer {
   const isPadded = (flags & FLAG.padded) !== 0;
   const start = skippedBytes + (isPadded ? 1 : 0);
@@ -269,7 +279,10 @@ function contentOf(payload: Buffer, flags: number, skippedBytes: number): Buffer
   return payload.subarray(start, end);
 }
 
-/** Extends the client's window once half of it is used. Returns the bytes that are still not acknowledged. */
+/**
+ * Extends the client's window once half of it is used. Returns the bytes that are still not
+ * acknowledged.
+ */
 function acknowledge(output: Http2Output, id: number, receivedBytes: number): number {
   if (receivedBytes < DEFAULT_WINDOW_BYTES / 2) return receivedBytes;
   output.frame(FRAME.windowUpdate, 0, id, uint32s(receivedBytes));

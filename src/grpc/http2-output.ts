@@ -1,6 +1,7 @@
 /**
- * The frames that one side sends on an HTTP/2 connection, and their flow control (RFC 9113 §4.1 and §5.2). Data waits as a reference
- * to the caller's bytes, so that thousands of streams can share them. Only the one write in progress is a copy.
+ * The frames that one side sends on an HTTP/2 connection, and their flow control (RFC 9113 §4.1 and
+ * §5.2). Data waits as a reference to the caller's bytes, so that thousands of streams can share
+ * them. Only the one write in progress is a copy.
  *
  *     | length: u24 | type: u8 | flags: u8 | stream: u32 | payload |      all big-endian
  */
@@ -26,7 +27,10 @@ export const FRAME = {
 } as const;
 
 const WRITE_BYTES = 64 * 1024;
-/** With more waiting frames, the connection is not read. Otherwise, a client could request any number of replies. */
+/**
+ * With more waiting frames, the connection is not read. Otherwise, a client could request any
+ * number of replies.
+ */
 const WAITING_FRAMES = 256;
 
 /** The data that a stream has not sent yet. */
@@ -74,7 +78,10 @@ export class Http2Output {
     this.#schedule();
   }
 
-  /** Sends the chunks of a stream as its window allows. Call it again after a change of them, or of its credit. */
+  /**
+   * Sends the chunks of a stream as its window allows. Call it again after a change of them, or of
+   * its credit.
+   */
   add(stream: Outgoing): void {
     if (stream.chunks.length === 0) return;
     this.#blocked.delete(stream);

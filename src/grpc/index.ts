@@ -1,4 +1,7 @@
-/** gRPC on HTTP/2 connections of the platform: server, client and the encoding of messages. It knows no service. */
+/**
+ * gRPC on HTTP/2 connections of the platform: server, client and the encoding of messages. It knows
+ * no service.
+ */
 export { toFrames, type Frames } from "./frames.ts";
 export { GrpcChannel } from "./grpc-channel.ts";
 export { deadlineExceeded, GrpcClient, openSession } from "./grpc-client.ts";

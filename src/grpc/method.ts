@@ -1,4 +1,7 @@
-/** The description of a method, and the encoding of its messages. `codegen/grpc-methods.ts` generates descriptions from `.proto` files. */
+/**
+ * The description of a method, and the encoding of its messages. `codegen/grpc-methods.ts`
+ * generates descriptions from `.proto` files.
+ */
 import protobuf from "protobufjs/light.js";
 import { messageOf } from "../errors/index.ts";
 import { LIMITS } from "../limits/index.ts";
@@ -34,7 +37,10 @@ function typeOf({ name, file }: MessageName<unknown>): protobuf.Type {
   return root.lookupType(name);
 }
 
-/** Replaces text that is not Unicode, because Go refuses a message that contains any. Ignores fields that the message does not have. */
+/**
+ * Replaces text that is not Unicode, because Go refuses a message that contains any. Ignores fields
+ * that the message does not have.
+ */
 export function encode<Message>(
   type: MessageName<Message>,
   message: Encodable<Message>,
@@ -48,13 +54,20 @@ export function encode<Message>(
 }
 
 const LENGTH_DELIMITED = 2;
-/** A nested message, and an item of a list or a map, count with these sizes. Two bytes can encode each, but it decodes to hundreds. */
+/**
+ * A nested message, and an item of a list or a map, count with these sizes. Two bytes can encode
+ * each, but it decodes to hundreds.
+ */
 const PART_BYTES = { message: 16, item: 8 };
 
 type SizeLimit = "query_size" | "peering_message_size";
 type Fields = Readonly<Record<number, Pick<protobuf.Field, "resolvedType" | "map" | "repeated">>>;
 
-/** Reads the tags of a message without decoding it. @throws if its parts exceed the limit */
+/**
+ * Reads the tags of a message without decoding it.
+ *
+ * @throws if its parts exceed the limit
+ */
 function limitParts(type: protobuf.Type, bytes: Uint8Array, limit: SizeLimit): void {
   const from = protobuf.Reader.create(bytes);
   let leftBytes = LIMITS[limit].value;
@@ -76,7 +89,10 @@ function limitParts(type: protobuf.Type, bytes: Uint8Array, limit: SizeLimit): v
   walk(type.fieldsById, bytes.length);
 }
 
-/** @throws {GrpcError} if the bytes are no such message, or if its nested messages and items exceed the limit */
+/**
+ * @throws {GrpcError} if the bytes are no such message, or if its nested messages and items exceed
+ *   the limit
+ */
 export function decode<Message>(
   name: MessageName<Message>,
   bytes: Uint8Array,

@@ -1,9 +1,14 @@
-/** A gRPC server for a port that anybody can reach, with several services. Each caller must be accepted soon. */
+/**
+ * A gRPC server for a port that anybody can reach, with several services. Each caller must be
+ * accepted soon.
+ */
 import { LIMITS } from "../limits/index.ts";
 import { GrpcServer, type GrpcServerOptions } from "./grpc-server.ts";
 import { refuseCall, type Call, type CallHandler } from "./server-call.ts";
 
-/** A dataplane sends all DNS queries of its pod on one connection. Clients wait with further calls. */
+/**
+ * A dataplane sends all DNS queries of its pod on one connection. Clients wait with further calls.
+ */
 const CALLS_PER_CONNECTION = 32;
 
 export interface GrpcService {

@@ -1,4 +1,7 @@
-/** Selects the handler of a call by its method, and decodes the request of methods that have only one. */
+/**
+ * Selects the handler of a call by its method, and decodes the request of methods that have only
+ * one.
+ */
 import { messageOf, RollcallError, type ErrorCode } from "../errors/index.ts";
 import type { LimitLog } from "../limits/index.ts";
 import type { Logger, Scheduler } from "../platform/index.ts";
@@ -11,6 +14,7 @@ export interface Route {
   readonly path: string;
   /**
    * The call ends when the promise settles.
+   *
    * @param signal aborts when the call has ended for another reason
    */
   handle(request: Uint8Array, call: Call, signal: AbortSignal): Promise<void>;

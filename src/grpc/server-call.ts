@@ -23,7 +23,9 @@ export interface Call {
   /** Returns a header of the request; "" if it has none. */
   header(name: string): string;
   /**
-   * Accepts the caller: its connection has no time limit until the call ends, and other callers cannot take its memory.
+   * Accepts the caller: its connection has no time limit until the call ends, and other callers
+   * cannot take its memory.
+   *
    * @param messageMaxBytes replaces the server's limit for the further messages of this call
    */
   accept(messageMaxBytes?: number): void;
@@ -39,7 +41,9 @@ export interface CallHandler {
   receive(message: Uint8Array): void;
   /** Called after the last message of the client. */
   ended(): void;
-  /** Called once, after the call has ended for any reason. Never called from a method of the call. */
+  /**
+   * Called once, after the call has ended for any reason. Never called from a method of the call.
+   */
   closed(): void;
 }
 

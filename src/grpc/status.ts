@@ -1,4 +1,7 @@
-/** The status with which a call ends ("Status codes and their use in gRPC" in the documentation of gRPC). */
+/**
+ * The status with which a call ends ("Status codes and their use in gRPC" in the documentation of
+ * gRPC).
+ */
 
 /** ONLY APPEND: the index is the wire value. */
 const STATUSES = [

@@ -1,6 +1,6 @@
 /**
- * Formats HCL documents like `hclfmt`: two spaces of indentation, a blank line between blocks, and aligned values of
- * consecutive lines.
+ * Formats HCL documents like `hclfmt`: two spaces of indentation, a blank line between blocks, and
+ * aligned values of consecutive lines.
  */
 import { invalidConfig } from "../errors/index.ts";
 import { parseHcl } from "./parse-hcl.ts";
@@ -149,7 +149,9 @@ class Formatter {
   }
 
   /**
-   * Counts all nesting levels together, since each copies the text of the inner ones. Alignment can multiply the length too.
+   * Counts all nesting levels together, since each copies the text of the inner ones. Alignment can
+   * multiply the length too.
+   *
    * @throws {RollcallError} `config/invalid`
    */
   #count(moreChars: number): void {

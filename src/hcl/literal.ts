@@ -48,8 +48,8 @@ function readEscape(body: string, from: number): { text: string; length: number 
 }
 
 /**
- * Returns the lines between the anchors, with their line breaks. `<<-` removes the indentation of the closing anchor from
- * all lines, if all of them have it.
+ * Returns the lines between the anchors, with their line breaks. `<<-` removes the indentation of
+ * the closing anchor from all lines, if all of them have it.
  */
 export function heredocText(token: string): string {
   const firstBreak = token.indexOf("\n");

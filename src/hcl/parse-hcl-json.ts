@@ -1,9 +1,10 @@
 /**
- * Parses HCL documents that begin with a brace. HCL 1 reads them as JSON, but accepts more than JSON:
+ * Parses HCL documents that begin with a brace. HCL 1 reads them as JSON, but accepts more than
+ * JSON:
  *
- *   - A repeated key adds a value like a repeated block, so a policy may have two rules for one name.
- *   - The document ends with its first object. Missing closing braces and trailing commas are accepted.
- *   - Strings have the escapes of HCL.
+ * - A repeated key adds a value like a repeated block, so a policy may have two rules for one name.
+ * - The document ends with its first object. Missing closing braces and trailing commas are accepted.
+ * - Strings have the escapes of HCL.
  *
  * Policies that Consul has stored may depend on this.
  */
@@ -61,7 +62,10 @@ class Parser {
     return this.#object();
   }
 
-  /** The opening brace has been read. Any problem at a closing brace counts as the end of the object, like in HCL. */
+  /**
+   * The opening brace has been read. Any problem at a closing brace counts as the end of the
+   * object, like in HCL.
+   */
   #object(): MapValue {
     this.#enter();
     const entries = new Map<string, Value>();

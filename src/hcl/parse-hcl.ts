@@ -4,8 +4,8 @@
  *     document ▶ item*                item  ▶ key+ ("=" value | object) ","?
  *     object   ▶ "{" item* "}"        value ▶ literal | object | "[" value,* "]"
  *
- * An object is a list with one map. Repeated blocks add maps to this list. A label (`service "web" { }`) becomes a map
- * that contains the object.
+ * An object is a list with one map. Repeated blocks add maps to this list. A label (`service "web"
+ * { }`) becomes a map that contains the object.
  */
 import { invalidConfig, RollcallError } from "../errors/index.ts";
 import { HclScanner, type Token, type TokenType } from "./scan.ts";

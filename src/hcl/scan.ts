@@ -1,8 +1,8 @@
 /**
  * Scans the tokens of HCL 1, the language of Consul's configuration files.
  *
- * Like HCL's own scanner, it continues after an error. The parser reports the last error found before it stops, so the
- * position of an unterminated string is the end of the file.
+ * Like HCL's own scanner, it continues after an error. The parser reports the last error found
+ * before it stops, so the position of an unterminated string is the end of the file.
  */
 import type { Position } from "./value.ts";
 
@@ -69,7 +69,10 @@ export class HclScanner {
   /** Number of characters read in the current line. */
   #column = 0;
   #lastLineColumn = 0;
-  /** The position before the last character. These are three fields because allocating an object would double the run time. */
+  /**
+   * The position before the last character. These are three fields because allocating an object
+   * would double the run time.
+   */
   #offsetBefore = 0;
   #lineBefore = 1;
   #columnBefore = 0;

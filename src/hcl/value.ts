@@ -1,8 +1,9 @@
 /**
  * Values of parsed HCL and JSON documents.
  *
- * They preserve two distinctions on which Go's type checks and error texts depend: between integers and floats (JSON
- * numbers are always floats), and between lists of HCL blocks (`a { }` is a list with one map) and lists in brackets.
+ * They preserve two distinctions on which Go's type checks and error texts depend: between integers
+ * and floats (JSON numbers are always floats), and between lists of HCL blocks (`a { }` is a list
+ * with one map) and lists in brackets.
  */
 export type Value =
   | Readonly<{ kind: "string"; value: string }>

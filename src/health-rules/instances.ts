@@ -1,4 +1,6 @@
-/** The instances of a service: their addresses and status, and what the failing ones have in common. */
+/**
+ * The instances of a service: their addresses and status, and what the failing ones have in common.
+ */
 import type { CheckServiceNode } from "@rollcall/client";
 import { NO_FAULTS } from "./member-faults.ts";
 import { compareStatus, isUnreachable, statusOfChecks, type Status } from "./status.ts";
@@ -30,7 +32,10 @@ export function instanceOf(record: CheckServiceNode): Instance {
   };
 }
 
-/** Returns the texts in which the filter of a list of instances searches. Metadata has the form `key=value`. */
+/**
+ * Returns the texts in which the filter of a list of instances searches. Metadata has the form
+ * `key=value`.
+ */
 export const instanceTexts = ({ id, node, address, record }: Instance): readonly string[] => [
   id,
   node,
@@ -43,7 +48,10 @@ export const instanceTexts = ({ id, node, address, record }: Instance): readonly
 export const ownChecks = ({ record }: Instance) =>
   (record.Checks ?? []).filter(({ ServiceID }) => ServiceID !== "");
 
-/** Adds the sidecars to their instances. A sidecar that names no ID belongs to all instances on its node. */
+/**
+ * Adds the sidecars to their instances. A sidecar that names no ID belongs to all instances on its
+ * node.
+ */
 export function withSidecars(
   instances: readonly Instance[],
   proxies: readonly Instance[],
@@ -125,8 +133,8 @@ export function serviceTitle(
 }
 
 /**
- * Returns what all failing instances have and no healthy one does, such as `zone=eu-1b` or a tag; undefined if fewer than two
- * fail, if none is healthy, or if they have nothing in common.
+ * Returns what all failing instances have and no healthy one does, such as `zone=eu-1b` or a tag;
+ * undefined if fewer than two fail, if none is healthy, or if they have nothing in common.
  */
 export function commonTrait(instances: readonly Instance[]): string | undefined {
   const failing = instances.filter(isFailing);

@@ -1,4 +1,7 @@
-/** The faults that agents report in their gossip tags, because the catalog cannot show them (src/model/reports/member-faults.ts). */
+/**
+ * The faults that agents report in their gossip tags, because the catalog cannot show them
+ * (src/model/reports/member-faults.ts).
+ */
 import type { Member } from "@rollcall/client";
 
 /** Selects the live members that report a fault. */

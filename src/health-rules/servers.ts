@@ -41,7 +41,10 @@ export interface ServerMember {
 
 export const isReadReplica = ({ Tags }: Member): boolean => Tags?.["read_replica"] === "1";
 
-/** The servers in the gossip pool of the datacenter that count for a quorum. They are known without a leader. */
+/**
+ * The servers in the gossip pool of the datacenter that count for a quorum. They are known without
+ * a leader.
+ */
 export const serverMembers = (members: readonly Member[], dc: string): readonly ServerMember[] =>
   members
     .filter(
@@ -58,8 +61,10 @@ export function noLeaderTitle(servers: readonly ServerMember[]): string {
   const reachable = servers.filter(({ isReachable }) => isReachable).length;
   const quorum = Math.floor(servers.length / 2) + 1;
   if (servers.length === 0) return "No leader: this agent knows no server";
-  // An election may be running, but Raft uses another port than gossip, and a server can be unable to vote.
-  if (reachable >= quorum)
+  // An election may be running, but Raft uses another port than gossip, and a server can be unable
+  // to vote.
+  if (reachable >= quorum) {
     return `No leader, although gossip reaches ${reachable} of ${count(servers.length)}`;
+  }
   return `No leader: ${reachable} of ${count(servers.length)} ${reachable === 1 ? "is" : "are"} reachable, ${quorum} are needed`;
 }

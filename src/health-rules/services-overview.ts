@@ -1,6 +1,6 @@
 /**
- * The health of all services, from the summary of the catalog. A sidecar proxy is part of its service. A service whose only
- * problem is a failing node appears as part of that node.
+ * The health of all services, from the summary of the catalog. A sidecar proxy is part of its
+ * service. A service whose only problem is a failing node appears as part of that node.
  */
 import type { CatalogSummary, FailingCheck, NodeState, ServiceState } from "@rollcall/client";
 import { NO_FAULTS, type MemberFaults } from "./member-faults.ts";
@@ -132,7 +132,10 @@ function problemOf(
   return [{ node, status, title, reason, services, down, sinceMs: sinceMsOf(check) }];
 }
 
-/** Returns, for each service on a node that cannot update the catalog, why its status may be outdated. */
+/**
+ * Returns, for each service on a node that cannot update the catalog, why its status may be
+ * outdated.
+ */
 function doubtsOf({ unsynced, services }: MemberFaults): ReadonlyMap<string, string> {
   return new Map(
     [...unsynced].flatMap(([node, reason]) =>
@@ -207,7 +210,10 @@ function causesOf(
   return causes;
 }
 
-/** Returns the sidecar proxies of each service. A proxy without a registered service is a service of its own. */
+/**
+ * Returns the sidecar proxies of each service. A proxy without a registered service is a service of
+ * its own.
+ */
 function proxiesByService(
   services: readonly ServiceState[],
 ): ReadonlyMap<string, readonly ServiceState[]> {
@@ -222,7 +228,9 @@ function proxiesByService(
   return found;
 }
 
-/** @param parts the service and its proxies. Its own numbers lack only the proxies on other nodes. */
+/**
+ * @param parts the service and its proxies. Its own numbers lack only the proxies on other nodes.
+ */
 function healthOf(
   service: ServiceState,
   parts: readonly ServiceState[],
@@ -264,8 +272,9 @@ function healthOf(
 
 function causeText(check: FailingCheck, service: string): string {
   const { Node, ServiceName } = check;
-  if (ServiceName === service || isUnreachable(check) || isMaintenanceCheck(check))
+  if (ServiceName === service || isUnreachable(check) || isMaintenanceCheck(check)) {
     return reasonOf(check);
+  }
   return `${ServiceName === undefined ? `Node ${Node}` : "Sidecar"}: ${reasonOf(check)}`;
 }
 

@@ -1,6 +1,9 @@
 /** Finds the name that a user has probably meant: a service in the web UI, or a command or flag. */
 
-/** Returns up to three names that have few other letters than `name`, or share a part with it, nearest first. */
+/**
+ * Returns up to three names that have few other letters than `name`, or share a part with it,
+ * nearest first.
+ */
 export function similarNames(name: string, names: readonly string[]): readonly string[] {
   const wanted = name.toLowerCase();
   const limit = Math.max(1, Math.floor(wanted.length / 3));
@@ -19,7 +22,10 @@ export function similarNames(name: string, names: readonly string[]): readonly s
 const isEitherPart = (a: string, b: string): boolean =>
   a.length > 2 && b.length > 2 && (a.includes(b) || b.includes(a));
 
-/** Counts inserted, deleted and replaced letters, and swaps of two neighbors (optimal string alignment). */
+/**
+ * Counts inserted, deleted and replaced letters, and swaps of two neighbors (optimal string
+ * alignment).
+ */
 function countEdits(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, i) => i);
   let beforePrevious = previous;

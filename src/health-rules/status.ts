@@ -43,7 +43,10 @@ export function statusOfChecks(checks: readonly Check[]): Status {
 export const worstOf = (statuses: readonly Status[]): Status =>
   statuses.reduce((worst, each) => (compareStatus(each, worst) < 0 ? each : worst), "none");
 
-/** Patterns for the outputs of HTTP and TCP checks, which begin with their target, and replacements that begin with the result. */
+/**
+ * Patterns for the outputs of HTTP and TCP checks, which begin with their target, and replacements
+ * that begin with the result.
+ */
 const OUTPUTS: readonly (readonly [RegExp, string])[] = [
   [/^HTTP (\S+ \S+): (\d{3}.*?) {1,2}Output:\s*$/, "$2 ($1)"],
   [/^HTTP (\S+ \S+): (\d{3}.*?) {1,2}Output: (.*)$/s, "$2: $3 ($1)"],
@@ -53,7 +56,10 @@ const OUTPUTS: readonly (readonly [RegExp, string])[] = [
 /** A list shows less. The limit also bounds the time of the patterns. */
 const OUTPUT_MAX_CHARS = 500;
 
-/** Returns the output of a check as one line. A narrow list cuts off its end, so the result is first. */
+/**
+ * Returns the output of a check as one line. A narrow list cuts off its end, so the result is
+ * first.
+ */
 export function outputLine(output: string): string {
   const text = output.slice(0, OUTPUT_MAX_CHARS).trim();
   const rule = OUTPUTS.find(([pattern]) => pattern.test(text));

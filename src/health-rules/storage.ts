@@ -1,7 +1,10 @@
 /** The verdicts on the backups and on the storage quota. */
 import type { BackupStatus, StorageUsage } from "@rollcall/client";
 
-/** Returns the age of the newest backup in words, and whether the backups fail. The text does not contain `LastError`. */
+/**
+ * Returns the age of the newest backup in words, and whether the backups fail. The text does not
+ * contain `LastError`.
+ */
 export function backupVerdict({ Healthy, Newest, Age, LastError }: BackupStatus) {
   // The largest unit of Go's `1h2m3.4s`.
   const [, count = "0", unit = "s"] = /^(\d+)[.\d]*(h|m(?!s)|s)/.exec(Age) ?? [];
@@ -26,7 +29,10 @@ export function sizeText(bytes: number): string {
 /** The servers warn from this share of the quota on. */
 const NEARLY_FULL = 0.8;
 
-/** Returns the used share of the quota. `QuotaBytes` must not be 0, as it is if the leader runs Consul. */
+/**
+ * Returns the used share of the quota. `QuotaBytes` must not be 0, as it is if the leader runs
+ * Consul.
+ */
 export function quotaVerdict({ SizeBytes, QuotaBytes }: StorageUsage) {
   const share = SizeBytes / QuotaBytes;
   const text = `${sizeText(SizeBytes)} of ${sizeText(QuotaBytes)} are in use (${Math.floor(100 * share)}%).`;

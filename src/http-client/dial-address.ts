@@ -1,7 +1,8 @@
 /**
  * Parses `host:port` as Go's dialer does, with its error messages.
  *
- * An empty host is the local host, an IPv6 address is in brackets, and well-known ports can be given by name.
+ * An empty host is the local host, an IPv6 address is in brackets, and well-known ports can be
+ * given by name.
  */
 import { splitHostPort } from "../go/index.ts";
 import type { IpAddress } from "../platform/index.ts";

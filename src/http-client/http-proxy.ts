@@ -44,7 +44,7 @@ function parseProxy(text: string): HttpUrl | undefined {
 /**
  * Returns whether an entry of NO_PROXY matches a server.
  *
- *     *                 all servers
+ *     -                 all servers
  *     10.0.0.0/8        a network
  *     10.0.0.1          an address
  *     example.com       the domain and its subdomains
@@ -80,6 +80,7 @@ export const usesTunnel = (proxy: HttpUrl, isTls: boolean): boolean =>
 
 /**
  * Returns a connection to the server if `usesTunnel` is true, and otherwise one to the proxy.
+ *
  * @throws {Error} with the message of Go's client
  */
 export async function connectThroughProxy(
@@ -97,8 +98,9 @@ export async function connectThroughProxy(
   });
   const target = hostPort(endpoint);
   if (proxy.scheme === "socks5") await openSocksTunnel(stream, endpoint, proxy.userInfo, signal);
-  else if (tls !== undefined)
+  else if (tls !== undefined) {
     await openTunnel(stream, { target, headers: { host: target, ...proxyHeaders(proxy) } }, signal);
+  }
 
   if (tls === undefined) return stream;
   return network.secure(stream, { signal, tls: { serverName: endpoint.host, ...tls } });

@@ -1,6 +1,7 @@
 /**
- * Sends one HTTP/1.1 request on its own connection. Keeps only the end of the response body, and does not read the
- * body of a redirect that will be followed. Errors have the messages of Go's client.
+ * Sends one HTTP/1.1 request on its own connection. Keeps only the end of the response body, and
+ * does not read the body of a redirect that will be followed. Errors have the messages of Go's
+ * client.
  */
 import { request as startRequest, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
@@ -53,6 +54,7 @@ export function isRedirect({
 
 /**
  * Always destroys `connection`.
+ *
  * @throws {Error} if there is no response; the signal's reason if it aborted first
  */
 export async function roundTrip(
@@ -88,7 +90,9 @@ export async function roundTrip(
 
 /**
  * Makes a proxy connect `stream` to `target` (CONNECT, RFC 9110 §9.3.6).
- * @throws {Error} as `roundTrip` does, or with the proxy's status text if it refuses; destroys `stream`
+ *
+ * @throws {Error} as `roundTrip` does, or with the proxy's status text if it refuses; destroys
+ *   `stream`
  */
 export async function openTunnel(
   stream: Duplex,
@@ -131,7 +135,8 @@ function sendRequest(stream: Duplex, { method, target, headers, body }: HttpRequ
     outgoing.on("connect", resolve);
     // Needed after the response too: an error in its body is also emitted here.
     outgoing.on("error", reject);
-    // As bytes: Node would write a string together with the headers, and encode those as UTF-8 a second time.
+    // As bytes: Node would write a string together with the headers, and encode those as UTF-8 a
+    // second time.
     if (body.length === 0) outgoing.end();
     else outgoing.end(typeof body === "string" ? Buffer.from(body) : body);
   });
@@ -198,8 +203,9 @@ function formatTransportError(error: unknown): string {
   }
   if (code === "HPE_INVALID_EOF_STATE") return connectionBroken("unexpected EOF");
   if (code.startsWith("HPE_")) return connectionBroken(describeMalformedResponse(rawPacket));
-  if (code === "ECONNRESET")
+  if (code === "ECONNRESET") {
     return syscall === undefined ? "EOF" : "read: connection reset by peer";
+  }
   if (code === "EPIPE") return "write: broken pipe";
   return messageOf(error);
 }

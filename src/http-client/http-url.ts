@@ -1,6 +1,6 @@
 /**
- * Parses URLs as Go's net/url does, with its error messages. Node's WHATWG parser accepts and rewrites more, so its
- * results and errors would differ from Consul's.
+ * Parses URLs as Go's net/url does, with its error messages. Node's WHATWG parser accepts and
+ * rewrites more, so its results and errors would differ from Consul's.
  */
 import { parsePort } from "./dial-address.ts";
 

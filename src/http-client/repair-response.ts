@@ -1,16 +1,19 @@
 /**
  * Makes Node's HTTP client accept the response headers that Go's client accepts.
  *
- * Node rejects a whole response for one invalid header. A health check needs only a few headers, so only these reach
- * Node's parser, in valid form. The body is not changed. Each connection carries one request, so a response cannot be
- * confused with the next one.
+ * Node rejects a whole response for one invalid header. A health check needs only a few headers, so
+ * only these reach Node's parser, in valid form. The body is not changed. Each connection carries
+ * one request, so a response cannot be confused with the next one.
  */
 import { Duplex } from "node:stream";
 
 /** Longer headers reach Node's parser unchanged. */
 const REPAIRED_MAX_BYTES = 16 * 1024;
 
-/** Headers that Node's client or the caller uses. Watches use those of Consul; the last one contains tokens of OpenStack. */
+/**
+ * Headers that Node's client or the caller uses. Watches use those of Consul; the last one contains
+ * tokens of OpenStack.
+ */
 const USED_HEADERS = new Set([
   "connection",
   "content-length",
@@ -30,7 +33,10 @@ const INFORMATIONAL = /^\S+ 1(?!01)\d\d/;
 /** As in Go. A server could send them without an end. */
 const INFORMATIONAL_MAX = 5;
 
-/** Returns a stream that reads from `stream` with repaired headers, and writes to it. Destroying it destroys `stream`. */
+/**
+ * Returns a stream that reads from `stream` with repaired headers, and writes to it. Destroying it
+ * destroys `stream`.
+ */
 export function repairResponse(stream: Duplex): Duplex {
   /** The incomplete head; undefined when the body has started. */
   let head: string | undefined = "";

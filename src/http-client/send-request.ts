@@ -1,4 +1,7 @@
-/** Sends an HTTP request on its own connection, through a proxy if the environment variables name one. */
+/**
+ * Sends an HTTP request on its own connection, through a proxy if the environment variables name
+ * one.
+ */
 import { readFairly, type Platform, type Scheduler, type TlsOptions } from "../platform/index.ts";
 import { connectPermitted, type PermittedAddresses } from "./connect-permitted.ts";
 import { connectThroughProxy, proxyHeaders, selectProxy, usesTunnel } from "./http-proxy.ts";
@@ -18,7 +21,10 @@ export interface OutgoingRequest {
   readonly url: HttpUrl;
   readonly method: string;
   readonly headers: HeaderLists;
-  /** Header names that are sent exactly like this. All others are sent in Go's canonical form, such as `User-Agent`. */
+  /**
+   * Header names that are sent exactly like this. All others are sent in Go's canonical form, such
+   * as `User-Agent`.
+   */
   readonly writtenNames?: readonly string[];
   /** The `Host` header, if it differs from the URL's. */
   readonly host: string | undefined;
@@ -61,8 +67,9 @@ export async function sendRequest(
     await permitted(endpoint.host);
     // Without TLS, the proxy calls the host of the `Host` header.
     const named = isTls ? endpoint : endpointOf({ ...url, authority: host ?? url.authority });
-    if (typeof named === "string" || /[^\w.:[\]-]/.test(host ?? ""))
+    if (typeof named === "string" || /[^\w.:[\]-]/.test(host ?? "")) {
       throw new Error("invalid Host header");
+    }
     await permitted(named.host);
   }
   if (proxy !== undefined && request.refusesLoopback) {
@@ -98,7 +105,10 @@ export async function sendRequest(
 const canonicalName = (name: string): string =>
   name.replace(/(^|-)[a-z]/g, (start) => start.toUpperCase());
 
-/** Puts `Host` first, and spells the names as Go's client does, because some servers compare them exactly. */
+/**
+ * Puts `Host` first, and spells the names as Go's client does, because some servers compare them
+ * exactly.
+ */
 function headersToSend(
   host: string,
   headers: HttpRequest["headers"],

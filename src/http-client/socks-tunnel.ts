@@ -20,6 +20,7 @@ const FAILURES: Readonly<Record<number, string>> = {
 /**
  * Asks the proxy at the other end of `stream` to connect that stream to a server. The proxy
  * resolves a host name.
+ *
  * @param userInfo the part of the proxy's URL before "@"
  * @throws {Error} or the signal's reason; the stream is destroyed then
  */
@@ -52,8 +53,9 @@ async function authenticate(stream: Duplex, userInfo: string | undefined): Promi
   const [version, method] = await readBytes(stream, 2);
   if (version !== VERSION) throw failed("the proxy does not speak SOCKS5");
   if (method === METHOD.none) return;
-  if (method !== METHOD.password || userInfo === undefined)
+  if (method !== METHOD.password || userInfo === undefined) {
     throw failed("the proxy accepts none of the offered authentication methods");
+  }
 
   const [user = "", password = ""] = userInfo.split(/:(.*)/s).map(decodePercent);
   stream.write(Buffer.of(PASSWORD_VERSION, ...withLength(user), ...withLength(password)));

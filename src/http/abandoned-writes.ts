@@ -1,13 +1,17 @@
 /**
- * Drops a write that still waits, for a leader or a connection, when its client has closed the connection. Otherwise it could take effect
- * seconds later, and overwrite newer writes. A write that a server has proposed already takes effect.
+ * Drops a write that still waits, for a leader or a connection, when its client has closed the
+ * connection. Otherwise it could take effect seconds later, and overwrite newer writes. A write
+ * that a server has proposed already takes effect.
  */
 import { RollcallError } from "../errors/index.ts";
 import { routingOf, type Delegate } from "../rpc/index.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import type { HttpContext } from "./local-agent.ts";
 
-/** Programs such as `nc` close their side right after the request, and still read the response. Their writes have this time. */
+/**
+ * Programs such as `nc` close their side right after the request, and still read the response.
+ * Their writes have this time.
+ */
 const GRACE_MS = 200;
 
 export class AbandonedWrites {

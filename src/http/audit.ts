@@ -1,4 +1,7 @@
-/** Reports writes and denied requests to the audit log. Each route names the objects of its writes, often with a function of this file. */
+/**
+ * Reports writes and denied requests to the audit log. Each route names the objects of its writes,
+ * often with a function of this file.
+ */
 import { parseDeniedError } from "../acl/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { parseBool } from "../go/index.ts";

@@ -1,7 +1,8 @@
 /**
- * `http_config.block_endpoints`: prefixes of paths that the agent rejects. Like in Consul, a path is blocked if it starts with
- * one of them. In addition, a blocked key is blocked in lists of keys, transactions, watches and snapshots, which would
- * return it too, and in the history. A blocked change of this agent's services cannot be made at other agents either.
+ * `http_config.block_endpoints`: prefixes of paths that the agent rejects. Like in Consul, a path
+ * is blocked if it starts with one of them. In addition, a blocked key is blocked in lists of keys,
+ * transactions, watches and snapshots, which would return it too, and in the history. A blocked
+ * change of this agent's services cannot be made at other agents either.
  */
 import { RollcallError } from "../errors/index.ts";
 import { CHANGE_KINDS, foldCase, type ChangeKind } from "../model/index.ts";
@@ -70,7 +71,11 @@ export function isBlocked(
   return path === "/v1/snapshot" && isTreeBlocked(blockEndpoints, "");
 }
 
-/** Returns the kinds whose changes can describe a blocked record. @param namePrefix of the requested changes */
+/**
+ * Returns the kinds whose changes can describe a blocked record.
+ *
+ * @param namePrefix of the requested changes
+ */
 export function blockedChangeKinds(
   blockEndpoints: readonly string[],
   namePrefix: string,
@@ -83,7 +88,10 @@ export function blockedChangeKinds(
   );
 }
 
-/** @throws {RollcallError} `request/forbidden` if the key, or for a tree a key that starts with it, is blocked */
+/**
+ * @throws {RollcallError} `request/forbidden` if the key, or for a tree a key that starts with it,
+ *   is blocked
+ */
 export function rejectBlockedKey(
   blockEndpoints: readonly string[],
   key: string,

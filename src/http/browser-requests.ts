@@ -1,11 +1,13 @@
 /**
  * Rejects requests that a web page makes through the browser of a user who can reach the agent.
  *
- * - Cross-site request forgery: a page of another origin sends a write. Browsers mark it with `Sec-Fetch-Site` and `Origin`, which
- *   other clients do not send.
- * - DNS rebinding: a page resolves its own name to 127.0.0.1, so that the browser takes the agent for the page's server. The `Host`
- *   header contains this name. Writes of browsers are therefore accepted only for known names, on all listeners. On a loopback address,
- *   reads are checked too, but only with the agent's port: a reverse proxy that forwards the `Host` of its clients forwards its own port.
+ * - Cross-site request forgery: a page of another origin sends a write. Browsers mark it with
+ *   `Sec-Fetch-Site` and `Origin`, which other clients do not send.
+ * - DNS rebinding: a page resolves its own name to 127.0.0.1, so that the browser takes the agent for
+ *   the page's server. The `Host` header contains this name. Writes of browsers are therefore
+ *   accepted only for known names, on all listeners. On a loopback address, reads are checked too,
+ *   but only with the agent's port: a reverse proxy that forwards the `Host` of its clients
+ *   forwards its own port.
  *
  * A write with a secret token needs no known name, because a hostile page does not have that token.
  */
@@ -65,6 +67,7 @@ export class BrowserRequests {
 
   /**
    * Examines the headers of a write.
+   *
    * @returns the error for a page with an unknown name, which applies unless `hasSecretToken`;
    *   undefined if the write is accepted
    * @throws {RollcallError} `request/forbidden` for a write from a web page of another origin
@@ -74,7 +77,8 @@ export class BrowserRequests {
     const site = headers["sec-fetch-site"];
     // Only browsers send these headers.
     if (origin === undefined && site === undefined) return undefined;
-    // As for any request with a preflight, the configuration must allow both the origin and the method.
+    // As for any request with a preflight, the configuration must allow both the origin and the
+    // method.
     const { origin: allowedOrigin, methods } = this.#cors;
     const isAllowed = allowedOrigin === "*" || (origin !== undefined && allowedOrigin === origin);
     if (isAllowed && (methods.has(method) || methods.has("*"))) return undefined;
@@ -119,13 +123,17 @@ export class BrowserRequests {
     );
   }
 
-  /** For browsers that do not send `Sec-Fetch-Site`: old ones, and all on plain HTTP except to this machine. */
+  /**
+   * For browsers that do not send `Sec-Fetch-Site`: old ones, and all on plain HTTP except to this
+   * machine.
+   */
   #isOwnOrigin(origin: string | undefined, headers: IncomingHttpHeaders): boolean {
     if (origin === undefined) return true;
     const address = /^https?:\/\/(.+)$/.exec(origin)?.[1];
     if (address === undefined) return false;
     const name = HOST.exec(address)?.[1] ?? "";
-    // Pages cannot send X-Forwarded-Host to another origin without a preflight. Some proxies remove the port.
+    // Pages cannot send X-Forwarded-Host to another origin without a preflight. Some proxies remove
+    // the port.
     const hosts = [headers.host, headers["x-forwarded-host"]];
     return (
       hosts.some((host) => host === address || host === name) || this.#configuredNames.has(name)

@@ -1,4 +1,7 @@
-/** Describes the responses of the HTTP API for `rollcall top`, and its requests for `rollcall usage`. */
+/**
+ * Describes the responses of the HTTP API for `rollcall top`, and its requests for `rollcall
+ * usage`.
+ */
 import type { TxnOp } from "../model/index.ts";
 import {
   subjectOf,
@@ -15,7 +18,10 @@ import type { Route } from "./route.ts";
 /** By the name of a route's parameter. */
 const RESOURCES = { key: "key", prefix: "key", service: "service", node: "node" } as const;
 
-/** Returns a function that counts a response, or a piece of a streamed one. An invalid query string has no `request`. */
+/**
+ * Returns a function that counts a response, or a piece of a streamed one. An invalid query string
+ * has no `request`.
+ */
 export const responseCounter =
   (recorder: CallRecorder, route: Route, { peer, method }: Exchange, request?: HttpRequest) =>
   (status: number, sizeBytes: number, isPiece = false): void => {
@@ -42,17 +48,20 @@ function subjectOfRequest(
   { prefix, parameter }: Route,
   { pathParameter, query }: HttpRequest,
 ): string {
-  if (parameter === "service")
+  if (parameter === "service") {
     return LOOKUPS.test(prefix) && !query.get("peer") ? subjectOf("service", pathParameter) : "";
-  if (parameter === "query")
+  }
+  if (parameter === "query") {
     return pathParameter.endsWith("/execute")
       ? `query ${pathParameter.slice(0, -"/execute".length)}`
       : "";
+  }
   if (parameter === "prefix") return subjectOfKeys(pathParameter, "tree");
   if (parameter !== "key") return "";
   const isBrowsing = query.get("separator") || query.get("seperator") || query.get("search");
-  if (query.has("count") || (query.has("keys") && isBrowsing))
+  if (query.has("count") || (query.has("keys") && isBrowsing)) {
     return subjectOfKeys(pathParameter, "names");
+  }
   return subjectOfKeys(pathParameter, query.has("keys") || query.has("recurse") ? "tree" : "key");
 }
 

@@ -1,6 +1,7 @@
 /**
- * Handles requests that have a route, in Consul's order: parse the query string, reject blocked endpoints, respond to
- * OPTIONS and wrong methods, check writes against `allow_write_http_from`, run the handler, write and log the response.
+ * Handles requests that have a route, in Consul's order: parse the query string, reject blocked
+ * endpoints, respond to OPTIONS and wrong methods, check writes against `allow_write_http_from`,
+ * run the handler, write and log the response.
  */
 import { parseDeniedError } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -89,9 +90,9 @@ export class Dispatcher {
   }
 
   handle(route: Route, exchange: Exchange, target: Target): void {
-    if (this.#context.platform.scheduler.mayStart("normal"))
+    if (this.#context.platform.scheduler.mayStart("normal")) {
       void this.#run(route, exchange, target);
-    else this.#addJob(route, exchange, target);
+    } else this.#addJob(route, exchange, target);
   }
 
   #addJob(route: Route, exchange: Exchange, target: Target): void {
@@ -248,8 +249,9 @@ export class Dispatcher {
         });
       }
     }
-    if (method === "GET" && Number(headers["content-length"] ?? 0) > 0)
+    if (method === "GET" && Number(headers["content-length"] ?? 0) > 0) {
       this.#logIgnoredBody(logged);
+    }
     return this.#runOperation(operation, request);
   }
 
@@ -300,7 +302,9 @@ export class Dispatcher {
     return response;
   }
 
-  /** Logs the missing permission, for equal requests only once a minute: some clients retry forever. */
+  /**
+   * Logs the missing permission, for equal requests only once a minute: some clients retry forever.
+   */
   #logDenied(logged: LoggedRequest, error: string): void {
     const { method, path } = describe(logged);
     const omitted = this.#denied.admit(method, path, error);
@@ -309,7 +313,9 @@ export class Dispatcher {
     this.#logger.error("Request error", fields);
   }
 
-  /** Warns once a minute. A filter in the body has no effect, and the response does not show that. */
+  /**
+   * Warns once a minute. A filter in the body has no effect, and the response does not show that.
+   */
   #logIgnoredBody(logged: LoggedRequest): void {
     const omitted = this.#ignoredBodies.admit();
     if (omitted === undefined) return;
@@ -372,7 +378,10 @@ function logFields(logged: LoggedRequest): LogFields {
   };
 }
 
-/** Also hides misspelled parameters, such as `TOKEN` and `acl_token`, and those that cannot be decoded. */
+/**
+ * Also hides misspelled parameters, such as `TOKEN` and `acl_token`, and those that cannot be
+ * decoded.
+ */
 function withoutTokens(rawQuery: string): string {
   const parts = rawQuery.split(/([&;])/).map((part) => {
     const [rawName = ""] = part.split("=", 1);
@@ -386,7 +395,10 @@ function withoutTokens(rawQuery: string): string {
 /** The HTTP settings of a configuration, prepared once for all requests. */
 interface HttpSettings {
   readonly config: RuntimeConfig;
-  /** Headers of every API response: `response_headers`, the default ACL policy, and one if addresses are translated. */
+  /**
+   * Headers of every API response: `response_headers`, the default ACL policy, and one if addresses
+   * are translated.
+   */
   readonly extraHeaders: readonly string[];
   readonly alwaysPretty: boolean;
   /** Whether the log level includes finished requests. */

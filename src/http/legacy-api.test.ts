@@ -1,4 +1,7 @@
-/** The effects of `api_compatibility` on responses. interop/consul-1.8/http-fixtures.test.ts compares all recorded responses. */
+/**
+ * The effects of `api_compatibility` on responses. interop/consul-1.8/http-fixtures.test.ts
+ * compares all recorded responses.
+ */
 import { describe, expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import { legacyError, type ApiGeneration } from "./legacy-api.ts";

@@ -1,9 +1,9 @@
 /**
  * Translates the HTTP API to that of Consul 1.8, for agents with `api_compatibility = "1.8"`.
  *
- * To add a difference, add a row. Its fields and headers are removed from the responses of such an agent, and its errors are
- * rewritten. Any other difference is a condition in a handler: `request.follows("name of the row")`. The reference in docs/ is
- * generated from this table.
+ * To add a difference, add a row. Its fields and headers are removed from the responses of such an
+ * agent, and its errors are rewritten. Any other difference is a condition in a handler:
+ * `request.follows("name of the row")`. The reference in docs/ is generated from this table.
  */
 import { CONFIG_ENTRIES, type FieldSchema, type TSchema } from "../model/index.ts";
 import { legacyServerError } from "../rpc/index.ts";
@@ -310,7 +310,11 @@ export function legacyError(error: HttpError, requestPath: string): HttpError {
 
 const HEADERS: ReadonlySet<string> = new Set(CHANGES.flatMap(({ headers = [] }) => headers));
 
-/** Removes the headers that Consul 1.8 does not send. @param headers name, value, name, value … */
+/**
+ * Removes the headers that Consul 1.8 does not send.
+ *
+ * @param headers name, value, name, value …
+ */
 export const withoutNewHeaders = (headers: readonly string[]): string[] =>
   headers.filter((_, at) => !HEADERS.has(headers[at - (at % 2)] as string));
 

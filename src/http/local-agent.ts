@@ -77,7 +77,10 @@ export interface BlockingOptions {
 export const ALIVE = 1;
 
 interface Requested {
-  /** The token of the request. The history names it as the author, if the agent can write the change with it. */
+  /**
+   * The token of the request. The history names it as the author, if the agent can write the change
+   * with it.
+   */
   readonly callerToken?: string;
 }
 
@@ -90,7 +93,10 @@ export interface MaintenanceOptions extends Requested {
 
 /** The agent. Changes of services and checks resolve after they were written to the catalog. */
 export interface LocalAgent {
-  /** Returns why this server is not ready: its condition, or the lack of its vote. Otherwise undefined. */
+  /**
+   * Returns why this server is not ready: its condition, or the lack of its vote. Otherwise
+   * undefined.
+   */
   serverFault(): string | undefined;
   services(): ReadonlyMap<string, LocalService>;
   /** Returns the services that the servers refused to register, each with the text of the error. */
@@ -127,7 +133,10 @@ export interface LocalAgent {
   setNodeMaintenance(options: MaintenanceOptions): Promise<void>;
   /** @throws {RollcallError} 404 `No service registered with ID "x"` */
   setServiceMaintenance(serviceId: string, options: MaintenanceOptions): Promise<void>;
-  /** Resolves when the definition's hash differs from `hash`, or after `waitMs`. When `signal` aborts, it resolves or rejects with the reason. */
+  /**
+   * Resolves when the definition's hash differs from `hash`, or after `waitMs`. When `signal`
+   * aborts, it resolves or rejects with the reason.
+   */
   waitForServiceChange(
     serviceId: string,
     hash: string,
@@ -142,7 +151,10 @@ export interface LocalAgent {
   ): Promise<UserEvent>;
   /** Returns the latest events for this agent, oldest first; a new array after each event. */
   events(): readonly UserEvent[];
-  /** Resolves when `events()` is no longer `seen`, or after `waitMs`. When `signal` aborts, it resolves or rejects with the reason. */
+  /**
+   * Resolves when `events()` is no longer `seen`, or after `waitMs`. When `signal` aborts, it
+   * resolves or rejects with the reason.
+   */
   waitForEventChange(
     seen: readonly UserEvent[],
     waitMs: number,
@@ -186,7 +198,10 @@ export interface LocalAgent {
   leave(): Promise<void>;
 }
 
-/** The instances that a DNS response would contain, and the excluded ones with the reasons (`?explain=dns`). */
+/**
+ * The instances that a DNS response would contain, and the excluded ones with the reasons
+ * (`?explain=dns`).
+ */
 export interface DnsSelection {
   readonly included: readonly CheckServiceNode[];
   readonly excluded: readonly ExcludedInstance[];
@@ -209,7 +224,10 @@ export interface HttpContext {
   readonly cache: AgentCache;
   readonly recorder: CallRecorder;
   readonly snapshots: Snapshots;
-  /** Performs the TLS handshake of a connection to the HTTPS port. Resolves with undefined if it failed. */
+  /**
+   * Performs the TLS handshake of a connection to the HTTPS port. Resolves with undefined if it
+   * failed.
+   */
   readonly acceptTls: (
     stream: Duplex,
     peer: IpAddress,
@@ -217,19 +235,28 @@ export interface HttpContext {
   readonly agent: LocalAgent;
   /** Returns the built web UI (scripts/build/build-ui.mjs); undefined if it was not built. */
   readonly readWebUi: () => Promise<Uint8Array | undefined>;
-  /** Resolves the tokens of requests that the agent answers itself; undefined if access control is disabled. */
+  /**
+   * Resolves the tokens of requests that the agent answers itself; undefined if access control is
+   * disabled.
+   */
   readonly permissions: PermissionSource | undefined;
   /** undefined if requests are not audited. */
   readonly audit: AuditLog | undefined;
   readonly reportFailOpen: ReportFailOpen;
-  /** Selects the instances of a DNS response from `nodes`; `excluded` are those that the catalog read excluded. */
+  /**
+   * Selects the instances of a DNS response from `nodes`; `excluded` are those that the catalog
+   * read excluded.
+   */
   readonly dnsSelection: (instances: {
     readonly nodes: readonly CheckServiceNode[];
     readonly excluded: readonly ExcludedInstance[];
   }) => DnsSelection;
 }
 
-/** A handled request, without the values that can be secret: of its query and its body it has only the names of objects. */
+/**
+ * A handled request, without the values that can be secret: of its query and its body it has only
+ * the names of objects.
+ */
 export interface AuditedRequest {
   /** Accessor of its token; "" for an unknown token, and without access control. */
   readonly accessor: string;

@@ -1,5 +1,6 @@
 /**
- * `/v1/openapi.json`: an OpenAPI 3.1 description of the API, generated from the routes. Consul has no such endpoint.
+ * `/v1/openapi.json`: an OpenAPI 3.1 description of the API, generated from the routes. Consul has
+ * no such endpoint.
  */
 import {
   CONSUL_VERSION,
@@ -23,8 +24,8 @@ import {
 type JsonSchema = Readonly<Record<string, unknown>>;
 
 /**
- * Adds the schema of a record to the document's components. Returns the schema to use in its place, normally a
- * reference.
+ * Adds the schema of a record to the document's components. Returns the schema to use in its place,
+ * normally a reference.
  */
 type AddComponent = (name: string, schema: JsonSchema) => JsonSchema;
 
@@ -91,7 +92,10 @@ export function openApiDocument(routes: readonly Route[]): Readonly<Record<strin
   };
 }
 
-/** Returns an `AddComponent` that inlines unnamed records, and a different schema with the same name. */
+/**
+ * Returns an `AddComponent` that inlines unnamed records, and a different schema with the same
+ * name.
+ */
 function componentAdder(components: Record<string, JsonSchema>): AddComponent {
   const texts = new Map<string, string>();
   return (name, schema) => {
@@ -220,11 +224,16 @@ export function openApiRoute(routes: readonly Route[]): Route {
 
 const inline: AddComponent = (_, schema) => schema;
 
-/** Replaces each Markdown link of a meaning with its text, because the link is relative to a page in docs/. */
+/**
+ * Replaces each Markdown link of a meaning with its text, because the link is relative to a page in
+ * docs/.
+ */
 export const withoutLinks = (meaning: string): string =>
   meaning.replaceAll(/\[([^\]]*)\]\([^)]*\)/g, "$1");
 
-/** Returns a model schema as JSON Schema (2020-12), without the keywords that control Go's encoding. */
+/**
+ * Returns a model schema as JSON Schema (2020-12), without the keywords that control Go's encoding.
+ */
 function plainSchema(schema: TSchema, addComponent: AddComponent = inline): JsonSchema {
   const field = schema as FieldSchema;
   const { description } = field;
@@ -277,7 +286,8 @@ function structSchema(
     ...(required === undefined || required.length === 0 ? {} : { required }),
     additionalProperties: false,
   };
-  // The description belongs to the field, so it stays outside of the component that many fields share.
+  // The description belongs to the field, so it stays outside of the component that many fields
+  // share.
   const named = addComponent(field["x-struct"] ?? "", record);
   return {
     ...(field["x-nullable"] === true ? { anyOf: [named, { type: "null" }] } : named),

@@ -1,4 +1,7 @@
-/** The meanings of the parameters at the end of paths, such as `:key` in `/v1/kv/:key`, for OpenAPI and the reference. */
+/**
+ * The meanings of the parameters at the end of paths, such as `:key` in `/v1/kv/:key`, for OpenAPI
+ * and the reference.
+ */
 import type { Route } from "./route.ts";
 
 /** By the name of the parameter. */

@@ -21,6 +21,7 @@ const ANYONE: ResolvedToken = { accessor: "", authorizer: MANAGE_ALL };
 
 /**
  * Returns the request's token, or else the agent's default token.
+ *
  * @throws {RollcallError} `request/forbidden` if it is unknown
  */
 export function callerOf(

@@ -1,6 +1,6 @@
 /**
- * Converts V8's profiles into the format of pprof (google/pprof:proto/profile.proto), which `go tool pprof` reads. Loaded with
- * the first profile.
+ * Converts V8's profiles into the format of pprof (google/pprof:proto/profile.proto), which `go
+ * tool pprof` reads. Loaded with the first profile.
  */
 import type { HeapProfiler, Profiler, Runtime } from "node:inspector";
 import * as pprof from "pprof-format";

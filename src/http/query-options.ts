@@ -1,6 +1,6 @@
 /**
- * Query parameters that several endpoints have. Error texts and the order of the checks are Consul's: a request with
- * several errors gets the text of the first.
+ * Query parameters that several endpoints have. Error texts and the order of the checks are
+ * Consul's: a request with several errors gets the text of the first.
  */
 import { goQuote, MILLISECOND, MINUTE, parseDuration, parseUint } from "../go/index.ts";
 import type { Random } from "../platform/index.ts";
@@ -240,7 +240,10 @@ export function blockingOf({
 export const tokenOf = (request: HttpRequest): string =>
   givenTokenOf(request) || request.config.tokens.default;
 
-/** Returns the ACL token from `?token=`, X-Consul-Token or Authorization: Bearer, in this order, or "". */
+/**
+ * Returns the ACL token from `?token=`, X-Consul-Token or Authorization: Bearer, in this order, or
+ * "".
+ */
 export const givenTokenOf = (request: HttpRequest): string =>
   request.query.get("token") || headerTokenOf(request);
 
@@ -288,11 +291,15 @@ export function requireParameter({ pathParameter }: HttpRequest, missing: string
 
 const DEFAULT_WAIT_MS = (5 * MINUTE) / MILLISECOND;
 const WAIT_MAX_MS = (10 * MINUTE) / MILLISECOND;
-/** Maximum jitter as a share of the wait time, so that many clients do not return at the same moment. */
+/**
+ * Maximum jitter as a share of the wait time, so that many clients do not return at the same
+ * moment.
+ */
 const JITTER_SHARE = 1 / 16;
 
 /**
  * Returns the timeout of a blocking query that the agent handles without a server.
+ *
  * @param waitMs from `?wait=`; 0 for the default
  */
 export function blockingTimeoutMs(waitMs: number, random: Pick<Random, "float">): number {

@@ -32,6 +32,7 @@ export class Query {
   }
   /**
    * Encodes as Go's Values.Encode, sorted by name. Consul's error texts contain the result.
+   *
    * @param isShown whether the result contains a parameter
    */
   encode(isShown: (name: string) => boolean = () => true): string {
@@ -45,8 +46,8 @@ export const EMPTY_QUERY = new Query([]);
 const LONG_CHARS = 8192;
 
 /**
- * Returns a part of a URL. V8 would keep the whole URL in memory for each part, and caches and metrics store parts, such as tokens and names:
- * parts of a long URL are copied.
+ * Returns a part of a URL. V8 would keep the whole URL in memory for each part, and caches and
+ * metrics store parts, such as tokens and names: parts of a long URL are copied.
  */
 export function partOf(url: string, part: string): string {
   return url.length <= LONG_CHARS ? part : (JSON.parse(JSON.stringify(part)) as string);

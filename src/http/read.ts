@@ -32,7 +32,8 @@ const FILTERED_HEADERS = ["X-Consul-Results-Filtered-By-Acls", "true"] as const;
 export function indexHeaders(meta: QueryMeta): string[] {
   const headers = [
     "X-Consul-Index",
-    // With an index of 0, a client's next blocking query would return at once, and so would all later ones.
+    // With an index of 0, a client's next blocking query would return at once, and so would all
+    // later ones.
     String(meta.Index > 0 ? meta.Index : 1),
     "X-Consul-Knownleader",
     meta.KnownLeader ? "true" : "false",
@@ -89,8 +90,11 @@ export const metaFields = (request: HttpRequest, meta: QueryMeta, options?: Quer
 const NO_HEADERS: readonly string[] = [];
 
 /**
- * Returns the headers of a list that the agent has filtered itself. Requests without a token do not learn that there is more.
- * @throws {RollcallError} `request/forbidden` if entries are missing because no server could resolve the token
+ * Returns the headers of a list that the agent has filtered itself. Requests without a token do not
+ * learn that there is more.
+ *
+ * @throws {RollcallError} `request/forbidden` if entries are missing because no server could
+ *   resolve the token
  */
 export function filteredHeaders(
   request: HttpRequest,
@@ -103,11 +107,15 @@ export function filteredHeaders(
 
 export const FAILED_READ_HEADERS = indexHeaders({ Index: 1, KnownLeader: false, LastContactMs: 0 });
 
-/** Sets the headers of a failed read, and returns its error. In Consul 1.8, the response for an unknown prepared query has none. */
+/**
+ * Sets the headers of a failed read, and returns its error. In Consul 1.8, the response for an
+ * unknown prepared query has none.
+ */
 export function failRead(request: HttpRequest, error: unknown): unknown {
   const isUnknown = error instanceof RollcallError && error.code === "request/not-found";
-  if (!isUnknown || request.follows("metadata in bodies"))
+  if (!isUnknown || request.follows("metadata in bodies")) {
     request.errorHeaders = FAILED_READ_HEADERS;
+  }
   return error;
 }
 
@@ -123,7 +131,8 @@ export async function readCacheable<M extends ReadName>(
     }
     const { cache, platform } = request.context;
     const control = parseCacheControl(request.header("cache-control"));
-    // As in Consul, any server refreshes the cache. But a blocking query does not report that its follower has fallen behind.
+    // As in Consul, any server refreshes the cache. But a blocking query does not report that its
+    // follower has fallen behind.
     const needsLeader = request.query.has("leader") || args.MaxStaleMs !== undefined;
     const query = {
       ...args,
@@ -152,7 +161,10 @@ export async function read<M extends ReadName>(
   }
 }
 
-/** Calls a read method. Aborts blocking queries and large reads when the client disconnects: others take too little time. */
+/**
+ * Calls a read method. Aborts blocking queries and large reads when the client disconnects: others
+ * take too little time.
+ */
 export function sendRead<M extends ReadName>(
   request: HttpRequest,
   method: M,

@@ -1,4 +1,7 @@
-/** The parameters and headers that select a namespace, a partition, a peer or a sameness group. All operations check them. */
+/**
+ * The parameters and headers that select a namespace, a partition, a peer or a sameness group. All
+ * operations check them.
+ */
 import { isLocalScope, SCOPE_REASONS, type Scope } from "../model/index.ts";
 import { badRequest, type HttpRequest } from "./request.ts";
 import type { Operation } from "./route.ts";
@@ -21,7 +24,10 @@ const SELECTORS: readonly Selector[] = [
   { scope: "samenessGroup", parameter: "sameness-group" },
 ];
 
-/** @throws {RollcallError} `request/bad` if the request selects a scope, and the operation has no parameter for it */
+/**
+ * @throws {RollcallError} `request/bad` if the request selects a scope, and the operation has no
+ *   parameter for it
+ */
 export function refuseOtherScopes(request: HttpRequest, operation: Operation): void {
   for (const { scope, parameter, header: named, path = request.path } of SELECTORS) {
     if (named !== undefined && isRefused(operation, scope, request.header(named.key))) {

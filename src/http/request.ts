@@ -22,7 +22,10 @@ import type { SharedWatches } from "./routes/watch-stream.ts";
 
 /** Smaller parts of a request need no account, and are never refused. */
 const COUNTED_MIN_BYTES = 8192;
-/** So many results always wait for their encoding. On a server, most of their estimated memory belongs to the state. */
+/**
+ * So many results always wait for their encoding. On a server, most of their estimated memory
+ * belongs to the state.
+ */
 const FEW_RESULTS = 8;
 
 export class HttpRequest {
@@ -71,7 +74,9 @@ export class HttpRequest {
     this.#exchange = exchange;
   }
   /**
-   * Counts memory until `releaseMemory`. Closing the connection would not free it: a write waits for a leader without its client.
+   * Counts memory until `releaseMemory`. Closing the connection would not free it: a write waits
+   * for a leader without its client.
+   *
    * @throws {LimitError} `memory_requests`
    */
   reserveMemory(sizeBytes: number): void {
@@ -86,7 +91,10 @@ export class HttpRequest {
   follows(_change: ApiChangeName): boolean {
     return this.config.http.apiCompatibility === "current";
   }
-  /** Whether a cached result is acceptable (`?cached`) and caching is enabled (`http_config.use_cache`). */
+  /**
+   * Whether a cached result is acceptable (`?cached`) and caching is enabled
+   * (`http_config.use_cache`).
+   */
   get wantsCached(): boolean {
     return this.query.has("cached") && this.config.http.useCache;
   }
@@ -112,7 +120,10 @@ export class HttpRequest {
     this.#exchange.markAsBlocking();
     return this.disconnectSignal;
   }
-  /** Aborts when the client closes its connection, or only its side, before the response. Created on first use. */
+  /**
+   * Aborts when the client closes its connection, or only its side, before the response. Created on
+   * first use.
+   */
   get disconnectSignal(): AbortSignal {
     if (this.#signal !== undefined) return this.#signal;
     const controller = new AbortController();
@@ -122,9 +133,12 @@ export class HttpRequest {
     return controller.signal;
   }
   /**
-   * Runs the encoding of a large response in portions. Each priority runs one at a time, which limits the incomplete responses in memory.
+   * Runs the encoding of a large response in portions. Each priority runs one at a time, which
+   * limits the incomplete responses in memory.
+   *
    * @param value is in memory while the encoding waits
-   * @throws `memory_replies`, the signal's reason if the client disconnects, or the error of the encoding
+   * @throws `memory_replies`, the signal's reason if the client disconnects, or the error of the
+   *   encoding
    */
   async encodeLarge<T>(
     encoding: (pause: Pause) => Promise<T>,
@@ -147,6 +161,7 @@ export class HttpRequest {
   }
   /**
    * Returns the whole body; no promise if it has been received already.
+   *
    * @throws {RollcallError} `request/too-large`, `request/aborted`
    */
   readBody(limit: BodyLimit = DEFAULT_BODY_LIMIT): Uint8Array | Promise<Uint8Array> {
@@ -162,7 +177,11 @@ export class HttpRequest {
     }
   }
 
-  /** Returns the body as it is received, without a limit. @throws {RollcallError} `request/aborted` */
+  /**
+   * Returns the body as it is received, without a limit.
+   *
+   * @throws {RollcallError} `request/aborted`
+   */
   async *bodyChunks(): AsyncGenerator<Uint8Array, void> {
     try {
       yield* this.#exchange.bodyChunks();
@@ -176,7 +195,10 @@ export class HttpRequest {
     return body;
   }
 
-  /** Closes the connection after the response, because the rest of the body would be parsed as the next request. */
+  /**
+   * Closes the connection after the response, because the rest of the body would be parsed as the
+   * next request.
+   */
   #failBody(error: unknown): never {
     this.#exchange.closeAfterResponse();
     throw error;
@@ -194,14 +216,16 @@ export function estimateDecodedBytes(json: Uint8Array): number {
   for (
     let at = 0;
     count < LIMITS.request_values.value && (at = json.indexOf(OPEN_OBJECT, at) + 1) > 0;
-  )
+  ) {
     count++;
+  }
   return json.length + count * OBJECT_BYTES;
 }
 
 /**
  * Decodes and checks a JSON body whose values were counted.
- * @throws {LimitError}, or the error of `decode`
+ *
+ * @throws {LimitError} , or the error of `decode`
  */
 export function decodeChecked<T>(body: Uint8Array, decode: (text: string) => T): T {
   const value = decode(checkJsonKeys(decodeKeyText(body)));
@@ -217,8 +241,8 @@ export interface BodyReaderOptions {
 }
 
 /**
- * Returns a function that reads a JSON body. It returns no promise if the body has been received already, and throws
- * `request/bad` if the body is invalid.
+ * Returns a function that reads a JSON body. It returns no promise if the body has been received
+ * already, and throws `request/bad` if the body is invalid.
  */
 export function jsonBodyReader<T extends TSchema>(
   schema: T,

@@ -1,7 +1,7 @@
 /**
- * Catalog records as the HTTP API returns them. Lists that are null in the catalog become `[]`. With
- * `translate_wan_addrs`, records of another datacenter show their WAN addresses (Consul: agent/translate_addr.go).
- * Records that need no change are returned as they are.
+ * Catalog records as the HTTP API returns them. Lists that are null in the catalog become `[]`.
+ * With `translate_wan_addrs`, records of another datacenter show their WAN addresses (Consul:
+ * agent/translate_addr.go). Records that need no change are returned as they are.
  */
 import {
   taggedNodeAddress,
@@ -50,6 +50,7 @@ const WAN: AddressPreference = { network: "wan", ipv4: true, ipv6: true };
 
 /**
  * Applies `translate` to a value from another datacenter if `translate_wan_addrs` is set.
+ *
  * @param datacenter of the value; "" for the agent's own
  */
 export function translateAddresses<V>(

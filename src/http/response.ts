@@ -1,9 +1,10 @@
 /**
- * HTTP responses, as route handlers return them: a status, headers, and a body that can be encoded in several variants.
- * write-response.ts adds the headers that all responses have.
+ * HTTP responses, as route handlers return them: a status, headers, and a body that can be encoded
+ * in several variants. write-response.ts adds the headers that all responses have.
  *
- * A value in an RPC result stays the same object until it changes (`Answer` in rpc/methods/query.ts). `cachedJsonBody`
- * therefore caches the encoded bytes with that object: a frequent response is encoded once.
+ * A value in an RPC result stays the same object until it changes (`Answer` in
+ * rpc/methods/query.ts). `cachedJsonBody` therefore caches the encoded bytes with that object: a
+ * frequent response is encoded once.
  */
 import { isAscii } from "node:buffer";
 import { promisify } from "node:util";
@@ -24,9 +25,15 @@ export interface Encoded {
   readonly sizeBytes: number;
 }
 
-/** Resolves after other requests were handled, if they have waited long. Rejects if the client disconnects meanwhile. */
+/**
+ * Resolves after other requests were handled, if they have waited long. Rejects if the client
+ * disconnects meanwhile.
+ */
 export type Pause = () => Promise<void> | undefined;
-/** Encodes a body that takes too long for one iteration of the event loop. `HttpRequest.encodeLarge` calls it. */
+/**
+ * Encodes a body that takes too long for one iteration of the event loop. `HttpRequest.encodeLarge`
+ * calls it.
+ */
 export type LargeEncoding = (pause: Pause) => Promise<Encoded>;
 /** A promise means that another thread compresses the body. */
 type Encoding = Encoded | Promise<Encoded> | LargeEncoding;
@@ -46,7 +53,10 @@ export interface StreamPiece {
   readonly chunk: Uint8Array;
 }
 
-/** A client with a larger backlog misses parts of a streamed response, instead of filling the memory. */
+/**
+ * A client with a larger backlog misses parts of a streamed response, instead of filling the
+ * memory.
+ */
 export const BACKLOG_MAX_BYTES = 256 * 1024;
 
 /** The connection that a streamed response is written to. */
@@ -69,8 +79,8 @@ export interface HttpResponse {
   /** Instead of a body: text that is streamed until the client disconnects. */
   readonly stream?: StreamSource;
   /**
-   * Instead of a body: bytes of unknown length. If the generator throws, the connection is closed before the end of the
-   * body. `return` is always called.
+   * Instead of a body: bytes of unknown length. If the generator throws, the connection is closed
+   * before the end of the body. `return` is always called.
    */
   readonly chunks?: AsyncGenerator<Uint8Array, void>;
 }
@@ -156,7 +166,10 @@ async function join(portions: readonly Buffer[], pause: Pause): Promise<Buffer> 
 const COMPRESSIONS_MAX = 32;
 /** The waiting and running compressions of the whole process, which has one pool of threads. */
 let compressionCount = 0;
-/** The last compression of each queue. More threads would take the processors from the event loop, and delay disk calls. */
+/**
+ * The last compression of each queue. More threads would take the processors from the event loop,
+ * and delay disk calls.
+ */
 const compressionQueues: Promise<unknown>[] = Array.from({ length: 4 }, () => Promise.resolve());
 
 function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
@@ -227,7 +240,10 @@ function variantEncoder<T extends TSchema>(
 
 const GO_ESCAPES = /[<>&\u2028\u2029]/g;
 
-/** Encodes plain JSON values in key order, with Go's escapes. The escaped characters occur only inside JSON strings. */
+/**
+ * Encodes plain JSON values in key order, with Go's escapes. The escaped characters occur only
+ * inside JSON strings.
+ */
 export function plainJsonBody(value: Readonly<Record<string, unknown>>): Body {
   return rawJsonBody((variant) => {
     const text = JSON.stringify(value).replace(
@@ -239,7 +255,8 @@ export function plainJsonBody(value: Readonly<Record<string, unknown>>): Body {
 }
 
 /**
- * Returns a function that makes JSON bodies, whose bytes are cached at most until `value` is garbage-collected.
+ * Returns a function that makes JSON bodies, whose bytes are cached at most until `value` is
+ * garbage-collected.
  *
  * @param select returns the part of the value that is encoded; must be a pure function of the value
  */
@@ -248,7 +265,8 @@ export function cachedJsonBody<V extends object, T extends TSchema>(
   select: (value: V) => Static<T>,
 ): (value: V) => Body {
   const encode = variantEncoder(schema);
-  // A hidden property. A WeakMap takes 7 % of the time of an agent that forwards reads, because each of its values is new.
+  // A hidden property. A WeakMap takes 7 % of the time of an agent that forwards reads, because
+  // each of its values is new.
   const cached = Symbol("body");
   return (value) => {
     const known = (value as { readonly [cached]?: Body })[cached];
@@ -262,8 +280,9 @@ export function cachedJsonBody<V extends object, T extends TSchema>(
 }
 
 /**
- * The cached encodings that are longer than `TEXT_MAX_BYTES`. Thousands of cached results can share one large record, and each has an
- * encoding of its own. So the cache clears itself after `maxBytes` were added.
+ * The cached encodings that are longer than `TEXT_MAX_BYTES`. Thousands of cached results can share
+ * one large record, and each has an encoding of its own. So the cache clears itself after
+ * `maxBytes` were added.
  */
 export class EncodingCache {
   readonly #maxBytes: number;
@@ -289,7 +308,10 @@ export class EncodingCache {
   }
 }
 
-/** Caches each variant's bytes, but not the JSON text: most bodies are requested in only one variant. */
+/**
+ * Caches each variant's bytes, but not the JSON text: most bodies are requested in only one
+ * variant.
+ */
 class CachedBody implements Body {
   readonly contentType = JSON_TYPE;
   readonly value: object;
@@ -313,7 +335,8 @@ class CachedBody implements Body {
         (variant & GZIP) !== 0 && encoding.sizeBytes > GZIP_ASYNC_MIN_BYTES;
       return isCompressionSkipped ? encoding : this.#store(variant, encoding, cache);
     }
-    // Several clients can wait for it. The next one starts again if the first has disconnected, or the cache was cleared.
+    // Several clients can wait for it. The next one starts again if the first has disconnected, or
+    // the cache was cleared.
     return (this.#variants[variant] = async (pause: Pause) => {
       const stored = cache?.get(this, variant) ?? this.#variants[variant];
       if (stored !== undefined && typeof stored !== "function") return stored;

@@ -1,6 +1,7 @@
 /**
- * Routes of the HTTP API. A declaration contains an endpoint's path, methods, parameters, responses and handlers. The
- * router, the responses to OPTIONS and to wrong methods, and `/v1/openapi.json` are derived from it.
+ * Routes of the HTTP API. A declaration contains an endpoint's path, methods, parameters, responses
+ * and handlers. The router, the responses to OPTIONS and to wrong methods, and `/v1/openapi.json`
+ * are derived from it.
  */
 import type { TSchema } from "../model/index.ts";
 import type { AclAccess, AclResource } from "../acl/index.ts";
@@ -56,7 +57,8 @@ export interface RequestBodyDoc {
 }
 
 /**
- * Where the records of an operation are. A selector is refused only if Consul refuses it, or if it names other records.
+ * Where the records of an operation are. A selector is refused only if Consul refuses it, or if it
+ * names other records.
  *
  * - `cluster`: in no scope, or named by an ID that is unique in all scopes. Selectors have no effect.
  * - `partition`: in a partition, but in no namespace, such as nodes. Namespaces have no effect.
@@ -97,23 +99,37 @@ export interface AuditedWrite<Body = Names> extends Pick<HttpRequest, "query" | 
   readonly accessor: string;
 }
 
-/** Returns the objects that a write concerns: only names, IDs and verbs, never values or secrets. Falsy members are left out. */
+/**
+ * Returns the objects that a write concerns: only names, IDs and verbs, never values or secrets.
+ * Falsy members are left out.
+ */
 export type Audit<Body = Names> = (
   write: AuditedWrite<Body>,
 ) => readonly (AuditedObject | "" | false | null | undefined)[];
 
-/** How an agent schedules, admits and audits the requests of a route. RPC methods have such traits too (`rpc/methods/traits.ts`). */
+/**
+ * How an agent schedules, admits and audits the requests of a route. RPC methods have such traits
+ * too (`rpc/methods/traits.ts`).
+ */
 interface RouteTraits<Body = Names> {
-  /** The delay of such a request looks like a failure. It starts before other waiting requests, and an agent with a full heap accepts it. */
+  /**
+   * The delay of such a request looks like a failure. It starts before other waiting requests, and
+   * an agent with a full heap accepts it.
+   */
   readonly priority?: "liveness" | undefined;
-  /** An agent with a full heap accepts the request, because it frees memory or helps operators. Each DELETE is vital without this. */
+  /**
+   * An agent with a full heap accepts the request, because it frees memory or helps operators. Each
+   * DELETE is vital without this.
+   */
   readonly isVital?: true | ((method: string, rawQuery: string) => boolean) | undefined;
   /** Each route with a method other than GET needs this for the audit log. */
   readonly audit?: Audit<Body> | undefined;
 }
 
 export interface Route extends RouteTraits {
-  /** `/v1/status/leader`, or with a parameter at the end (`/v1/kv/:key`) that can contain slashes. */
+  /**
+   * `/v1/status/leader`, or with a parameter at the end (`/v1/kv/:key`) that can contain slashes.
+   */
   readonly path: string;
   readonly tag: string;
   /** By method, in the order of the Allow header. */

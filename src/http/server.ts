@@ -1,10 +1,11 @@
 /**
  * The HTTP API on the agent's addresses.
  *
- * The platform accepts the connections. The fast path (connection/fast-path.ts) handles plain requests, Node's HTTP
- * server (connection/node-http-server.ts) all others, and its HTTP/2 server (connection/http2-server.ts) the connections that
- * select HTTP/2. All pass requests to the same function: it resolves the target
- * (target.ts), finds the route (route.ts), and has the dispatcher run its handler (dispatch.ts).
+ * The platform accepts the connections. The fast path (connection/fast-path.ts) handles plain
+ * requests, Node's HTTP server (connection/node-http-server.ts) all others, and its HTTP/2 server
+ * (connection/http2-server.ts) the connections that select HTTP/2. All pass requests to the same
+ * function: it resolves the target (target.ts), finds the route (route.ts), and has the dispatcher
+ * run its handler (dispatch.ts).
  */
 import { duplexPair, type Duplex } from "node:stream";
 import { LimitLog } from "../limits/index.ts";
@@ -25,16 +26,21 @@ import { webUiRoutes } from "./web-ui.ts";
 
 export interface HttpServer extends AsyncDisposable {
   readonly addresses: ReadonlyArray<IpAddress | SocketPath>;
-  /** Opens a connection inside the process, which needs neither a listener nor a certificate. Requests still need their tokens. */
+  /**
+   * Opens a connection inside the process, which needs neither a listener nor a certificate.
+   * Requests still need their tokens.
+   */
   connect(): Duplex;
 }
 
 const OWN_PEER: IpAddress = { host: "", port: 0 };
 
 /**
- * Disposing the server stops listening, gives unfinished responses one second, and closes the connections.
+ * Disposing the server stops listening, gives unfinished responses one second, and closes the
+ * connections.
  *
- * @throws {RollcallError} `net/bind` if one of the addresses is unavailable; the other listeners are closed again
+ * @throws {RollcallError} `net/bind` if one of the addresses is unavailable; the other listeners
+ *   are closed again
  */
 export async function startHttpServer(context: HttpContext): Promise<HttpServer> {
   const { clock, scheduler } = context.platform;

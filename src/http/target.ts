@@ -1,11 +1,14 @@
 /**
- * Request targets, handled as by Go's ServeMux: the path is percent-decoded before routing, paths with dot segments or
- * double slashes are redirected to the clean path, and a route with a parameter is redirected to its form with a slash.
- * Requests without a valid target get their response here.
+ * Request targets, handled as by Go's ServeMux: the path is percent-decoded before routing, paths
+ * with dot segments or double slashes are redirected to the clean path, and a route with a
+ * parameter is redirected to its form with a slash. Requests without a valid target get their
+ * response here.
  *
- * Unlike in Consul, the name of a service, check, node or config entry is not cleaned: it can be a URL.
+ * Unlike in Consul, the name of a service, check, node or config entry is not cleaned: it can be a
+ * URL.
  *
- * Keys can contain any bytes: a byte that is not UTF-8 becomes a lone surrogate in the path (go/key-text.ts).
+ * Keys can contain any bytes: a byte that is not UTF-8 becomes a lone surrogate in the path
+ * (go/key-text.ts).
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { escapePath, percentDecodeKey } from "../go/index.ts";
@@ -40,7 +43,10 @@ export interface TargetRules {
   readonly allowUnprintable: boolean;
 }
 
-/** Returns the target of a request. If it cannot be routed, sends the response and returns undefined. */
+/**
+ * Returns the target of a request. If it cannot be routed, sends the response and returns
+ * undefined.
+ */
 export function resolveTarget(exchange: Exchange, rules: TargetRules): Target | undefined {
   if (exchange.headers.host === undefined && exchange.httpVersionMinor === 1) {
     return rejectHost(exchange, "missing required Host header");
@@ -136,6 +142,7 @@ const PARSE_ERROR_STATUS: Readonly<Record<string, string>> = {
 
 /**
  * Returns the bytes of the response to a request that could not be parsed, with Go's text.
+ *
  * @param code of Node's parser error
  */
 export function malformedRequestResponse(code = ""): string {
@@ -168,14 +175,18 @@ export function parseTarget(url: string, rules: TargetRules): ParsedTarget {
   if (path === undefined) return { kind: "malformed" };
   if (!rules.allowUnprintable && isUnprintable(path)) return { kind: "unprintable" };
   const clean = cleanPath(path);
-  if (clean !== path && endsWithName(rawPath, path, rules))
+  if (clean !== path && endsWithName(rawPath, path, rules)) {
     return { kind: "target", path, rawQuery };
+  }
   if (rules.isRedirected(clean)) return redirect(`${clean}/`, suffix);
   if (clean !== path) return redirect(clean, suffix);
   return { kind: "target", path, rawQuery };
 }
 
-/** A slash at the start of the name must be encoded. Otherwise the client has probably joined two paths. */
+/**
+ * A slash at the start of the name must be encoded. Otherwise the client has probably joined two
+ * paths.
+ */
 function endsWithName(rawPath: string, path: string, rules: TargetRules): boolean {
   const prefix = rules.prefixOfName(path);
   return prefix !== undefined && rawPath.startsWith(prefix) && rawPath[prefix.length] !== "/";
@@ -201,6 +212,7 @@ const METHOD_AND_TARGET = /^([A-Z]+ )([!-~\x80-\xff]+)/;
 
 /**
  * Escapes the non-ASCII bytes of a request target. Go accepts them, but Node's parser does not.
+ *
  * @param head the start of a request, with at least its first line
  */
 export function escapeTarget(head: Buffer): Buffer {

@@ -1,4 +1,6 @@
-/** An HTTP server with fake Consul servers behind it, and a client that returns the raw responses. */
+/**
+ * An HTTP server with fake Consul servers behind it, and a client that returns the raw responses.
+ */
 import { testConfig } from "../config/testkit.ts";
 import type { Duplex } from "node:stream";
 import { gunzipSync } from "node:zlib";
@@ -38,7 +40,9 @@ export type Handlers = {
 
 export const META: QueryMeta = { Index: 7, KnownLeader: true, LastContactMs: 0 };
 
-/** Calls the given handlers. Methods without one fail with Consul's error for an unknown datacenter. */
+/**
+ * Calls the given handlers. Methods without one fail with Consul's error for an unknown datacenter.
+ */
 export function fakeDelegate(handlers: Handlers): Delegate & { readonly calls: unknown[] } {
   const calls: unknown[] = [];
   return {
@@ -180,7 +184,9 @@ export interface TestServer extends AsyncDisposable {
   readonly lines: LoggedLine[];
   /** Sends a request on a new connection. */
   send(request: WireRequest): Promise<WireResponse>;
-  /** Sends bytes, and returns what is received until the connection closes or `until` returns true. */
+  /**
+   * Sends bytes, and returns what is received until the connection closes or `until` returns true.
+   */
   exchange(bytes: string | Uint8Array, until?: (text: string) => boolean): Promise<string>;
   connect(): Promise<Duplex>;
 }

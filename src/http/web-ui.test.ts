@@ -1,4 +1,6 @@
-/** Serving the web UI. The redirects and the fallback to the start page are those of Consul 1.8.7. */
+/**
+ * Serving the web UI. The redirects and the fallback to the start page are those of Consul 1.8.7.
+ */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * Serves the web UI below `ui_content_path`: the built files of ui/, or those of `ui_dir`. Every path without a file
- * returns the start page, because the UI has its own routes.
+ * Serves the web UI below `ui_content_path`: the built files of ui/, or those of `ui_dir`. Every
+ * path without a file returns the start page, because the UI has its own routes.
  */
 import { gunzipSync } from "node:zlib";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -22,7 +22,10 @@ import { missingPath, redirectResponse } from "./target.ts";
 const START_PAGE = "index.html";
 /** Vite puts files here, with a hash of their content in the name. */
 const HASHED_FILES = "assets/";
-/** The start page contains this element. The agent fills it in, and adds the `<base>` of all relative URLs. */
+/**
+ * The start page contains this element. The agent fills it in, and adds the `<base>` of all
+ * relative URLs.
+ */
 const SETTINGS_ELEMENT = '<meta name="rollcall" content="{}">';
 
 const SECURITY_HEADERS: readonly string[] = [
@@ -159,7 +162,10 @@ function settingsElements(config: RuntimeConfig, prefix: string): string {
   return `<base href="${prefix}${config.ui.contentPath}"><meta name="rollcall" content="${content}">`;
 }
 
-/** Path under which a reverse proxy serves the agent. Others than plain paths are ignored: they could name another host. */
+/**
+ * Path under which a reverse proxy serves the agent. Others than plain paths are ignored: they
+ * could name another host.
+ */
 function forwardedPrefix(request: HttpRequest): string {
   const prefix = request.header("x-forwarded-prefix").replace(/\/$/, "");
   return /^(?:\/[A-Za-z0-9_-]+)*$/.test(prefix) ? prefix : "";

@@ -1,4 +1,7 @@
-/** Writes a response to its connection, with the headers that Go's HTTP server sends and none of Node's own. */
+/**
+ * Writes a response to its connection, with the headers that Go's HTTP server sends and none of
+ * Node's own.
+ */
 import { withoutNewHeaders, type ApiGeneration } from "./legacy-api.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import {
@@ -17,7 +20,9 @@ export interface ResponseOptions {
   /** Headers of every response (`http_config.response_headers`). */
   readonly extraHeaders: readonly string[];
   readonly pretty: boolean;
-  /** Whether the response can be compressed, and so has a Vary header. Only API endpoints do this. */
+  /**
+   * Whether the response can be compressed, and so has a Vary header. Only API endpoints do this.
+   */
   readonly negotiates: boolean;
   readonly generation: ApiGeneration;
   readonly encodings?: EncodingCache;
@@ -26,7 +31,9 @@ export interface ResponseOptions {
   readonly count?: ((status: number, sizeBytes: number, isPiece?: boolean) => void) | undefined;
 }
 
-/** Resolves once the response was passed to the socket; returns no promise if that happened at once. */
+/**
+ * Resolves once the response was passed to the socket; returns no promise if that happened at once.
+ */
 export function writeResponse(
   exchange: Exchange,
   response: HttpResponse,
@@ -88,7 +95,8 @@ async function sendChunks(
   try {
     await exchange.sendChunks(status, headers, chunks);
   } finally {
-    // If the client disconnected earlier, the iteration never started: only this frees the generator's resources.
+    // If the client disconnected earlier, the iteration never started: only this frees the
+    // generator's resources.
     await chunks.return();
   }
 }

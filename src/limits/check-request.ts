@@ -1,6 +1,7 @@
 /**
- * The one check of requests, where HTTP and RPC decode them: bytes, number of values, elements of a list, keys of a map, length of a
- * name. The parsers limit the depth. Handlers rely on this check, and repeat none of it.
+ * The one check of requests, where HTTP and RPC decode them: bytes, number of values, elements of a
+ * list, keys of a map, length of a name. The parsers limit the depth. Handlers rely on this check,
+ * and repeat none of it.
  */
 import { hasLongKey, hasTooManyIntegerKeys } from "../msgpack/index.ts";
 import { LimitError } from "./limit-log.ts";
@@ -77,7 +78,10 @@ const normalize = (field = ""): string => field.toLowerCase().replaceAll("_", ""
 const fieldSet = (...lines: readonly string[]): ReadonlySet<string> =>
   new Set(lines.flatMap((line) => line.split(" ")).map((field) => normalize(field)));
 
-/** Fields whose texts are no names. Keys are checked where they are written, because HTTP has them in its URL. */
+/**
+ * Fields whose texts are no names. Keys are checked where they are written, because HTTP has them
+ * in its URL.
+ */
 const FREE_TEXTS = fieldSet(
   "Description Notes Output Reason Meta NodeMeta ServiceMeta",
   "Args ScriptArgs Body Header",
@@ -100,7 +104,9 @@ const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 
 /**
- * Counts the values of JSON before it is parsed. The reader of RPC frames does the same for msgpack.
+ * Counts the values of JSON before it is parsed. The reader of RPC frames does the same for
+ * msgpack.
+ *
  * @throws {LimitError}
  */
 export function checkJsonValues(json: Uint8Array): void {
@@ -127,6 +133,7 @@ export function checkJsonValues(json: Uint8Array): void {
 
 /**
  * Returns the JSON text, if its keys are safe to parse (msgpack/colliding-keys.ts).
+ *
  * @throws {LimitError}
  */
 export function checkJsonKeys(json: string): string {

@@ -5,7 +5,10 @@ import { FairBucket, type Caller } from "./fair-bucket.ts";
 const RATE = { perSecond: 10, burst: 100 };
 const SECONDS = 60;
 
-/** Sends 1,000 calls a second for the flood. Two a second of `other` begin 20 s before it. Returns the admitted calls during the flood. */
+/**
+ * Sends 1,000 calls a second for the flood. Two a second of `other` begin 20 s before it. Returns
+ * the admitted calls during the flood.
+ */
 function run(floodOf: (at: number) => Caller, other: Caller) {
   let nowMs = 0;
   const bucket = new FairBucket({ now: () => nowMs as Instant });

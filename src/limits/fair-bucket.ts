@@ -1,13 +1,15 @@
 /**
  * A token bucket that refuses its heaviest callers first.
  *
- * While the bucket has tokens, it admits every call. When it is empty, a caller can borrow, up to another burst: the smaller its share
- * of the recently admitted calls, the more. The debt delays the callers with larger shares, so the rate of all calls stays the same.
+ * While the bucket has tokens, it admits every call. When it is empty, a caller can borrow, up to
+ * another burst: the smaller its share of the recently admitted calls, the more. The debt delays
+ * the callers with larger shares, so the rate of all calls stays the same.
  *
  *     share = (share of the ACL token + share of the source) / 2        debt at most = burst × (1 − share)
  *
- * So many sources with one ACL token are heavy, and so are many ACL tokens at one source. Refused calls do not count: their retries
- * would make a caller heavy. Model: thresholds by class, as in trunk reservation (Kelly, "Loss networks", 1991).
+ * So many sources with one ACL token are heavy, and so are many ACL tokens at one source. Refused
+ * calls do not count: their retries would make a caller heavy. Model: thresholds by class, as in
+ * trunk reservation (Kelly, "Loss networks", 1991).
  */
 import { crc32 } from "node:zlib";
 import type { Clock } from "../platform/index.ts";
@@ -21,7 +23,10 @@ export type Caller = Readonly<{ token: string; source: string }>;
 
 export class FairBucket {
   readonly #bucket: TokenBucket;
-  /** The token and the source of each recently admitted call, oldest first. Checksums have a fixed size, whatever callers send. */
+  /**
+   * The token and the source of each recently admitted call, oldest first. Checksums have a fixed
+   * size, whatever callers send.
+   */
   readonly #recent: number[] = [];
   readonly #counts = new Map<number, number>();
 

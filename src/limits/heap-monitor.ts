@@ -1,6 +1,7 @@
 /**
- * Measures the heap, because the sizes in the memory budget are estimates, and small requests have no account. While the heap is nearly
- * full after a full collection, the agent keeps its caches empty and refuses new work. Model: the overload manager of Envoy.
+ * Measures the heap, because the sizes in the memory budget are estimates, and small requests have
+ * no account. While the heap is nearly full after a full collection, the agent keeps its caches
+ * empty and refuses new work. Model: the overload manager of Envoy.
  */
 import {
   everyAligned,
@@ -14,7 +15,10 @@ import type { MemoryBudget } from "./memory-budget.ts";
 
 const INTERVAL_MS = 1000;
 const FULL_RATIO = 0.9;
-/** A collection blocks the event loop, for a second with each gigabyte. The next one waits this multiple of its duration. */
+/**
+ * A collection blocks the event loop, for a second with each gigabyte. The next one waits this
+ * multiple of its duration.
+ */
 const PAUSE_FACTOR = 20;
 
 interface HeapMonitorOptions {
@@ -46,8 +50,9 @@ export function monitorHeap({ clock, host, logger, memory }: HeapMonitorOptions)
     for (const listener of memory.heapListeners) listener();
     const fields = { used_bytes: host.heapBytes(), limit_bytes: host.memoryLimitBytes };
     if (wasFull) logger.info("Memory is available again; accepting requests", fields);
-    else
+    else {
       logger.error("Memory is nearly full; refusing requests. Delete data, or add memory", fields);
+    }
   };
 
   return everyAligned(clock, INTERVAL_MS, check);

@@ -1,6 +1,7 @@
 /**
- * The table of all limits that a user can notice and that Consul does not have. docs/reference/limits.md is generated from it.
- * The limits of protocols and of Consul are beside their codecs. Model: TigerBeetle's `src/constants.zig`.
+ * The table of all limits that a user can notice and that Consul does not have.
+ * docs/reference/limits.md is generated from it. The limits of protocols and of Consul are beside
+ * their codecs. Model: TigerBeetle's `src/constants.zig`.
  */
 import type { ErrorCode } from "../errors/index.ts";
 import { HASHED_MAX_CHARS, INTEGER_KEYS_MAX } from "../msgpack/index.ts";
@@ -130,7 +131,8 @@ export const LIMITS = {
       "Estimated memory of all data of the servers. Plain keys and imports stop at 90 %; [the rest is a reserve](../reference/storage-quota.md#the-reserve) for locks, the catalog and ACLs.",
   },
 
-  // Memory and connections. The budget is a quarter of the memory limit by default; caches get the rest of it.
+  // Memory and connections. The budget is a quarter of the memory limit by default; caches get the
+  // rest of it.
   memory_requests: {
     value: "30 % of the memory budget",
     unit: "bytes",

@@ -1,6 +1,7 @@
 /**
- * The memory that an agent uses for its clients. Each pool and each cache has a fixed share of one size, which follows from the
- * machine. Code that keeps more than a few kilobytes for a client opens an account in a pool.
+ * The memory that an agent uses for its clients. Each pool and each cache has a fixed share of one
+ * size, which follows from the machine. Code that keeps more than a few kilobytes for a client
+ * opens an account in a pool.
  *
  * There is one policy: in a full pool, the client with the most bytes loses its largest account.
  * Model: CockroachDB's `pkg/util/mon/bytes_usage.go`.
@@ -19,17 +20,29 @@ const CACHE_SHARES = {
   agent: 0.04,
   acl: 0.03,
   dns: 0.02,
-  /** Only servers have it. They rarely fill the pools `mesh` and `local`, so it is added to the other shares. */
+  /**
+   * Only servers have it. They rarely fill the pools `mesh` and `local`, so it is added to the
+   * other shares.
+   */
   usage: 0.04,
 };
 export type Pool = keyof typeof POOL_SHARES;
 type CacheName = keyof typeof CACHE_SHARES;
 
-/** The largest Raft message, in a buffer that has doubled. A follower that refuses it would never catch up. */
+/**
+ * The largest Raft message, in a buffer that has doubled. A follower that refuses it would never
+ * catch up.
+ */
 const RAFT_MIN_BYTES = 160 * 1024 * 1024;
-/** A held value counts as this share of its pool at most. So a result of any size fits together with its encoding, but never three. */
+/**
+ * A held value counts as this share of its pool at most. So a result of any size fits together with
+ * its encoding, but never three.
+ */
 const VALUE_SHARE = 0.35;
-/** Accounts that cannot be evicted may use this share of a pool, so that they cannot keep new connections out. */
+/**
+ * Accounts that cannot be evicted may use this share of a pool, so that they cannot keep new
+ * connections out.
+ */
 const PINNED_SHARES = { requests: 0.6, replies: 0.5, mesh: 1, local: 1, raft: 1 };
 /** Beyond that share, all clients but the largest may continue to this multiple of it. */
 const OVERDRAFT = 1.25;
@@ -50,13 +63,19 @@ type Evict = (error: LimitError) => void;
 /** A disposed account counts nothing, and cannot grow. */
 export interface Account extends Disposable {
   readonly sizeBytes: number;
-  /** Can evict other accounts. @returns false if nothing was added, and the caller must refuse its request */
+  /**
+   * Can evict other accounts.
+   *
+   * @returns false if nothing was added, and the caller must refuse its request
+   */
   grow(bytes: number): boolean;
   shrink(bytes: number): void;
   /** Grows or shrinks to this size. Not for accounts that hold values. */
   resize(sizeBytes: number): boolean;
   /**
-   * As `grow`, for a value whose size has a limit of its own. A value that several accounts hold counts once.
+   * As `grow`, for a value whose size has a limit of its own. A value that several accounts hold
+   * counts once.
+   *
    * @param sizeBytes default: its `memoryUpTo`, which is measured once for each value
    */
   hold(value: object, sizeBytes?: number): boolean;
@@ -66,7 +85,10 @@ export interface Account extends Disposable {
 }
 
 export class MemoryBudget {
-  /** Set by the heap monitor. New work must then be refused, unless it frees memory or the cluster depends on it. */
+  /**
+   * Set by the heap monitor. New work must then be refused, unless it frees memory or the cluster
+   * depends on it.
+   */
   isHeapFull = false;
   /** The heap monitor calls these after each change of `isHeapFull`. */
   readonly heapListeners = new Set<() => void>();
@@ -89,7 +111,8 @@ export class MemoryBudget {
 
   /**
    * @param client an IP address, or another name for the owner of the memory
-   * @param evict without it, the account is never evicted. It is not called if the account's own growth fails.
+   * @param evict without it, the account is never evicted. It is not called if the account's own
+   *   growth fails.
    */
   open(pool: Pool, client: string, evict?: Evict): Account {
     return new PoolAccount(this.#pools[pool], client, evict);
@@ -108,7 +131,11 @@ export class MemoryBudget {
     return this.#pools[pool].pinned.sizeBytes;
   }
 
-  /** Returns the size of a cache in bytes. @param clear called when the heap is full */
+  /**
+   * Returns the size of a cache in bytes.
+   *
+   * @param clear called when the heap is full
+   */
   cache(name: CacheName, clear?: () => void): number {
     if (clear !== undefined) this.#clears.push(clear);
     return Math.floor(this.#totalBytes * CACHE_SHARES[name]);
@@ -131,7 +158,10 @@ class Ledger {
   sizeBytes = 0;
   values: Map<object, { readonly sizeBytes: number; count: number }> | undefined;
 
-  /** @param count how often `value` is added or, if negative, removed. Without a value, `sizeBytes` has the sign. */
+  /**
+   * @param count how often `value` is added or, if negative, removed. Without a value, `sizeBytes`
+   *   has the sign.
+   */
   add(sizeBytes: number, value: object | undefined, count: number): void {
     if (value === undefined) {
       this.sizeBytes += sizeBytes;
@@ -182,7 +212,11 @@ class MemoryPool extends Ledger {
     return sizeBytes;
   }
 
-  /** Evicts accounts until the pool is within its size. @returns false if `grown` must shrink again instead */
+  /**
+   * Evicts accounts until the pool is within its size.
+   *
+   * @returns false if `grown` must shrink again instead
+   */
   makeRoom(grown: PoolAccount, owner: Client): boolean {
     if (grown.evict === undefined && !this.#mayPin(owner)) return false;
     while (this.sizeBytes > this.capacityBytes) {

@@ -4,12 +4,18 @@ const VALUE_BYTES = 16;
 const OBJECT_BYTES = 64;
 /** One character beyond Latin-1 makes V8 use this size for a whole string. */
 const CHAR_BYTES = 2;
-/** Decoded maps have no prototype, so V8 stores them as hash tables. Keys that are integers need a second table. */
+/**
+ * Decoded maps have no prototype, so V8 stores them as hash tables. Keys that are integers need a
+ * second table.
+ */
 const TABLE_BYTES = 192;
 const TABLE_ENTRY_BYTES = 48;
 const DIGIT_NINE = 0x39;
 
-/** Returns the approximate memory of a deep copy of a value, in bytes. Stops as soon as it exceeds `maxBytes`. */
+/**
+ * Returns the approximate memory of a deep copy of a value, in bytes. Stops as soon as it exceeds
+ * `maxBytes`.
+ */
 export function memoryUpTo(value: unknown, maxBytes: number): number {
   if (typeof value === "string") return VALUE_BYTES + CHAR_BYTES * value.length;
   if (typeof value !== "object" || value === null) return VALUE_BYTES;
@@ -34,7 +40,10 @@ export function memoryUpTo(value: unknown, maxBytes: number): number {
   return sizeBytes;
 }
 
-/** Returns JSON for a size or a hash. Free-form values from RPC can contain bigints, which `JSON.stringify` alone refuses. */
+/**
+ * Returns JSON for a size or a hash. Free-form values from RPC can contain bigints, which
+ * `JSON.stringify` alone refuses.
+ */
 export function stringifyFreeForm(value: unknown): string {
   try {
     return JSON.stringify(value);

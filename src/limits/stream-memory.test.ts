@@ -70,8 +70,9 @@ test.each([
   (_, addressOf, pool) => {
     const memory = testMemoryWith("requests", 8_000_000);
     const flood = Array.from({ length: 100 }, () => new PassThrough());
-    for (const [at, one] of flood.entries())
+    for (const [at, one] of flood.entries()) {
       new StreamMemory(memory, one, addressOf(at)).add(100_000);
+    }
     const leader = new PassThrough();
     new StreamMemory(memory, leader, "leader", pool).add(2_000_000);
     expect([areClosed(flood).includes(true), leader.destroyed]).toEqual([true, false]);

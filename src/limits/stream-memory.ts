@@ -1,4 +1,6 @@
-/** The accounts of a connection or a stream. They end when it closes, and their eviction closes it. */
+/**
+ * The accounts of a connection or a stream. They end when it closes, and their eviction closes it.
+ */
 import type { Duplex } from "node:stream";
 import type { Account, MemoryBudget } from "./memory-budget.ts";
 
@@ -39,6 +41,7 @@ export class StreamMemory {
 
   /**
    * Counts memory that is already in use, and closes the stream if it does not fit.
+   *
    * @param moreBytes negative if memory was freed
    * @returns false if it does not fit
    */
@@ -49,8 +52,11 @@ export class StreamMemory {
   }
 
   /**
-   * Counts a body that is about to be written, and closes the stream if it does not fit. Many watchers can share one body.
-   * @returns the callback for the write. It must not refer to the body: Node can keep it after the stream has closed.
+   * Counts a body that is about to be written, and closes the stream if it does not fit. Many
+   * watchers can share one body.
+   *
+   * @returns the callback for the write. It must not refer to the body: Node can keep it after the
+   *   stream has closed.
    */
   holdUntilSent(body: Uint8Array): (() => void) | undefined {
     if (!this.replies.hold(body, body.length)) return void this.#close(this.replies);

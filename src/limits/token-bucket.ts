@@ -1,4 +1,7 @@
-/** The limiter behind Consul's rate limits. It behaves like `Limiter.Allow` of Go's package x/time/rate. */
+/**
+ * The limiter behind Consul's rate limits. It behaves like `Limiter.Allow` of Go's package
+ * x/time/rate.
+ */
 import type { Clock, Instant } from "../platform/index.ts";
 
 export interface Rate {
@@ -20,6 +23,7 @@ export class TokenBucket {
 
   /**
    * Takes a token, and returns whether there was one.
+   *
    * @param rate the current settings; the bucket is full after they have changed
    * @param debtMax the number of tokens that an empty bucket can lend
    */

@@ -1,8 +1,10 @@
 /**
- * Changes that only the agent of a node can make, since the catalog follows the registrations of that agent.
+ * Changes that only the agent of a node can make, since the catalog follows the registrations of
+ * that agent.
  *
- * A client asks the leader for the change. The leader checks its permissions, and sends the node a gossip query that has no
- * other content than the name of the node. The agent then fetches the task from the leader, and reports the outcome.
+ * A client asks the leader for the change. The leader checks its permissions, and sends the node a
+ * gossip query that has no other content than the name of the node. The agent then fetches the task
+ * from the leader, and reports the outcome.
  */
 import { struct, text, type Static } from "./schema/schema.ts";
 import { zeroValue } from "./schema/zero-value.ts";

@@ -1,6 +1,6 @@
 /**
- * The messages of `AutoConfig.InitialConfiguration`. Client agents also store the reply, as JSON. Names and field numbers are
- * those of Consul (proto/pbautoconf, proto/pbconfig, proto/pbconnect).
+ * The messages of `AutoConfig.InitialConfiguration`. Client agents also store the reply, as JSON.
+ * Names and field numbers are those of Consul (proto/pbautoconf, proto/pbconfig, proto/pbconnect).
  */
 import type { CaRoots as Roots, IssuedCertificate as Issued } from "./mesh/connect-ca.ts";
 import {

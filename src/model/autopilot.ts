@@ -43,7 +43,10 @@ export const AutopilotConfig = stored(
 );
 export type AutopilotConfig = Static<typeof AutopilotConfig>;
 
-/** Body of log command 9. `CAS` requires that the current configuration has the ModifyIndex of `Config`. */
+/**
+ * Body of log command 9. `CAS` requires that the current configuration has the ModifyIndex of
+ * `Config`.
+ */
 export const AutopilotRequest = struct(
   "AutopilotSetConfigRequest",
   { Datacenter: text(), Config: AutopilotConfig, CAS: bool() },
@@ -109,7 +112,10 @@ export interface ServerState {
   readonly LastTerm: number;
   readonly LastIndex: number;
   readonly Healthy: boolean;
-  /** `behind`, `stalled`, `damaged`, or `different` if it cannot repair its state. Empty if it is current, or reports no condition. */
+  /**
+   * `behind`, `stalled`, `damaged`, or `different` if it cannot repair its state. Empty if it is
+   * current, or reports no condition.
+   */
   readonly Condition: string;
   /** The cause of `Condition`. */
   readonly Reason: string;

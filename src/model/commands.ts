@@ -54,7 +54,10 @@ export const KvsRequest = struct(
 );
 export type KvsRequest = Static<typeof KvsRequest>;
 
-/** Body of log command 3. "create" has the whole session, with an ID from the leader; "destroy" has only the ID. */
+/**
+ * Body of log command 3. "create" has the whole session, with an ID from the leader; "destroy" has
+ * only the ID.
+ */
 export const SessionRequest = struct(
   "SessionRequest",
   { Datacenter: text(), Op: text<"create" | "destroy">(), Session },
@@ -67,8 +70,9 @@ export const KeyRange = struct("KeyRange", { First: text(), Last: text() });
 export type KeyRange = Static<typeof KeyRange>;
 
 /**
- * Body of log command 120, which Consul does not have: deletes all keys in these sorted ranges, except for those that were written
- * after `MaxIndex`. It does not refer to TTLs, since servers lose them when they receive a snapshot from Consul.
+ * Body of log command 120, which Consul does not have: deletes all keys in these sorted ranges,
+ * except for those that were written after `MaxIndex`. It does not refer to TTLs, since servers
+ * lose them when they receive a snapshot from Consul.
  */
 export const ExpireKeysRequest = struct("ExpireKeysRequest", {
   Datacenter: text(),
@@ -81,7 +85,8 @@ export type ExpireKeysRequest = Static<typeof ExpireKeysRequest>;
 export const TombstoneRequest = struct(
   "TombstoneRequest",
   { Datacenter: text(), Op: text<"reap">(), ReapIndex: int() },
-  // `IsEarly`: the tombstones have not expired yet. Other versions ignore this field, and have the same state.
+  // `IsEarly`: the tombstones have not expired yet. Other versions ignore this field, and have the
+  // same state.
   { Token: text(), IsEarly: extension(bool()) },
 );
 export type TombstoneRequest = Static<typeof TombstoneRequest>;

@@ -1,15 +1,24 @@
-/** Searches texts in linear time. `String.indexOf` can take the product of both lengths, and clients choose both texts. */
+/**
+ * Searches texts in linear time. `String.indexOf` can take the product of both lengths, and clients
+ * choose both texts.
+ */
 
 /** Up to this length of the wanted text, the worst case of `String.indexOf` is harmless. */
 const SHORT_CHARS = 16;
 
-/** Returns the same as `text.indexOf(wanted, from)`. Source: Knuth, Morris, Pratt, "Fast Pattern Matching in Strings", 1977. */
+/**
+ * Returns the same as `text.indexOf(wanted, from)`. Source: Knuth, Morris, Pratt, "Fast Pattern
+ * Matching in Strings", 1977.
+ */
 export function indexOfText(text: string, wanted: string, from = 0): number {
   if (wanted.length <= SHORT_CHARS) return text.indexOf(wanted, from);
   if (wanted.length > text.length - from) return -1;
   const start = text.indexOf(wanted.slice(0, SHORT_CHARS), from);
   if (start === -1) return -1;
-  /** For each prefix of `wanted`, by its last index: the length of the longest shorter prefix that it ends with. */
+  /**
+   * For each prefix of `wanted`, by its last index: the length of the longest shorter prefix that
+   * it ends with.
+   */
   const borders = new Int32Array(wanted.length);
   const extend = (matched: number, unit: number): number => {
     let length = matched;

@@ -1,4 +1,7 @@
-/** Sets of KV keys as intervals in the order of `compareKeys`. A read can then skip all other keys without visiting them. */
+/**
+ * Sets of KV keys as intervals in the order of `compareKeys`. A read can then skip all other keys
+ * without visiting them.
+ */
 import { lowerBound } from "../collections/index.ts";
 import { compareKeys, decodeKeyText, encodeKeyText } from "../go/index.ts";
 
@@ -67,7 +70,8 @@ export function clipIntervals(
 /**
  * Yields the values in sorted intervals.
  *
- * @param entriesFrom searches a sorted collection. It is not called for an interval if no key lies between the previous one and its end.
+ * @param entriesFrom searches a sorted collection. It is not called for an interval if no key lies
+ *   between the previous one and its end.
  */
 export function* scanIntervals<V>(
   intervals: readonly KeyInterval[],

@@ -1,6 +1,6 @@
 /**
- * Paths of keys in the HTTP API. Agents redirect `/v1/kv/a//b` to `/v1/kv/a/b`, also if the slashes are percent-encoded, so
- * some keys have no path.
+ * Paths of keys in the HTTP API. Agents redirect `/v1/kv/a//b` to `/v1/kv/a/b`, also if the slashes
+ * are percent-encoded, so some keys have no path.
  */
 
 /** An empty segment before the end, or a segment "." or "..". */
@@ -12,7 +12,7 @@ export const isRedirectedKey = (key: string): boolean => REDIRECTED.test(key);
 /**
  * Returns the longest prefix of `key` that ends at a slash and is not redirected.
  *
- *     a/b//c → a/b/     a/../b → a/     ./a → (empty)
+ *     a / b; //c → a/b/     a/../b → a/     ./a → (empty)
  *
  * @returns `key` itself if it is not redirected
  */

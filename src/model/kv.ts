@@ -76,7 +76,10 @@ export function keyMatcher(search: string): (key: string) => boolean {
   return (key) => indexOfText(key.toLowerCase(), wanted) !== -1;
 }
 
-/** Returns a function that cuts a key after the first separator that follows the prefix. A key without one stays whole. */
+/**
+ * Returns a function that cuts a key after the first separator that follows the prefix. A key
+ * without one stays whole.
+ */
 export function keyCutter(prefix: string, separator: string): (key: string) => string {
   if (separator === "") return (key) => key;
   return (key) => {
@@ -147,7 +150,10 @@ export interface KvReplication {
   readonly prefix: string;
   /** The datacenter to copy the keys from. */
   readonly from: string;
-  /** Allows clients to write to the copy. The next change of the source, or the next full comparison, overwrites this. */
+  /**
+   * Allows clients to write to the copy. The next change of the source, or the next full
+   * comparison, overwrites this.
+   */
   readonly writable: boolean;
 }
 

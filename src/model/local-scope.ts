@@ -1,6 +1,6 @@
 /**
- * The fields that place a record in a namespace, a partition, a peer or a sameness group. A request that ignored
- * such a field would read or change another record than the one that it names.
+ * The fields that place a record in a namespace, a partition, a peer or a sameness group. A request
+ * that ignored such a field would read or change another record than the one that it names.
  */
 import { RollcallError } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
@@ -41,7 +41,9 @@ export const isLocalScopeField = (name: string, value: unknown): boolean =>
 /** Characters of a value in an error text. */
 const QUOTED_CHARS = 200;
 
-/** @throws {RollcallError} `request/bad` if one of the fields names another scope than the local one */
+/**
+ * @throws {RollcallError} `request/bad` if one of the fields names another scope than the local one
+ */
 export function requireLocalScope(fields: { readonly [F in ScopeField]?: string }): void {
   for (const field in fields) {
     const value = fields[field as ScopeField] ?? "";
@@ -51,7 +53,11 @@ export function requireLocalScope(fields: { readonly [F in ScopeField]?: string 
   }
 }
 
-/** Only the leader of a cluster with peerings imports records. @throws {RollcallError} `request/bad` for a record of a peer */
+/**
+ * Only the leader of a cluster with peerings imports records.
+ *
+ * @throws {RollcallError} `request/bad` for a record of a peer
+ */
 export function requireLocalRecords(
   records: readonly ({ readonly PeerName?: string } | null | undefined)[],
 ): void {

@@ -1,11 +1,14 @@
 /**
- * Records that the state store does not interpret: of ACLs, intentions, the mesh's CA, config entries and federation states.
- * Servers keep all their fields, also those of later versions, when they apply the log and pass on snapshots. Views decode
- * the records that Rollcall uses.
+ * Records that the state store does not interpret: of ACLs, intentions, the mesh's CA, config
+ * entries and federation states. Servers keep all their fields, also those of later versions, when
+ * they apply the log and pass on snapshots. Views decode the records that Rollcall uses.
  */
 import type { AnyValue } from "../msgpack/index.ts";
 
-/** The fields as received. Integers are bigints. Texts may contain binary data, such as hashes and times, without loss. */
+/**
+ * The fields as received. Integers are bigints. Texts may contain binary data, such as hashes and
+ * times, without loss.
+ */
 export type OpaqueRecord = Readonly<Record<string, AnyValue>>;
 
 export function isOpaqueRecord(value: AnyValue | undefined): value is OpaqueRecord {

@@ -12,8 +12,8 @@ const KEY_MAX_BYTES = 2200;
 const EXPONENT_MAX = 2n ** 31n - 1n;
 
 /**
- * Reports whether a key is small enough for use. Call it before reading `asymmetricKeyDetails`: Node converts the exponent of
- * an RSA key in quadratic time, which takes a minute for 200 kB.
+ * Reports whether a key is small enough for use. Call it before reading `asymmetricKeyDetails`:
+ * Node converts the exponent of an RSA key in quadratic time, which takes a minute for 200 kB.
  */
 export function hasUsableSize(publicKey: PublicKey): boolean {
   if (publicKey.export({ type: "spki", format: "der" }).length > KEY_MAX_BYTES) return false;

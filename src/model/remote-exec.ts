@@ -1,6 +1,7 @@
 /**
- * The protocol of `consul exec` (Consul: command/exec, agent/remote_exec.go). The sender creates a session, stores a job
- * under it in the KV store, and fires a user event that names both. Each agent that runs the job writes its own keys:
+ * The protocol of `consul exec` (Consul: command/exec, agent/remote_exec.go). The sender creates a
+ * session, stores a job under it in the KV store, and fires a user event that names both. Each
+ * agent that runs the job writes its own keys:
  *
  *     <Prefix>/<Session>/job                  the job, as JSON
  *     <Prefix>/<Session>/<node>/ack           empty: the node has accepted the job
@@ -30,7 +31,10 @@ export const RemoteExecJob = struct("remoteExecSpec", {
 });
 export type RemoteExecJob = Static<typeof RemoteExecJob>;
 
-/** Returns the key of a job, or of a part of it. Removes empty, "." and ".." segments, like Go's `path.Join`. */
+/**
+ * Returns the key of a job, or of a part of it. Removes empty, "." and ".." segments, like Go's
+ * `path.Join`.
+ */
 export function remoteExecKey(
   { Prefix, Session }: RemoteExecEvent,
   ...path: readonly string[]

@@ -1,6 +1,9 @@
 /** Caches for work that one request can repeat thousands of times with the same large input. */
 
-/** Returns `compute` with a cache of its result for each immutable key, until the key is garbage-collected. */
+/**
+ * Returns `compute` with a cache of its result for each immutable key, until the key is
+ * garbage-collected.
+ */
 export function oncePer<K extends object, V>(compute: (key: K) => V): (key: K) => V {
   const values = new WeakMap<K, V>();
   return (key) => {
@@ -15,7 +18,10 @@ export function oncePer<K extends object, V>(compute: (key: K) => V): (key: K) =
 const LARGE_MAP_KEYS = 16;
 const largeMaps = new WeakSet<object>();
 
-/** Reports whether an immutable map has any key. V8 collects all keys even for the first one, so a large map is read only once. */
+/**
+ * Reports whether an immutable map has any key. V8 collects all keys even for the first one, so a
+ * large map is read only once.
+ */
 export function hasKeys(map: object | null): boolean {
   if (map === null) return false;
   if (largeMaps.has(map)) return true;
@@ -27,7 +33,10 @@ export function hasKeys(map: object | null): boolean {
 const RECENT_TEXTS_MAX = 32;
 const RECENT_TEXT_MAX_CHARS = 16_000;
 
-/** Returns `convert` with a cache of its last results. The keys of all checks of a node repeat the same names. */
+/**
+ * Returns `convert` with a cache of its last results. The keys of all checks of a node repeat the
+ * same names.
+ */
 export function cacheRecentTexts(convert: (text: string) => string): (text: string) => string {
   const recent = new Map<string, string>();
   return (text) => {

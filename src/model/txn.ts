@@ -1,6 +1,7 @@
 /**
- * Transactions (Consul HTTP API, "Transactions"): operations in the format of the Raft log, their results, and the body of
- * `/v1/txn`, which has the format of Consul's client library. Exactly one field of an operation is not null.
+ * Transactions (Consul HTTP API, "Transactions"): operations in the format of the Raft log, their
+ * results, and the body of `/v1/txn`, which has the format of Consul's client library. Exactly one
+ * field of an operation is not null.
  */
 import { SERVICE_MEANINGS } from "./catalog/catalog-meanings.ts";
 import { COMMON_MEANINGS } from "./schema/common-meanings.ts";

@@ -2,14 +2,19 @@
 export const VERSION = "1.2.0";
 /** The earliest version that can run beside this one, and whose data directories this one reads. */
 export const PREVIOUS_VERSION = "1.2.0";
-/** The compatible Consul release, reported in `/v1/agent/self`, member tags and service metadata. */
+/**
+ * The compatible Consul release, reported in `/v1/agent/self`, member tags and service metadata.
+ */
 export const CONSUL_VERSION = "1.16.4";
 /** What Consul reports if it was built without a date. */
 export const BUILD_DATE = "1970-01-01T00:00:01Z";
 /** The gossip tag with Rollcall's version. The tag `build` has Consul's. */
 export const ROLLCALL_TAG = "rollcall";
 
-/** Returns the release that an agent reports. With `api_compatibility = "1.8"` it keeps the feature gates of its cluster closed. */
+/**
+ * Returns the release that an agent reports. With `api_compatibility = "1.8"` it keeps the feature
+ * gates of its cluster closed.
+ */
 export const consulVersionOf = (apiCompatibility: "1.8" | "current"): string =>
   apiCompatibility === "1.8" ? "1.8.7" : CONSUL_VERSION;
 
@@ -20,5 +25,8 @@ export function isAtLeast(version: string, minimum: string): boolean {
   return (differences.find((difference) => difference !== 0) ?? 0) >= 0;
 }
 
-/** The releases of Envoy that the tests run, the newest first. Nomad starts the image of the first one. */
+/**
+ * The releases of Envoy that the tests run, the newest first. Nomad starts the image of the first
+ * one.
+ */
 export const ENVOY_VERSIONS = ["1.40.2", "1.39.3", "1.38.3", "1.37.0", "1.36.4"] as const;

@@ -1,6 +1,8 @@
 /** Allocates short byte arrays from shared memory. */
 
-/** Returns a plain Uint8Array over part of `bytes`. `subarray` would return a Buffer for a Buffer. */
+/**
+ * Returns a plain Uint8Array over part of `bytes`. `subarray` would return a Buffer for a Buffer.
+ */
 export function viewOf(bytes: Uint8Array, start: number, end = bytes.length): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
 }
@@ -13,17 +15,21 @@ const CHUNK_BYTES = 2048;
 const ALLOCATIONS_PER_CHUNK_MIN = 8;
 
 /**
- * Allocates many short byte arrays from shared ArrayBuffers. A separate ArrayBuffer has more overhead than data and takes
- * a microsecond to create, and V8 collects garbage more often if there is much memory outside its heap.
+ * Allocates many short byte arrays from shared ArrayBuffers. A separate ArrayBuffer has more
+ * overhead than data and takes a microsecond to create, and V8 collects garbage more often if there
+ * is much memory outside its heap.
  *
- * A chunk is freed when none of its arrays is referenced any more, so they should have similar lifetimes.
+ * A chunk is freed when none of its arrays is referenced any more, so they should have similar
+ * lifetimes.
  */
 export class ByteArena {
   readonly #chunkBytes: number;
   #chunk = new ArrayBuffer(0);
   #leftBytes = 0;
 
-  /** @param chunkBytes larger is better if the arrays are released in the order of their allocation */
+  /**
+   * @param chunkBytes larger is better if the arrays are released in the order of their allocation
+   */
   constructor(chunkBytes = CHUNK_BYTES) {
     this.#chunkBytes = chunkBytes;
   }
@@ -36,8 +42,9 @@ export class ByteArena {
 
   /** Returns an array of zeros. */
   allocate(lengthBytes: number): Uint8Array {
-    if (lengthBytes > this.#chunkBytes / ALLOCATIONS_PER_CHUNK_MIN)
+    if (lengthBytes > this.#chunkBytes / ALLOCATIONS_PER_CHUNK_MIN) {
       return new Uint8Array(lengthBytes);
+    }
     if (lengthBytes > this.#leftBytes) {
       this.#chunk = new ArrayBuffer(this.#chunkBytes);
       this.#leftBytes = this.#chunkBytes;

@@ -1,13 +1,17 @@
 /**
  * Keys with which an attacker can make the objects of V8 slow or large.
  *
- * - Long integers as text. `Object.entries`, `Object.values` and spreads put such keys into a hash table without a random seed: 32,768
- *   take almost a second.
+ * - Long integers as text. `Object.entries`, `Object.values` and spreads put such keys into a hash
+ *   table without a random seed: 32,768 take almost a second.
  * - Short integers as text, for which V8 allocates an array: `{"1023":0,"2575":0}` needs 31 kB.
- * - Texts of more than 16,383 characters, whose hash is their length: 2,000 take nine seconds, in an object, a Map or a Set.
+ * - Texts of more than 16,383 characters, whose hash is their length: 2,000 take nine seconds, in an
+ *   object, a Map or a Set.
  */
 
-/** Limit of every text of a client that becomes a key. It leaves room for a prefix, and for lower case, which can double the length. */
+/**
+ * Limit of every text of a client that becomes a key. It leaves room for a prefix, and for lower
+ * case, which can double the length.
+ */
 export const HASHED_MAX_CHARS = 8000;
 
 /** Keys of one request that are integers of two to ten digits. */
@@ -22,7 +26,10 @@ export const isIntegerKey = (key: string): boolean =>
 /** Once an object has had this index, V8 keeps all its integer keys in a hash table. */
 const LARGEST_INDEX = 2 ** 32 - 2;
 
-/** Like `map[key] = value`, with memory in proportion to the number of keys. Use it for maps that a client has sent. */
+/**
+ * Like `map[key] = value`, with memory in proportion to the number of keys. Use it for maps that a
+ * client has sent.
+ */
 export function setEntry<T>(map: Record<string, T>, key: string, value: T): void {
   if (isIntegerKey(key) && !(LARGEST_INDEX in map)) {
     map[LARGEST_INDEX] = value;
@@ -38,11 +45,16 @@ export function mapFromEntries<T>(entries: Iterable<readonly [string, T]>): Reco
   return map;
 }
 
-/** Like `Object.entries`, in linear time. Use it for maps that many requests have filled, such as services by their IDs. */
+/**
+ * Like `Object.entries`, in linear time. Use it for maps that many requests have filled, such as
+ * services by their IDs.
+ */
 export const entriesOf = <T>(map: Readonly<Record<string, T>>): [key: string, value: T][] =>
   Object.keys(map).map((key) => [key, map[key] as T]);
 
-/** Reports whether a JSON text has more than `INTEGER_KEYS_MAX` integer keys, without parsing it. */
+/**
+ * Reports whether a JSON text has more than `INTEGER_KEYS_MAX` integer keys, without parsing it.
+ */
 export function hasTooManyIntegerKeys(json: string): boolean {
   if (!hasManyColons(json)) return false;
   const key = /"(?:\d|\\u003\d){2,10}"\s*:/g;
@@ -62,7 +74,10 @@ function hasManyColons(json: string): boolean {
   return true;
 }
 
-/** Reports whether a JSON text has a key with more than `HASHED_MAX_CHARS` characters, without parsing it. */
+/**
+ * Reports whether a JSON text has a key with more than `HASHED_MAX_CHARS` characters, without
+ * parsing it.
+ */
 export function hasLongKey(json: string): boolean {
   if (json.length <= HASHED_MAX_CHARS) return false;
   const colon = /\s*:/y;

@@ -1,11 +1,13 @@
 /**
  * Converts Go strings to JavaScript strings and back, without loss.
  *
- * A Go string can contain any bytes. A node name or tag that is not UTF-8 must not change, or gossip would spread the name
- * of a node that does not exist. Each byte `b` that is not part of valid UTF-8 becomes the lone surrogate U+DC00 + b. Valid
- * UTF-8 never contains it, and JSON and terminals show it as U+FFFD, like Go shows the byte.
+ * A Go string can contain any bytes. A node name or tag that is not UTF-8 must not change, or
+ * gossip would spread the name of a node that does not exist. Each byte `b` that is not part of
+ * valid UTF-8 becomes the lone surrogate U+DC00 + b. Valid UTF-8 never contains it, and JSON and
+ * terminals show it as U+FFFD, like Go shows the byte.
  *
- * Clients can send megabytes of invalid UTF-8, so no byte or character has a string or Buffer of its own.
+ * Clients can send megabytes of invalid UTF-8, so no byte or character has a string or Buffer of
+ * its own.
  */
 import { isUtf8 } from "node:buffer";
 
@@ -15,11 +17,16 @@ const LONE_ESCAPES = /[\udc80-\udcff]/u;
 
 /** Up to this length a loop is faster than a call of `Buffer`. */
 const SHORT_BYTES = 40;
-/** For each short length, a list for the characters. Appending them to a text would leave it in many parts. */
+/**
+ * For each short length, a list for the characters. Appending them to a text would leave it in many
+ * parts.
+ */
 const CODES = Array.from({ length: SHORT_BYTES + 1 }, (_, length) =>
   Array.from({ length }, () => 0),
 );
-/** Longer texts are validated first: Node decodes invalid ones slowly, and that result is not used. */
+/**
+ * Longer texts are validated first: Node decodes invalid ones slowly, and that result is not used.
+ */
 const LONG_BYTES = 4096;
 
 export function decodeGoText(bytes: Uint8Array, start = 0, end = bytes.length): string {
@@ -93,7 +100,10 @@ function writeSequence(bytes: Buffer, start: number, code: number): number {
   return start + length;
 }
 
-/** Returns the length of the UTF-8 sequence at `at` (Unicode 15, table 3-7); 0 if it is not well-formed. */
+/**
+ * Returns the length of the UTF-8 sequence at `at` (Unicode 15, table 3-7); 0 if it is not
+ * well-formed.
+ */
 function sequenceLength(bytes: Buffer, at: number): number {
   const lead = bytes[at] ?? 0;
   if (lead < 0x80) return 1;

@@ -15,7 +15,9 @@ export interface GoTime {
   /** Since 1970. Go's zero time, January 1 of the year 1, is -62135596800. */
   readonly unixSeconds: number;
   readonly nanoseconds: number;
-  /** Offset from UTC. undefined is UTC itself, which Go distinguishes from a zone with the offset 0. */
+  /**
+   * Offset from UTC. undefined is UTC itself, which Go distinguishes from a zone with the offset 0.
+   */
   readonly zoneMinutes: number | undefined;
 }
 

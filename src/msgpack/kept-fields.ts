@@ -1,7 +1,12 @@
-/** The fields of later Consul versions that a decoded struct keeps, so that servers write them back in snapshots. */
+/**
+ * The fields of later Consul versions that a decoded struct keeps, so that servers write them back
+ * in snapshots.
+ */
 import { MsgpackReader } from "./msgpack-reader.ts";
 
-/** The property of a decoded struct. It is absent without such fields, and no Go field has its name. */
+/**
+ * The property of a decoded struct. It is absent without such fields, and no Go field has its name.
+ */
 export const KEPT_FIELDS = "$kept";
 
 export interface KeptFields {
@@ -26,7 +31,10 @@ export function keptFieldsOf(record: object): object {
 const ZERO_BYTES: ReadonlySet<number> = new Set([0x00, 0x90, 0xa0, 0xc0, 0xc2]);
 const isMapByte = (byte: number): boolean => byte >> 4 === 8 || byte === 0xde || byte === 0xdf;
 
-/** Returns whether the well-formed value at the offset is Go's zero value, or a struct of such values. */
+/**
+ * Returns whether the well-formed value at the offset is Go's zero value, or a struct of such
+ * values.
+ */
 export function isZeroAt(bytes: Uint8Array, offset: number): boolean {
   const from = new MsgpackReader(bytes, offset, Infinity);
   for (let left = 1; left > 0; left -= 1) {

@@ -1,9 +1,10 @@
 /**
  * Compiles schemas into codecs: closures that are composed on first use.
  *
- * Decoding is as tolerant as in Go: unknown keys are skipped, missing keys and nils give the zero value, a struct may be a
- * list in the order of its fields, the last of two equal keys applies, and bytes after the value are ignored. Decoded values
- * are copies (except with `sharedBytes` or `returnsViews`). They must not be modified, since they share zero values.
+ * Decoding is as tolerant as in Go: unknown keys are skipped, missing keys and nils give the zero
+ * value, a struct may be a list in the order of its fields, the last of two equal keys applies, and
+ * bytes after the value are ignored. Decoded values are copies (except with `sharedBytes` or
+ * `returnsViews`). They must not be modified, since they share zero values.
  */
 import { setEntry } from "./colliding-keys.ts";
 import { decodeGoTime, encodeGoTime, ZERO_TIME } from "./go-time.ts";
@@ -179,7 +180,8 @@ const durationCodec = valueCodec(
   },
   (into, value) => {
     const nanoseconds = BigInt(Math.round(value));
-    // As a number, the maximum is rounded up to a value out of range. Seconds that are converted can exceed both limits.
+    // As a number, the maximum is rounded up to a value out of range. Seconds that are converted
+    // can exceed both limits.
     if (nanoseconds > DURATION_MAX) into.wideInteger(DURATION_MAX);
     else into.wideInteger(nanoseconds < -DURATION_MAX ? -DURATION_MAX - 1n : nanoseconds);
   },
@@ -230,10 +232,11 @@ function nullableCodec(inner: ValueCodec<unknown>): ValueCodec<never> {
 }
 
 /**
- * Reads a free-form value, Go's interface{}. Integers are bigints and floats are numbers, so that writing the value gives
- * the same bytes.
+ * Reads a free-form value, Go's interface{}. Integers are bigints and floats are numbers, so that
+ * writing the value gives the same bytes.
  *
- * @throws {RollcallError} `wire/malformed`, also for maps whose keys are not text, and for extensions
+ * @throws {RollcallError} `wire/malformed`, also for maps whose keys are not text, and for
+ *   extensions
  */
 export function readAny(from: MsgpackReader): AnyValue {
   if (from.takeNil()) return null;

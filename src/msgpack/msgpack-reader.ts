@@ -1,13 +1,14 @@
 /**
- * Reads msgpack like Go's codec library in its default mode, which follows the old specification of msgpack.
+ * Reads msgpack like Go's codec library in its default mode, which follows the old specification of
+ * msgpack.
  *
  *     00..7f fixint    80..8f fixmap    90..9f fixarray    a0..bf fixraw    e0..ff negative fixint
  *     c0 nil   c2 c3 bool   c4 c5 c6 bin   c7 c8 c9 ext   ca cb float   cc..cf uint   d0..d3 int
  *     d4..d8 fixext   d9 str8   da db raw   dc dd array   de df map
  *
- * Accepts and rejects the same input as Go: an integer for a float field, but not the reverse; raw or bin for bytes, but
- * only raw for text. Nothing is allocated for a length before that many bytes are available, and `elementsMax` limits the
- * values of a message.
+ * Accepts and rejects the same input as Go: an integer for a float field, but not the reverse; raw
+ * or bin for bytes, but only raw for text. Nothing is allocated for a length before that many bytes
+ * are available, and `elementsMax` limits the values of a message.
  */
 import { RollcallError } from "../errors/index.ts";
 import { viewOf, type ByteArena } from "./byte-arena.ts";
@@ -20,8 +21,9 @@ export function malformed(detail: string): RollcallError {
 }
 
 /**
- * The bytes are valid so far but incomplete. A stream may deliver the rest; a datagram is malformed. The error has no stack
- * trace, which would take most of the time for a message in small parts.
+ * The bytes are valid so far but incomplete. A stream may deliver the rest; a datagram is
+ * malformed. The error has no stack trace, which would take most of the time for a message in small
+ * parts.
  */
 export class TruncatedError extends RollcallError {
   /** The minimum length, from the start of the buffer, with which another attempt can succeed. */
@@ -37,14 +39,26 @@ export class TruncatedError extends RollcallError {
 
 const tooManyElements = (): RollcallError => malformed("too many elements");
 
-/** Total elements of all lists and maps in a message. A push/pull sync of 50,000 members needs half of it. */
+/**
+ * Total elements of all lists and maps in a message. A push/pull sync of 50,000 members needs half
+ * of it.
+ */
 export const ELEMENTS_MAX = 1_048_576;
-/** Replaces Infinity, after which V8 would discard the optimized code of all readers. So many elements need 16 GB of memory. */
+/**
+ * Replaces Infinity, after which V8 would discard the optimized code of all readers. So many
+ * elements need 16 GB of memory.
+ */
 const UNLIMITED_ELEMENTS = 0x7fff_ffff;
-/** Maximum nesting of free-form values: a fifth of what the call stack allows. Schemas limit their own nesting. */
+/**
+ * Maximum nesting of free-form values: a fifth of what the call stack allows. Schemas limit their
+ * own nesting.
+ */
 const DEPTH_MAX = 256;
 
-/** Elements that an integer counts as, if it is a key. This limits an RPC request to `INTEGER_KEYS_MAX` of them. */
+/**
+ * Elements that an integer counts as, if it is a key. This limits an RPC request to
+ * `INTEGER_KEYS_MAX` of them.
+ */
 const INTEGER_KEY_ELEMENTS = 128;
 
 const TWO_TO_32 = 0x1_0000_0000;
@@ -63,13 +77,18 @@ const SIZES = Uint8Array.from({ length: 256 }, (_, lead) => {
 export class MsgpackReader {
   readonly bytes: Uint8Array;
   offset: number;
-  /** Whether all binary fields are decoded like `sharedBytes`. Free-form values are always copies. */
+  /**
+   * Whether all binary fields are decoded like `sharedBytes`. Free-form values are always copies.
+   */
   returnsViews = false;
   /** Limit of the number of decoded maps and free-form lists. */
   mapsMax = Infinity;
   /** Returns the error for too many elements or maps. */
   tooMany = tooManyElements;
-  /** Called for each field that a struct does not have, before its value is skipped. It must not consume the value. */
+  /**
+   * Called for each field that a struct does not have, before its value is skipped. It must not
+   * consume the value.
+   */
   onUnknownField: ((name: string, from: MsgpackReader) => void) | undefined;
   readonly #end: number;
   readonly #arena: ByteArena | undefined;
@@ -95,7 +114,10 @@ export class MsgpackReader {
     return this.#elementsLeft;
   }
 
-  /** Returns an object for the entries of a map. It has no prototype, and so needs much more memory than a record. */
+  /**
+   * Returns an object for the entries of a map. It has no prototype, and so needs much more memory
+   * than a record.
+   */
   createMap<V>(): Record<string, V> {
     this.countMap();
     return Object.create(null) as Record<string, V>;
@@ -127,7 +149,10 @@ export class MsgpackReader {
     throw unexpected("a bool", lead);
   }
 
-  /** @throws `wire/malformed` also for an integer outside of `min` to `max`, which must be safe integers */
+  /**
+   * @throws `wire/malformed` also for an integer outside of `min` to `max`, which must be safe
+   *   integers
+   */
   integer(min: number, max: number): number {
     const value = this.#integer();
     if (value < min || value > max) throw malformed(`integer out of range: ${value}`);
@@ -224,7 +249,10 @@ export class MsgpackReader {
     if (this.#elementsLeft < 0) throw this.tooMany();
   }
 
-  /** Reads values that are encoded inside of a raw of this message. Their elements count as those of the message. */
+  /**
+   * Reads values that are encoded inside of a raw of this message. Their elements count as those of
+   * the message.
+   */
   readEmbedded<T>(bytes: Uint8Array, shape: { read(from: MsgpackReader): T }): T {
     const inner = new MsgpackReader(bytes, 0, this.#elementsLeft);
     inner.tooMany = this.tooMany;
@@ -252,7 +280,9 @@ export class MsgpackReader {
   }
 
   /**
-   * Consumes up to `count` values, while they are complete and their lead bytes determine their sizes. Never throws.
+   * Consumes up to `count` values, while they are complete and their lead bytes determine their
+   * sizes. Never throws.
+   *
    * @returns the rest of `count`
    */
   skipShort(count: number): number {
@@ -269,7 +299,11 @@ export class MsgpackReader {
     return left;
   }
 
-  /** Consumes the header of a list or a map, or another value. @returns the number of values inside */
+  /**
+   * Consumes the header of a list or a map, or another value.
+   *
+   * @returns the number of values inside
+   */
   skipOne(): number {
     const lead = this.peek();
     const sizeBytes = SIZES[lead] ?? 0;
@@ -285,7 +319,11 @@ export class MsgpackReader {
     return 0;
   }
 
-  /** Calls `read` for a nested value. @throws `wire/malformed` if the nesting is too deep */
+  /**
+   * Calls `read` for a nested value.
+   *
+   * @throws `wire/malformed` if the nesting is too deep
+   */
   readNested<T>(read: () => T): T {
     this.#depth += 1;
     if (this.#depth > DEPTH_MAX) throw malformed("nested too deeply");
@@ -294,7 +332,10 @@ export class MsgpackReader {
     return value;
   }
 
-  /** Reads the length of an extension, with its type, and checks that the message has this many more bytes. */
+  /**
+   * Reads the length of an extension, with its type, and checks that the message has this many more
+   * bytes.
+   */
   #extensionLength(): number {
     const lead = this.#lead();
     if (lead < 0xc7 || lead > 0xc9) throw unexpected("a value", lead);

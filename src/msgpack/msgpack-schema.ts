@@ -1,12 +1,14 @@
 /**
- * Schemas of messages. The TypeScript type (`ValueOf`) and the codec (`codecOf`) of a message derive from its schema.
+ * Schemas of messages. The TypeScript type (`ValueOf`) and the codec (`codecOf`) of a message
+ * derive from its schema.
  *
  *     const SUSPECT = struct({ Incarnation: uint32, Node: text, From: text });
  *     type Suspect = ValueOf<typeof SUSPECT>; // { readonly Incarnation: number; readonly Node: string; … }
  *
- * Fields have Go's names and order; they are encoded in the order of their names. The fields of an embedded Go struct are
- * spread into the schema (`...QUERY_OPTIONS.fields`). A nil decodes to the zero value. Only fields that must distinguish
- * nil from empty are `nullable` (a pointer or a slice in Go).
+ * Fields have Go's names and order; they are encoded in the order of their names. The fields of an
+ * embedded Go struct are spread into the schema (`...QUERY_OPTIONS.fields`). A nil decodes to the
+ * zero value. Only fields that must distinguish nil from empty are `nullable` (a pointer or a slice
+ * in Go).
  */
 import type { GoTime } from "./go-time.ts";
 import type { MsgpackReader } from "./msgpack-reader.ts";
@@ -22,7 +24,10 @@ export type Schema =
   /** `shared`: a view into the message instead of a copy. */
   | Readonly<{ kind: "bytes"; shared: boolean }>
   | Readonly<{ kind: "list" | "map" | "nullable" | "omitEmpty" | "sparse"; of: Schema }>
-  /** A list that is encoded and decoded once for several messages (repeated-list.ts). `ValueOf` does not support it. */
+  /**
+   * A list that is encoded and decoded once for several messages (repeated-list.ts). `ValueOf` does
+   * not support it.
+   */
   | Readonly<{ kind: "repeated"; of: Schema }>
   /** A nil or a missing field decodes to `nil`. */
   | Readonly<{ kind: "withNilValue"; of: Schema; nil: unknown }>
@@ -117,8 +122,8 @@ export function omitEmpty<const S extends Schema>(of: S): Readonly<{ kind: "omit
   return { kind: "omitEmpty", of };
 }
 /**
- * A struct field that is always encoded, but missing in decoded objects if it has its zero value, to save memory. `ValueOf`
- * does not support it.
+ * A struct field that is always encoded, but missing in decoded objects if it has its zero value,
+ * to save memory. `ValueOf` does not support it.
  */
 export function sparse<const S extends Schema>(of: S): Readonly<{ kind: "sparse"; of: S }> {
   return { kind: "sparse", of };

@@ -1,15 +1,17 @@
 /**
  * Writes msgpack like Go's codec library, into a reusable buffer.
  *
- * Integers have the shortest form, floats never. Text and bytes are both raw. Consul's user events use the `extended` mode
- * (Go: WriteExt), where text of 32 to 255 bytes is str8 and bytes are bin.
+ * Integers have the shortest form, floats never. Text and bytes are both raw. Consul's user events
+ * use the `extended` mode (Go: WriteExt), where text of 32 to 255 bytes is str8 and bytes are bin.
  */
 import { refused } from "../errors/index.ts";
 import { encodeGoText } from "./go-text.ts";
 import { dataViewOf, type ByteArena } from "./byte-arena.ts";
 
 const INITIAL_BYTES = 512;
-/** Enough for a slice of a snapshot. A larger buffer is released after the message that needed it. */
+/**
+ * Enough for a slice of a snapshot. A larger buffer is released after the message that needed it.
+ */
 const REUSED_MAX_BYTES = 131_072;
 /** Node encodes longer texts faster than a loop does. */
 const LOOP_MAX_CHARS = 512;
@@ -25,7 +27,10 @@ interface WriterOptions {
 }
 
 export class MsgpackWriter {
-  /** Whether structs leave out the fields that have their zero value, until `reset`. A decoder of Go would keep the previous values. */
+  /**
+   * Whether structs leave out the fields that have their zero value, until `reset`. A decoder of Go
+   * would keep the previous values.
+   */
   omitsZeros = false;
   readonly #extended: boolean;
   readonly #maxBytes: number;
@@ -166,7 +171,10 @@ export class MsgpackWriter {
     this.#length = start + length;
   }
 
-  /** Writes the first `lengthBytes` of three big-endian words of 32 bits. For a constant, this is faster than `bytes`. */
+  /**
+   * Writes the first `lengthBytes` of three big-endian words of 32 bits. For a constant, this is
+   * faster than `bytes`.
+   */
   words(lengthBytes: number, first: number, second: number, third: number): void {
     this.#reserve(WORDS_MAX_BYTES);
     const view = this.#view;

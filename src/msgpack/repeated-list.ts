@@ -1,7 +1,7 @@
 /**
- * The codec of a list that several messages in a row contain: one write ends all blocking queries for a result, and each has its own
- * reply. The codec encodes the same list once, and decodes the same bytes once. Callers that cache by the identity of the decoded list
- * then also work once.
+ * The codec of a list that several messages in a row contain: one write ends all blocking queries
+ * for a result, and each has its own reply. The codec encodes the same list once, and decodes the
+ * same bytes once. Callers that cache by the identity of the decoded list then also work once.
  */
 import { viewOf } from "./byte-arena.ts";
 import type { ValueCodec } from "./struct-codec.ts";

@@ -1,8 +1,10 @@
 /**
- * Replaces a function that interprets a schema by generated code, once it is used often. V8 optimizes only accesses to fields whose
- * names are in the code, so codecs need about 40 % less time.
+ * Replaces a function that interprets a schema by generated code, once it is used often. V8
+ * optimizes only accesses to fields whose names are in the code, so codecs need about 40 % less
+ * time.
  *
- * The code contains only names from schemas, never data. Where generating code is forbidden, the interpreter stays in use.
+ * The code contains only names from schemas, never data. Where generating code is forbidden, the
+ * interpreter stays in use.
  */
 
 /** Generating code is not worth it for schemas with fewer calls. */
@@ -23,8 +25,9 @@ export function specialize<A, B, R>(
   let calls = 0;
   let current: Specialized = (first, second) => {
     calls += 1;
-    if (calls === INTERPRETED_CALLS)
+    if (calls === INTERPRETED_CALLS) {
       current = (compile(generate()) as Specialized | undefined) ?? interpreter;
+    }
     return interpreter(first, second);
   };
   return (first, second) => current(first, second);

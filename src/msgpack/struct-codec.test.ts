@@ -1,6 +1,7 @@
 /**
  * A new codec interprets its schema, and a codec that was used often runs generated code. Both must
  * behave alike.
+ *
  * @module-tag slow
  */
 import * as fc from "fast-check";

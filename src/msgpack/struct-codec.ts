@@ -16,7 +16,10 @@ interface Field {
   /** The encoded name, with its header. */
   readonly key: Uint8Array;
   readonly codec: ValueCodec<unknown>;
-  /** The encoding of `codec.zero`, if it is one byte. Most fields are zero, and generated code handles those without their codec. */
+  /**
+   * The encoding of `codec.zero`, if it is one byte. Most fields are zero, and generated code
+   * handles those without their codec.
+   */
   readonly zeroByte: number | undefined;
   readonly isOmittedIfZero: boolean;
   readonly isSparse: boolean;
@@ -70,7 +73,9 @@ export function structCodec(
     from.onUnknownField?.(name, from);
     return -1;
   };
-  /** A struct counts with all of its fields: otherwise a message of few bytes could fill the memory. */
+  /**
+   * A struct counts with all of its fields: otherwise a message of few bytes could fill the memory.
+   */
   const countFields = (from: MsgpackReader, count: number): number => {
     if (count < required.length) from.countOmitted(required.length - count);
     return count;

@@ -122,7 +122,10 @@ const SPECIAL_BYTES = [
   0xc1, 0xc4, 0xc7, 0xca, 0xcb, 0xcf, 0xd3, 0xd9, 0xda, 0xdb, 0xdc, 0xdd, 0xde, 0xdf, 0xf4, 0xff,
 ];
 
-/** Calls `act` repeatedly and counts results and errors for malformed or too large input. Any other error fails the test. */
+/**
+ * Calls `act` repeatedly and counts results and errors for malformed or too large input. Any other
+ * error fails the test.
+ */
 export function tally(runs: number, act: () => unknown): { read: number; refused: number } {
   const seen = { read: 0, refused: 0 };
   for (let run = 0; run < runs; run += 1) {
@@ -173,7 +176,10 @@ export class RandomBytes {
     return Uint8Array.from({ length: this.below(80) }, () => this.#byte());
   }
 
-  /** Makes one to three changes: flips a bit, sets a byte, truncates, repeats or removes a part, or inserts noise. */
+  /**
+   * Makes one to three changes: flips a bit, sets a byte, truncates, repeats or removes a part, or
+   * inserts noise.
+   */
   damaged(bytes: Uint8Array): Uint8Array {
     let damaged = bytes.slice();
     for (let left = 1 + this.below(3); left > 0; left -= 1) damaged = this.#damage(damaged);

@@ -23,7 +23,8 @@ test("returns no other value after any flipped bit or truncation", () => {
     const flipped = Array.from({ length: 8 }, (_, bit) =>
       Uint8Array.from(FILE, (byte, at) => (at === offset ? byte ^ (1 << bit) : byte)),
     );
-    for (const bytes of [...flipped, FILE.subarray(0, offset)])
+    for (const bytes of [...flipped, FILE.subarray(0, offset)]) {
       expect([VALUE, "refused"]).toContainEqual(read(bytes));
+    }
   }
 });

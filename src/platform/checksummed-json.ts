@@ -1,8 +1,9 @@
 /**
  * JSON files with a checksum that other programs ignore. Consul reads the same files.
  *
- * The last line has 32 bits of the SHA-256 of the text before it, as white space: a space is 0, a tab is 1. It is in the same file,
- * so both change atomically, and a program that rewrites the file removes it.
+ * The last line has 32 bits of the SHA-256 of the text before it, as white space: a space is 0, a
+ * tab is 1. It is in the same file, so both change atomically, and a program that rewrites the file
+ * removes it.
  */
 import { createHash } from "node:crypto";
 
@@ -21,6 +22,7 @@ export function withChecksum(json: string): Uint8Array {
 
 /**
  * Returns the text of a file, including its checksum. A file without a checksum is accepted.
+ *
  * @throws {Error} if the checksum is wrong, or the text is not UTF-8
  */
 export function verifiedText(bytes: Uint8Array): string {

@@ -1,4 +1,7 @@
-/** Tests of the contracts in `platform.ts`. Every platform must pass them: the real one and the simulated one do. */
+/**
+ * Tests of the contracts in `platform.ts`. Every platform must pass them: the real one and the
+ * simulated one do.
+ */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { clockConformance } from "./conformance/clock.ts";
 import { diskConformance } from "./conformance/disk.ts";

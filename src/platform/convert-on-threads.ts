@@ -4,8 +4,9 @@ import type { Clock } from "./platform.ts";
 type Parts = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /**
- * Returns the output of a conversion that runs on other threads. A simulated clock stands still while the reader waits only for those
- * threads. It keeps running while the conversion waits for input, because that input can need virtual time to arrive.
+ * Returns the output of a conversion that runs on other threads. A simulated clock stands still
+ * while the reader waits only for those threads. It keeps running while the conversion waits for
+ * input, because that input can need virtual time to arrive.
  */
 export function convertOnThreads(
   clock: Clock | undefined,
@@ -18,8 +19,9 @@ export function convertOnThreads(
   const setAwaited = (side: keyof typeof isAwaited, value: boolean): void => {
     isAwaited[side] = value;
     resume();
-    if (isAwaited.output && !isAwaited.input)
+    if (isAwaited.output && !isAwaited.input) {
       clock.stopDuring?.(new Promise<void>((resolve) => (resume = resolve)));
+    }
   };
   async function* observe(side: keyof typeof isAwaited, parts: Parts): AsyncGenerator<Uint8Array> {
     try {

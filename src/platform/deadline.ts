@@ -1,4 +1,7 @@
-/** A time in the future that also arrives while the machine is suspended. Timers stop then, and only the wall clock advances. */
+/**
+ * A time in the future that also arrives while the machine is suspended. Timers stop then, and only
+ * the wall clock advances.
+ */
 import type { Clock } from "./platform.ts";
 import { pause } from "./timers.ts";
 

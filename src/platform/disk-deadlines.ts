@@ -1,20 +1,25 @@
 /**
  * Ends each wait for a disk, and keeps a hung disk from occupying all threads of the process.
  *
- * The operating system cannot cancel a call. So a call that passes its deadline fails for its caller, but it keeps its thread, and it
- * can still take effect. Until it returns, other calls for its path fail at once: it never overwrites a later change.
+ * The operating system cannot cancel a call. So a call that passes its deadline fails for its
+ * caller, but it keeps its thread, and it can still take effect. Until it returns, other calls for
+ * its path fail at once: it never overwrites a later change.
  */
 import { diskError, errnoError } from "./go-errors.ts";
 import type { Clock, Disk } from "./platform.ts";
 import { afterRunningFor, waitAtMost } from "./timers.ts";
 import { trackDisk, type DiskCall } from "./tracked-disk.ts";
 
-/** Counts from the start of a call, not from its time in the queue: a slow disk is not a hung one. Pauses of the process do not count. */
+/**
+ * Counts from the start of a call, not from its time in the queue: a slow disk is not a hung one.
+ * Pauses of the process do not count.
+ */
 export const DISK_DEADLINE_MS = 20_000;
 /**
- * Maximum numbers of concurrent calls. Reads have their own, because they often still work. See node/thread-pool.ts.
- * A change keeps its place while it waits for the sync of its directory, which concurrent changes share. With 4 places, an agent
- * stored less than half as many registrations in a second.
+ * Maximum numbers of concurrent calls. Reads have their own, because they often still work. See
+ * node/thread-pool.ts. A change keeps its place while it waits for the sync of its directory, which
+ * concurrent changes share. With 4 places, an agent stored less than half as many registrations in
+ * a second.
  */
 const RUNNING_MAX = { reads: 2, changes: 16 };
 
@@ -25,7 +30,10 @@ interface Machine {
 
 const originals = new WeakMap<Disk, Disk>();
 
-/** Returns the machine with a disk whose calls throw `disk/failed` at their deadline. Replaces earlier deadlines. */
+/**
+ * Returns the machine with a disk whose calls throw `disk/failed` at their deadline. Replaces
+ * earlier deadlines.
+ */
 export function withDiskDeadlines<T extends Machine>(machine: T, deadlineMs = DISK_DEADLINE_MS): T {
   const { clock, disk: original } = withoutDiskDeadlines(machine);
   const reads = new CallQueue(clock, deadlineMs, RUNNING_MAX.reads);

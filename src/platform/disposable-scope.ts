@@ -1,8 +1,9 @@
 /**
- * A set of resources that are disposed together, like `AsyncDisposableStack`, which Node does not have yet.
+ * A set of resources that are disposed together, like `AsyncDisposableStack`, which Node does not
+ * have yet.
  *
- * Disposes in reverse order, and continues after a failure, so that it leaks nothing else. At the end it throws the error,
- * or an AggregateError of several.
+ * Disposes in reverse order, and continues after a failure, so that it leaks nothing else. At the
+ * end it throws the error, or an AggregateError of several.
  */
 export class DisposableScope implements AsyncDisposable {
   #closers: (() => unknown)[] = [];

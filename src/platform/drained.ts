@@ -1,7 +1,10 @@
 /** Waits until a stream accepts more data. */
 import type { Writable } from "node:stream";
 
-/** Resolves to true when everything written to `stream` was sent, and to false if `stream` has closed. */
+/**
+ * Resolves to true when everything written to `stream` was sent, and to false if `stream` has
+ * closed.
+ */
 export function drained(stream: Writable): Promise<boolean> {
   if (stream.destroyed) return Promise.resolve(false);
   return new Promise((resolve) => {

@@ -1,17 +1,24 @@
 /**
- * Pauses connections while the event loop is busy, and resumes each in a job of the scheduler. Otherwise, many clients with many small
- * frames would make a leader miss its heartbeats.
+ * Pauses connections while the event loop is busy, and resumes each in a job of the scheduler.
+ * Otherwise, many clients with many small frames would make a leader miss its heartbeats.
  */
 import type { Duplex } from "node:stream";
 import { interceptPush } from "./node/internals.ts";
 import { pauseReading, resumeReading } from "./pause-reading.ts";
 import { SLICE_MS, type Job, type Scheduler } from "./scheduler.ts";
 
-/** Reading a small request is cheaper than pausing its connection. The request then waits with its own priority. */
+/**
+ * Reading a small request is cheaper than pausing its connection. The request then waits with its
+ * own priority.
+ */
 const SMALL_REQUESTS_MS = 10 * SLICE_MS;
 const SMALL_REQUEST_BYTES = 2048;
 
-/** Call this before other listeners are added. @param client the address of the peer */
+/**
+ * Call this before other listeners are added.
+ *
+ * @param client the address of the peer
+ */
 export function readFairly(connection: Duplex, scheduler: Scheduler, client: string): void {
   let job: Job | undefined;
   const resume = (): void => {

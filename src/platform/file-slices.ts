@@ -2,7 +2,10 @@
 import type { DiskFile, Platform } from "./platform.ts";
 
 const SLICE_BYTES = 256 * 1024;
-/** Unsynced bytes count against the memory limit of a container, and one long sync would delay those of the Raft log. */
+/**
+ * Unsynced bytes count against the memory limit of a container, and one long sync would delay those
+ * of the Raft log.
+ */
 const UNSYNCED_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Yields the content of a file from its start. */
@@ -16,7 +19,9 @@ export async function* slicesOfFile(file: DiskFile): AsyncGenerator<Uint8Array, 
 }
 
 /**
- * Like `Disk.replace`, for content that arrives in slices. An error of `slices` or `verify` passes through, and leaves the old file.
+ * Like `Disk.replace`, for content that arrives in slices. An error of `slices` or `verify` passes
+ * through, and leaves the old file.
+ *
  * @param verify reads the new content from the disk, before it replaces the old one
  */
 export async function replaceWithSlices(

@@ -1,6 +1,6 @@
 /**
- * Errors of the operating system with Go's texts. They appear in check outputs and logs, where tools match on Consul's
- * text. Both platforms use them.
+ * Errors of the operating system with Go's texts. They appear in check outputs and logs, where
+ * tools match on Consul's text. Both platforms use them.
  */
 import { ERRORS, messageOf, RollcallError } from "../errors/index.ts";
 import type { IpAddress, SocketPath } from "./platform.ts";
@@ -108,7 +108,9 @@ export function refusedDatagramError(remote: IpAddress, cause: unknown): Rollcal
 }
 
 /**
- * `lookup nosuch.invalid on 10.0.0.2:53: no such host`, with the prefix `dial tcp: ` if `dialing` is given
+ * `lookup nosuch.invalid on 10.0.0.2:53: no such host`, with the prefix `dial tcp: ` if `dialing`
+ * is given
+ *
  * @param cause has the property `server` if a name server was asked
  */
 export function lookupError(host: string, cause: unknown, dialing?: "tcp" | "udp"): RollcallError {
@@ -127,7 +129,10 @@ export function diskError(operation: string, path: string, cause: unknown): Roll
 /** Characters of an error text: what a client sends can be part of it. */
 const CLIENT_MESSAGE_MAX = 65_536;
 
-/** Returns the text of an error for clients. A disk failure has no file path, which only operators need. */
+/**
+ * Returns the text of an error for clients. A disk failure has no file path, which only operators
+ * need.
+ */
 export function clientMessageOf(error: unknown): string {
   const text = fullClientMessageOf(error);
   return text.length > CLIENT_MESSAGE_MAX ? `${text.slice(0, CLIENT_MESSAGE_MAX)}…` : text;
@@ -139,7 +144,10 @@ function fullClientMessageOf(error: unknown): string {
   return `${ERRORS[error.code].text}: ${ERRNO_TEXTS[errnoOf(error.cause) ?? ""] ?? "see the log of the agent"}`;
 }
 
-/** Returns Go's text for a process that could not be started. A program without a slash is searched in PATH. */
+/**
+ * Returns Go's text for a process that could not be started. A program without a slash is searched
+ * in PATH.
+ */
 export function startErrorText(program: string, cause: unknown): string {
   const code = errnoOf(cause);
   const isSearchedInPath = !program.includes("/");

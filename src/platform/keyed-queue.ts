@@ -1,6 +1,6 @@
 /**
- * Runs the jobs of each key one after another. At most one job per key waits: later callers share it. A job must
- * therefore read its input when it runs, not when it is queued.
+ * Runs the jobs of each key one after another. At most one job per key waits: later callers share
+ * it. A job must therefore read its input when it runs, not when it is queued.
  */
 export class KeyedQueue<T = void> implements AsyncDisposable {
   readonly #running = new Map<string, Promise<T>>();

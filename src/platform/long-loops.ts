@@ -18,6 +18,7 @@ const BATCH_SIZE = 64;
 
 /**
  * Runs an operation for each item, a limited number at a time.
+ *
  * @throws the first error, after all started operations have ended. Starts no further ones then.
  */
 export async function runInBatches<T>(

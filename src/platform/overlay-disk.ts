@@ -1,6 +1,6 @@
 /**
- * A copy-on-write view of another disk. Changed files are kept in memory. It allows to inspect a data directory with code
- * that would repair it, without modifying it.
+ * A copy-on-write view of another disk. Changed files are kept in memory. It allows to inspect a
+ * data directory with code that would repair it, without modifying it.
  */
 import { RollcallError } from "../errors/index.ts";
 import type { Disk, DiskEntry, DiskFile } from "./platform.ts";
@@ -64,8 +64,9 @@ class OverlayDisk implements Disk {
 
   async link(from: string, to: string): Promise<void> {
     const content = await this.read(from);
-    if (content === undefined)
+    if (content === undefined) {
       throw new RollcallError("disk/failed", `open ${from}: no such file or directory`);
+    }
     await this.replace(to, content);
   }
 

@@ -1,4 +1,7 @@
-/** Pauses the reading of connections for several reasons at the same time, also of those that Node's native code would read. */
+/**
+ * Pauses the reading of connections for several reasons at the same time, also of those that Node's
+ * native code would read.
+ */
 import { Duplex } from "node:stream";
 
 /** HTTP/2 needs up to 12 µs for a byte, if it repeats an invalid header of its table. */
@@ -42,8 +45,9 @@ export function readInSlices(connection: Duplex, receive: (slice: Buffer) => voi
 }
 
 /**
- * Returns a stream that owns `connection`, and receives nothing while that is paused. Node's HTTP/2 would read a socket natively, and
- * ignore pauses. The stream passes on short slices and buffers none, so that a pause takes effect soon.
+ * Returns a stream that owns `connection`, and receives nothing while that is paused. Node's HTTP/2
+ * would read a socket natively, and ignore pauses. The stream passes on short slices and buffers
+ * none, so that a pause takes effect soon.
  *
  * @param accepts inspects each received chunk; false closes both streams
  */

@@ -1,9 +1,10 @@
 /**
  * The interface to the operating system: time, randomness, network, disk and child processes.
  *
- * All other modules receive it as a parameter. They use no clock, timer, random source, socket, file or process directly; a
- * lint rule enforces this. `node/` is the real platform, `sim/` the deterministic one. Both pass the tests of
- * `conformance.ts`, which check the contracts in this file.
+ * All other modules receive it as a parameter. They use no clock, timer, random source, socket,
+ * file or process directly; a lint rule enforces this. `node/` is the real platform, `sim/` the
+ * deterministic one. Both pass the tests of `conformance.ts`, which check the contracts in this
+ * file.
  */
 import type { HeapProfiler, Profiler } from "node:inspector";
 import type { Duplex } from "node:stream";
@@ -17,11 +18,14 @@ export interface Clock {
   /** Milliseconds since 1970 UTC. It can jump, so use it for display only. */
   wallMs(): number;
   /**
-   * Calls `fire` once, after at least `delayMs` and never synchronously; `Infinity` never fires. Data that arrived before is
-   * processed first, even after the process was suspended. Dispose to cancel; disposing twice is safe.
+   * Calls `fire` once, after at least `delayMs` and never synchronously; `Infinity` never fires.
+   * Data that arrived before is processed first, even after the process was suspended. Dispose to
+   * cancel; disposing twice is safe.
    */
   after(delayMs: number, fire: () => void): Disposable;
-  /** Stops virtual time until the work has settled. Only simulated clocks have it; see `onThreads`. */
+  /**
+   * Stops virtual time until the work has settled. Only simulated clocks have it; see `onThreads`.
+   */
   stopDuring?(work: Promise<unknown>): void;
 }
 
@@ -31,15 +35,15 @@ export interface Random {
   /** Unpredictable bytes on the real platform, reproducible ones in simulation. */
   bytes(count: number): Uint8Array;
   /**
-   * Returns an independent stream, so that an extra draw in one component does not change the values of another. A second
-   * call with the same label returns a different stream.
+   * Returns an independent stream, so that an extra draw in one component does not change the
+   * values of another. A second call with the same label returns a different stream.
    */
   fork(label: string): Random;
 }
 
 /**
- * `host` is an IP address, not a name. Port 0 binds to a free port. As in Go, both `0.0.0.0` and `::` bind to all addresses of both
- * families, and `0.0.0.0` also works without IPv6.
+ * `host` is an IP address, not a name. Port 0 binds to a free port. As in Go, both `0.0.0.0` and
+ * `::` bind to all addresses of both families, and `0.0.0.0` also works without IPv6.
  */
 export interface IpAddress {
   readonly host: string;
@@ -67,12 +71,16 @@ export interface DatagramSocket extends AsyncDisposable {
 }
 export interface DatagramOptions {
   /**
-   * Allows several sockets with this option on one port, also of other programs, and also at a wildcard address. A datagram
-   * goes to the socket with the exact address. Platforms without support report the port as in use.
+   * Allows several sockets with this option on one port, also of other programs, and also at a
+   * wildcard address. A datagram goes to the socket with the exact address. Platforms without
+   * support report the port as in use.
    */
   readonly isShared?: boolean;
 }
-/** Takes ownership of `bytes`. `from` is not an IPv4-mapped IPv6 address, and may be reused after the call: copy it to keep it. */
+/**
+ * Takes ownership of `bytes`. `from` is not an IPv4-mapped IPv6 address, and may be reused after
+ * the call: copy it to keep it.
+ */
 export type Receive = (bytes: Uint8Array, from: IpAddress) => void;
 
 /** Disposing frees the address and destroys all accepted streams before it resolves. */
@@ -85,7 +93,10 @@ export type Accept = (stream: Duplex, peer: IpAddress) => void;
 export interface ConnectOptions {
   readonly signal: AbortSignal;
   readonly tls?: TlsOptions;
-  /** The local IP address of the connection. Default: the system chooses it. A simulated host has only one. */
+  /**
+   * The local IP address of the connection. Default: the system chooses it. A simulated host has
+   * only one.
+   */
   readonly fromHost?: string | undefined;
   /** The IP addresses to try. The host is then not resolved, and only names the peer for TLS. */
   readonly addresses?: readonly [string, ...string[]];
@@ -93,14 +104,20 @@ export interface ConnectOptions {
 
 export interface ExchangeOptions {
   readonly signal: AbortSignal;
-  /** Selects the first address of `resolve`. Default: the one that `connect` tries first (RFC 6724). */
+  /**
+   * Selects the first address of `resolve`. Default: the one that `connect` tries first (RFC 6724).
+   */
   readonly prefersIpv4?: boolean;
 }
 
-/** Streams are never half open: they end when the peer ends its side. An "error" event without a listener is ignored. */
+/**
+ * Streams are never half open: they end when the peer ends its side. An "error" event without a
+ * listener is ignored.
+ */
 export interface Network {
   /**
    * Datagrams may be lost, duplicated or reordered.
+   *
    * @throws {RollcallError} `net/bind`, with Go's error text (`bind: address already in use`)
    */
   bindDatagram(
@@ -110,16 +127,22 @@ export interface Network {
   ): Promise<DatagramSocket>;
   /** @throws {RollcallError} `net/bind`, also if the access of a socket file cannot be set */
   listen(local: IpAddress | SocketPath, accept: Accept): Promise<StreamListener>;
-  /** Reports each accepted connection that is closed because the process has too few file descriptors. */
+  /**
+   * Reports each accepted connection that is closed because the process has too few file
+   * descriptors.
+   */
   onConnectionLimit(report: (closed: ClosedConnection) => void): Disposable;
   /**
    * Resolves host names. The caller must destroy the stream.
-   * @throws {RollcallError} `net/dial` with the error text of Go's dialer
-   *   (`dial tcp 127.0.0.1:1: connect: connection refused`), or the signal's reason
+   *
+   * @throws {RollcallError} `net/dial` with the error text of Go's dialer (`dial tcp 127.0.0.1:1:
+   *   connect: connection refused`), or the signal's reason
    */
   connect(remote: IpAddress | SocketPath, options: ConnectOptions): Promise<Duplex>;
   /**
-   * Starts TLS on a stream from `connect`. The peer must have a certificate for `serverName`. Takes ownership of the stream.
+   * Starts TLS on a stream from `connect`. The peer must have a certificate for `serverName`. Takes
+   * ownership of the stream.
+   *
    * @throws {RollcallError} `net/dial`, or the signal's reason; the stream is destroyed then
    */
   secure(
@@ -130,19 +153,22 @@ export interface Network {
     },
   ): Promise<Duplex>;
   /**
-   * Starts TLS as the server on a stream from `listen`. Takes ownership of the stream, of which nothing may have been read
-   * except what was put back with `unshift`.
-   * @throws {RollcallError} `net/dial` with the error text of Go's TLS server, or the signal's reason; the stream is
-   *   destroyed then
+   * Starts TLS as the server on a stream from `listen`. Takes ownership of the stream, of which
+   * nothing may have been read except what was put back with `unshift`.
+   *
+   * @throws {RollcallError} `net/dial` with the error text of Go's TLS server, or the signal's
+   *   reason; the stream is destroyed then
    */
   secureAccepted(
     stream: Duplex,
     options: { readonly signal: AbortSignal; readonly tls: TlsServerOptions },
   ): Promise<AcceptedTls>;
   /**
-   * Sends one datagram and resolves with the first response from the same address. Resolves host names.
-   * @throws {RollcallError} `net/dial` if the name is unknown or the port is closed
-   *   (`read udp 127.0.0.1:1: read: connection refused`), or the signal's reason
+   * Sends one datagram and resolves with the first response from the same address. Resolves host
+   * names.
+   *
+   * @throws {RollcallError} `net/dial` if the name is unknown or the port is closed (`read udp
+   *   127.0.0.1:1: read: connection refused`), or the signal's reason
    */
   exchangeDatagram(
     remote: IpAddress,
@@ -150,18 +176,23 @@ export interface Network {
     options: ExchangeOptions,
   ): Promise<Uint8Array>;
   /**
-   * Returns all addresses of a host name: those with a route first, and among them IPv4. An address resolves to itself.
+   * Returns all addresses of a host name: those with a route first, and among them IPv4. An address
+   * resolves to itself.
+   *
    * @throws {RollcallError} `net/dial` if the name is unknown
    */
   resolve(host: string): Promise<readonly [string, ...string[]]>;
   /**
-   * Returns the addresses of this machine, by the index of their interface, IPv4 first. Includes loopback, and on Linux also
-   * interfaces that are down or have no carrier.
+   * Returns the addresses of this machine, by the index of their interface, IPv4 first. Includes
+   * loopback, and on Linux also interfaces that are down or have no carrier.
    */
   interfaces(): readonly NetworkInterface[];
   /** Returns the name of the interface of the preferred default route through an IPv4 gateway. */
   defaultInterface(): string | undefined;
-  /** Returns the address from which this machine would send to an IP address; undefined without a route. Sends nothing. */
+  /**
+   * Returns the address from which this machine would send to an IP address; undefined without a
+   * route. Sends nothing.
+   */
   sourceAddressFor(address: string): Promise<string | undefined>;
 }
 export interface ClosedConnection {
@@ -171,8 +202,8 @@ export interface ClosedConnection {
   readonly limit: number;
 }
 /**
- * Certificates and protocol settings of TLS connections. Use one object for many connections: the real platform parses
- * each object once.
+ * Certificates and protocol settings of TLS connections. Use one object for many connections: the
+ * real platform parses each object once.
  */
 export interface TlsContext {
   /** PEM texts. Without `ca`, the certificate authorities of the system are trusted. */
@@ -223,8 +254,8 @@ export interface TlsServerOptions {
   /** Supported protocols, the preferred one first. */
   readonly alpn?: readonly string[];
   /**
-   * Skips the limits on the cost of the handshake, which slow down every later message. The certificate is still verified, but a hostile
-   * one can block the process for seconds.
+   * Skips the limits on the cost of the handshake, which slow down every later message. The
+   * certificate is still verified, but a hostile one can block the process for seconds.
    */
   readonly isPeerTrusted?: boolean;
 }
@@ -259,13 +290,14 @@ export interface Disk {
   /** Sorted by name. Follows symbolic links; a broken one is "other". */
   list(path: string): Promise<readonly DiskEntry[] | undefined>;
   /**
-   * Replaces the file's content atomically and durably. A crash before this resolves leaves the old or the new content, and
-   * possibly a file `<name>.<unique>.tmp`. The default `mode` is 0o600.
+   * Replaces the file's content atomically and durably. A crash before this resolves leaves the old
+   * or the new content, and possibly a file `<name>.<unique>.tmp`. The default `mode` is 0o600.
    */
   replace(path: string, bytes: Uint8Array, options?: { readonly mode?: number }): Promise<void>;
   /**
-   * Writes at the current end of the file, also if another program has truncated or moved it. Creates a missing file with
-   * `mode`, by default 0o600. Not durable.
+   * Writes at the current end of the file, also if another program has truncated or moved it.
+   * Creates a missing file with `mode`, by default 0o600. Not durable.
+   *
    * @returns the size of the file; 0 for a device
    */
   append(
@@ -276,17 +308,22 @@ export interface Disk {
   /** Renames a file or a directory. Replaces an existing file at `to`. Not durable by default. */
   rename(from: string, to: string, options?: { readonly isDurable?: boolean }): Promise<void>;
   /**
-   * Gives a file a second name, which must not exist, durably. Where a hard link is impossible, it copies the file; a crash can then leave
-   * a part of it.
+   * Gives a file a second name, which must not exist, durably. Where a hard link is impossible, it
+   * copies the file; a crash can then leave a part of it.
    */
   link(from: string, to: string): Promise<void>;
-  /** Returns whether another program has an exclusive lock (flock) on an existing file; undefined if this system cannot tell. */
+  /**
+   * Returns whether another program has an exclusive lock (flock) on an existing file; undefined if
+   * this system cannot tell.
+   */
   isLocked(path: string): Promise<boolean | undefined>;
-  /** Creates missing parents too. Does nothing if the directory exists. The default `mode` is 0o755. */
+  /**
+   * Creates missing parents too. Does nothing if the directory exists. The default `mode` is 0o755.
+   */
   makeDirectory(path: string, options?: { readonly mode?: number }): Promise<void>;
   /**
-   * Returns whether users outside of the directory's group have any access to it. Always false on Windows, where the mode
-   * does not tell.
+   * Returns whether users outside of the directory's group have any access to it. Always false on
+   * Windows, where the mode does not tell.
    */
   isOpenToOthers(directory: string): Promise<boolean>;
   /** Deletes a file durably. Does nothing if it does not exist. */
@@ -296,9 +333,13 @@ export interface Disk {
   /** Opens a file for reading and writing, and creates it if it does not exist. */
   open(path: string, options?: OpenOptions): Promise<DiskFile>;
   /**
-   * Reserves an existing directory until disposal or the end of the process. A lock that a crash left does not count.
-   * @param onLost called if another process has reserved the directory because this one did not respond
-   * @throws {RollcallError} `disk/failed`; if the directory is in use, the message names the process
+   * Reserves an existing directory until disposal or the end of the process. A lock that a crash
+   * left does not count.
+   *
+   * @param onLost called if another process has reserved the directory because this one did not
+   *   respond
+   * @throws {RollcallError} `disk/failed`; if the directory is in use, the message names the
+   *   process
    */
   lock(directory: string, onLost: (message: string) => void): Promise<AsyncDisposable>;
   /** Returns the space that this process can still use on the directory's file system. */
@@ -307,7 +348,10 @@ export interface Disk {
 export interface OpenOptions {
   /** Tells that the caller syncs after each write, so that the platform can combine both. */
   readonly syncsEachWrite?: boolean;
-  /** Needs no permission to write, and fails for a missing file. A pipe works too: its size is 0, and each read continues the previous one. */
+  /**
+   * Needs no permission to write, and fails for a missing file. A pipe works too: its size is 0,
+   * and each read continues the previous one.
+   */
   readonly isReadOnly?: boolean;
 }
 export interface DiskFile extends AsyncDisposable {
@@ -317,8 +361,8 @@ export interface DiskFile extends AsyncDisposable {
   write(offset: number, bytes: Uint8Array): Promise<void>;
   truncate(sizeBytes: number): Promise<void>;
   /**
-   * After this resolves, earlier writes survive power loss. Before, each may be kept, lost or torn. After a failure all
-   * later calls fail too, because the kernel may have discarded the writes.
+   * After this resolves, earlier writes survive power loss. Before, each may be kept, lost or torn.
+   * After a failure all later calls fail too, because the kernel may have discarded the writes.
    */
   sync(): Promise<void>;
 }
@@ -332,8 +376,8 @@ export interface ProcessRequest {
   /** Number of bytes to keep from the end of the combined stdout and stderr. */
   readonly outputMaxBytes: number;
   /**
-   * Receives the output as it arrives. Called again only after the returned promise has resolved; a process that prints
-   * faster is blocked. Must not reject. `run` resolves after the last call.
+   * Receives the output as it arrives. Called again only after the returned promise has resolved; a
+   * process that prints faster is blocked. Must not reject. `run` resolves after the last call.
    */
   readonly onOutput?: (bytes: Uint8Array) => Promise<void>;
   /** Abort kills the process and its children. */
@@ -343,7 +387,10 @@ export interface ProcessRequest {
 export type ProcessResult =
   | Readonly<{ kind: "exit"; code: number; output: Uint8Array; outputTotalBytes: number }>
   | Readonly<{ kind: "killed"; output: Uint8Array; outputTotalBytes: number }>
-  /** The process could not be started. `message` is Go's error text (`fork/exec /no/such: no such file or directory`). */
+  /**
+   * The process could not be started. `message` is Go's error text (`fork/exec /no/such: no such
+   * file or directory`).
+   */
   | Readonly<{ kind: "unstartable"; message: string }>;
 
 export interface Processes {
@@ -399,11 +446,17 @@ export interface Host {
   readonly cpuCount: number;
   /** The smaller of V8's heap limit and the memory of the container or machine. */
   readonly memoryLimitBytes: number;
-  /** Returns the used part of that limit: the heap and its buffers, with their garbage. Faster than `usage`. */
+  /**
+   * Returns the used part of that limit: the heap and its buffers, with their garbage. Faster than
+   * `usage`.
+   */
   heapBytes(): number;
   /** Runs a full collection, which blocks the process. */
   collectGarbage(): void;
-  /** Reports each pause of the garbage collector, some time after it. `startedAtMs` is a time of `Clock.now`. */
+  /**
+   * Reports each pause of the garbage collector, some time after it. `startedAtMs` is a time of
+   * `Clock.now`.
+   */
   onCollection(report: (pauseMs: number, startedAtMs: number) => void): Disposable;
   /** Returns the time for which the event loop has not been idle since the start. */
   loopBusyMs(): number;
@@ -414,23 +467,31 @@ export interface Host {
   uptimeS(): number;
   /** Measures the file system at `/`. Rejects with the error of the operating system. */
   rootFileSystem(): Promise<FileSystemUsage>;
-  /** Returns undefined without Linux's `/proc`. It is not part of `usage`, because older kernels need a list of all open files. */
+  /**
+   * Returns undefined without Linux's `/proc`. It is not part of `usage`, because older kernels
+   * need a list of all open files.
+   */
   processResources(): ProcessResources | undefined;
   env(name: string): string | undefined;
   /** Returns the offset of local time from UTC at that time, for display only. */
   zoneOffsetMinutes(wallMs: number): number;
 }
 
-/** Profiles of this process, as V8 records them (Chrome DevTools Protocol, "Profiler" and "HeapProfiler"). */
+/**
+ * Profiles of this process, as V8 records them (Chrome DevTools Protocol, "Profiler" and
+ * "HeapProfiler").
+ */
 export interface Profiles {
   /**
    * Samples the running functions until the time is over.
-   * @throws {RollcallError} `request/refused` if too many profiles are recorded already, or the signal's reason
+   *
+   * @throws {RollcallError} `request/refused` if too many profiles are recorded already, or the
+   *   signal's reason
    */
   cpu(durationMs: number, signal: AbortSignal): Promise<Profiler.Profile>;
   /**
-   * Returns where the objects in use were allocated. Contains samples of those that were allocated since the first call,
-   * which takes a second.
+   * Returns where the objects in use were allocated. Contains samples of those that were allocated
+   * since the first call, which takes a second.
    */
   heap(): Promise<HeapProfiler.SamplingHeapProfile>;
   /** Returns the type of each open socket, timer and pending operation. */

@@ -7,7 +7,9 @@ import { SimScheduler } from "./sim/scheduler.ts";
 
 const PRIORITY_OF: Readonly<Record<string, Priority>> = { l: "liveness", q: "watch", b: "bulk" };
 
-/** `order` gets the names of the started work, and "|" for each later iteration of the event loop. */
+/**
+ * `order` gets the names of the started work, and "|" for each later iteration of the event loop.
+ */
 function setUp() {
   const { clock, random } = simPlatform({ seed: 1 });
   const order: string[] = [];
@@ -194,8 +196,9 @@ test("priorities share the time by weight, so none starves", async () => {
 
 test("new blocking queries of many clients get half of the time of watches while others are woken", async () => {
   const { scheduler, jobOf, add, finish } = setUp();
-  for (let i = 0; i < 500; i += 1)
+  for (let i = 0; i < 500; i += 1) {
     scheduler.add({ ...jobOf("x", 1), priority: "watch", kind: "next queries", client: String(i) });
+  }
   add("q", 1, 500);
   add("n", 1, 500);
   const start = (await finish()).replaceAll("|", "").slice(0, 360);
@@ -220,8 +223,9 @@ test.each(["x", "y", "z", "xyz"])(
     const { scheduler, jobOf, finish } = setUp();
     const jobs = ["x", "y", "z"].map((name) => jobOf(name, 0));
     for (const job of [...jobs, ...jobs]) scheduler.add(job);
-    for (const job of [...jobs, ...jobs])
+    for (const job of [...jobs, ...jobs]) {
       if (gone.includes(job.client ?? "")) scheduler.delete(job);
+    }
     expect(scheduler.countWaiting("normal")).toBe(3 - gone.length);
     expect(await finish()).toBe(`${"xyz".replace(gone, "")}|`);
   },

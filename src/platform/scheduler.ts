@@ -1,21 +1,27 @@
 /**
- * Shares the event loop of a process among all work that can arrive in masses. Without it, a leader would miss its heartbeats.
- * Raft messages on the connections of known servers and gossip packets do not use it, so they never wait.
+ * Shares the event loop of a process among all work that can arrive in masses. Without it, a leader
+ * would miss its heartbeats. Raft messages on the connections of known servers and gossip packets
+ * do not use it, so they never wait.
  *
- * Each iteration of the event loop has one time slice. Work starts at once while the slice lasts; afterward it waits as a job.
- * Priorities share the time by weight. The kinds of jobs in a priority share it equally, and so do the clients of a kind. A job is
- * charged with the time of its promises too, because they run before the next job. It is not charged for a garbage collection.
+ * Each iteration of the event loop has one time slice. Work starts at once while the slice lasts;
+ * afterward it waits as a job. Priorities share the time by weight. The kinds of jobs in a priority
+ * share it equally, and so do the clients of a kind. A job is charged with the time of its promises
+ * too, because they run before the next job. It is not charged for a garbage collection.
  *
- * The scheduler refuses no job: each belongs to a request or a connection, whose owner limits their memory.
+ * The scheduler refuses no job: each belongs to a request or a connection, whose owner limits their
+ * memory.
  *
- * Sources: API Priority and Fairness of Kubernetes; deficit round robin (Shreedhar and Varghese, SIGCOMM 1995).
+ * Sources: API Priority and Fairness of Kubernetes; deficit round robin (Shreedhar and Varghese,
+ * SIGCOMM 1995).
  */
 import { LinkedQueue, type Linked } from "./linked-queue.ts";
 
 /**
- * - `liveness`: work whose delay looks like a failure, such as applying the log, renewing sessions and running checks.
- * - `watch`: each step from a change to its watchers, and their next queries. Without a share of their own, load balancers would keep
- *   dead instances while an agent is overloaded. Any caller can claim it, so it weighs no more than `normal`.
+ * - `liveness`: work whose delay looks like a failure, such as applying the log, renewing sessions
+ *   and running checks.
+ * - `watch`: each step from a change to its watchers, and their next queries. Without a share of
+ *   their own, load balancers would keep dead instances while an agent is overloaded. Any caller
+ *   can claim it, so it weighs no more than `normal`.
  * - `normal`: other requests, and handshakes.
  * - `bulk`: large encodings, snapshots, replication, and rebuilds of proxies.
  */
@@ -25,7 +31,10 @@ export const PRIORITIES: readonly Priority[] = ["liveness", "watch", "normal", "
 export interface Job extends Linked<Job> {
   /** Default: `normal`. It must not change while the job waits. */
   readonly priority?: Priority;
-  /** From a finite set, such as routes. A kind gets no more time because it has many clients. Default: "". */
+  /**
+   * From a finite set, such as routes. A kind gets no more time because it has many clients.
+   * Default: "".
+   */
   readonly kind?: string;
   /** The jobs of one kind and client run in order. Default: "". */
   readonly client?: string;
@@ -53,27 +62,39 @@ interface Sampler {
 export const SLICE_MS = 10;
 /** Time of each kind or client in one round. */
 const ROUND_MS = 1;
-/** A collection is reported up to three iterations after its job, and each slice has at most ten jobs that are longer than a round. */
+/**
+ * A collection is reported up to three iterations after its job, and each slice has at most ten
+ * jobs that are longer than a round.
+ */
 const LONG_JOBS_MAX = 64;
 /**
- * Starts before their promises have run. One received chunk can contain hundreds of requests, which do their work in promises.
- * With 4, a follower forwards 7 % fewer reads.
+ * Starts before their promises have run. One received chunk can contain hundreds of requests, which
+ * do their work in promises. With 4, a follower forwards 7 % fewer reads.
  */
 const TOGETHER_MAX = 16;
 /** An iteration that takes less has handled no events. */
 const IDLE_ITERATION_MS = 0.05;
 const TOKEN_MAX_CHARS = 64;
 
-/** Returns the client that a token stands for. Clients can send megabytes, and V8 hashes long texts only by their length. */
+/**
+ * Returns the client that a token stands for. Clients can send megabytes, and V8 hashes long texts
+ * only by their length.
+ */
 export const clientOfToken = (token: string): string => token.slice(0, TOKEN_MAX_CHARS);
 
-/** A node in the tree of priorities, kinds and clients. Its children are served round robin. Only clients have jobs. */
+/**
+ * A node in the tree of priorities, kinds and clients. Its children are served round robin. Only
+ * clients have jobs.
+ */
 class Share implements Linked<Share> {
   queue: LinkedQueue<Share> | undefined;
   previous: Share | undefined;
   next: Share | undefined;
   readonly jobs = new LinkedQueue<Job>();
-  /** The children with jobs. A child without jobs stays until its turn, so that it pays for a long job. */
+  /**
+   * The children with jobs. A child without jobs stays until its turn, so that it pays for a long
+   * job.
+   */
   readonly round = new LinkedQueue<Share>();
   readonly #parent: Share | undefined;
   readonly #name: string;
@@ -95,7 +116,10 @@ class Share implements Linked<Share> {
     return child;
   }
 
-  /** Returns the client whose job runs next. A child that has used the time of several rounds skips them. */
+  /**
+   * Returns the client whose job runs next. A child that has used the time of several rounds skips
+   * them.
+   */
   nextClient(): Share | undefined {
     if (this.jobs.first !== undefined) return this;
     for (let child; (child = this.round.first) !== undefined;) {
@@ -111,7 +135,10 @@ class Share implements Linked<Share> {
     return undefined;
   }
 
-  /** A negative duration is a refund. It only cancels rounds that are still to be skipped, so no share can save time for later. */
+  /**
+   * A negative duration is a refund. It only cancels rounds that are still to be skipped, so no
+   * share can save time for later.
+   */
   charge(durationMs: number): void {
     if (this.#parent === undefined) return;
     this.#usedMs = Math.max(0, this.#usedMs + durationMs);
@@ -149,7 +176,9 @@ export class Scheduler {
   #busySinceMs = 0;
   /** Undefined from the end of a full slice until the next iteration. */
   #pauseEndsAtMs: number | undefined = 0;
-  /** Whether a timer reports the next iteration. To save timers, short iterations share one slice. */
+  /**
+   * Whether a timer reports the next iteration. To save timers, short iterations share one slice.
+   */
   #hasTimer = false;
   /** Whether `#runNext` is due after the pending promises. */
   #isRunning = false;
@@ -157,7 +186,10 @@ export class Scheduler {
   /** The client of the job whose promises are running. */
   #charged: Share | undefined;
   #jobStartedAtMs = 0;
-  /** The latest long jobs, oldest first. Undefined until the first job: most commands have none, and need not observe collections. */
+  /**
+   * The latest long jobs, oldest first. Undefined until the first job: most commands have none, and
+   * need not observe collections.
+   */
   #longJobs: LongJob[] | undefined;
 
   constructor(loop: EventLoop) {
@@ -175,7 +207,10 @@ export class Scheduler {
     return true;
   }
 
-  /** Runs a job after the pending promises, in this or a later iteration. A job that waits already keeps its position. */
+  /**
+   * Runs a job after the pending promises, in this or a later iteration. A job that waits already
+   * keeps its position.
+   */
   add(job: Job): void {
     if (job.queue !== undefined) return;
     const level = this.#levelOf(job.priority);
@@ -192,7 +227,9 @@ export class Scheduler {
   }
 
   /**
-   * Resolves in a job of its own. For work that continues together with much other work, such as the calls that waited for a leader.
+   * Resolves in a job of its own. For work that continues together with much other work, such as
+   * the calls that waited for a leader.
+   *
    * @throws the signal's reason
    */
   wait(priority: Priority, client: string, signal?: AbortSignal): Promise<void> {
@@ -212,12 +249,18 @@ export class Scheduler {
     });
   }
 
-  /** For each round of a long loop. Returns undefined if the loop may continue at once; otherwise as `wait`. */
+  /**
+   * For each round of a long loop. Returns undefined if the loop may continue at once; otherwise as
+   * `wait`.
+   */
   yield(priority: Priority, client: string, signal?: AbortSignal): Promise<void> | undefined {
     return this.mayStart(priority) ? undefined : this.wait(priority, client, signal);
   }
 
-  /** Returns for how long the event loop has handled no new events. Can return 0 for less than a slice. */
+  /**
+   * Returns for how long the event loop has handled no new events. Can return 0 for less than a
+   * slice.
+   */
   busyMs(): number {
     this.#hasTime();
     return this.#hasTimer ? this.#nowMs - this.#busySinceMs : 0;
@@ -227,7 +270,10 @@ export class Scheduler {
     return this.#levelOf(priority).jobCount;
   }
 
-  /** Samples `scheduler.wait` until disposed: the longest wait of each priority, once for each slice. */
+  /**
+   * Samples `scheduler.wait` until disposed: the longest wait of each priority, once for each
+   * slice.
+   */
   reportTo(meter: Sampler): Disposable {
     this.#meters.add(meter);
     return { [Symbol.dispose]: () => void this.#meters.delete(meter) };
@@ -265,15 +311,16 @@ export class Scheduler {
     this.#sampleWaits();
     // A simulated clock can fire timers before promises run.
     if (this.#isRunning || this.#root.round.first === undefined) return;
-    // Node accepts only one connection in each iteration. So after a full slice, iterations without jobs follow while they have
-    // events, for as long as the slice took.
+    // Node accepts only one connection in each iteration. So after a full slice, iterations without
+    // jobs follow while they have events, for as long as the slice took.
     this.#pauseEndsAtMs ??= this.#nowMs + (this.#nowMs - this.#sliceStartedAtMs);
     const hadEvents = this.#nowMs - this.#busySinceMs >= IDLE_ITERATION_MS;
     if (hadEvents && this.#nowMs < this.#pauseEndsAtMs) {
       this.#setTimer();
       return;
     }
-    // The slice of waiting jobs starts here, because other work can take longer than a slice in every iteration.
+    // The slice of waiting jobs starts here, because other work can take longer than a slice in
+    // every iteration.
     this.#startSlice();
     this.#runAfterPromises();
   };
@@ -313,9 +360,10 @@ export class Scheduler {
   }
 
   /**
-   * A garbage collection can interrupt any job. Its client would then skip one round for each millisecond of the pause, and a round of
-   * a thousand clients takes a second. So the pause is refunded. A job with several collections has made their garbage itself: it gets
-   * back only the longest pause, so that a caller cannot get unlimited time by allocating memory.
+   * A garbage collection can interrupt any job. Its client would then skip one round for each
+   * millisecond of the pause, and a round of a thousand clients takes a second. So the pause is
+   * refunded. A job with several collections has made their garbage itself: it gets back only the
+   * longest pause, so that a caller cannot get unlimited time by allocating memory.
    */
   readonly #refundCollection = (pauseMs: number, startedAtMs: number): void => {
     for (const job of this.#longJobs ?? []) {

@@ -1,4 +1,7 @@
-/** A map with a capacity. When it is full, it evicts the least recently used entries. No other file keeps such an order. */
+/**
+ * A map with a capacity. When it is full, it evicts the least recently used entries. No other file
+ * keeps such an order.
+ */
 import { LinkedQueue, type Linked } from "./linked-queue.ts";
 
 interface Entry<K, V> extends Linked<Entry<K, V>> {
@@ -16,7 +19,10 @@ export class SizedCache<V, K = string> {
   readonly #order = new LinkedQueue<Entry<K, V>>();
   #usedSize = 0;
 
-  /** @param onEvicted called after a value was removed for lack of room or by `clear`; not if it is deleted or replaced */
+  /**
+   * @param onEvicted called after a value was removed for lack of room or by `clear`; not if it is
+   *   deleted or replaced
+   */
   constructor(capacity: number, onEvicted?: (value: V) => void) {
     this.capacity = capacity;
     this.#onEvicted = onEvicted;
@@ -40,7 +46,10 @@ export class SizedCache<V, K = string> {
     return values;
   }
 
-  /** Counts as a use. A value that is larger than the cache is evicted at once, and the other entries stay. */
+  /**
+   * Counts as a use. A value that is larger than the cache is evicted at once, and the other
+   * entries stay.
+   */
   set(key: K, value: V, size = 1): void {
     this.delete(key);
     const entry = { key, value, size: 0, queue: undefined, previous: undefined, next: undefined };
@@ -53,7 +62,8 @@ export class SizedCache<V, K = string> {
   resize(key: K, size: number): void {
     const entry = this.#entries.get(key);
     if (entry === undefined) return;
-    // A caller that has stopped measuring passes Infinity. That size must not reach the sum, which would stay NaN after the eviction.
+    // A caller that has stopped measuring passes Infinity. That size must not reach the sum, which
+    // would stay NaN after the eviction.
     if (size > this.capacity) return this.#evict(entry);
     this.#usedSize += size - entry.size;
     entry.size = size;

@@ -1,11 +1,17 @@
-/** Measures work in tests of complexity, which must have the same result on fast, slow and busy machines. */
+/**
+ * Measures work in tests of complexity, which must have the same result on fast, slow and busy
+ * machines.
+ */
 
 // oxlint-disable-next-line no-restricted-globals -- a simulated clock cannot measure CPU time
 const cpuUsage = (since?: NodeJS.CpuUsage): NodeJS.CpuUsage => process.cpuUsage(since);
 
 const CALIBRATION_BYTES = new Uint8Array(1 << 16).map((_, at) => at * 31);
 const CALIBRATION_ROUNDS = 300;
-/** Duration of the calibration on the reference machine, which is twice as fast as an idle Xeon at 2 GHz. */
+/**
+ * Duration of the calibration on the reference machine, which is twice as fast as an idle Xeon at 2
+ * GHz.
+ */
 const REFERENCE_SECONDS = 0.03;
 /** Shorter work is far below the limit of any test, so it needs no calibration. */
 const UNCALIBRATED_MAX_SECONDS = 0.1;
@@ -31,8 +37,9 @@ function measureSlowdown(): number {
 }
 
 /**
- * Returns a function that reports the CPU time since this call, in seconds of the reference machine. CPU time alone
- * depends on the processor, and doubles when its other threads are busy. A test that uses it needs the tag `slow`.
+ * Returns a function that reports the CPU time since this call, in seconds of the reference
+ * machine. CPU time alone depends on the processor, and doubles when its other threads are busy. A
+ * test that uses it needs the tag `slow`.
  */
 export function startCpuTimer(): () => number {
   const start = cpuUsage();

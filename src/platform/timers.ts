@@ -6,8 +6,8 @@ export const every = (clock: Clock, intervalMs: number, act: () => void): Dispos
   repeatAfter(clock, () => intervalMs, act);
 
 /**
- * Calls `act` at each multiple of `intervalMs` on the clock until disposed. Such timers wake the process together, and an idle process
- * spends most of its processor time on waking up.
+ * Calls `act` at each multiple of `intervalMs` on the clock until disposed. Such timers wake the
+ * process together, and an idle process spends most of its processor time on waking up.
  */
 export const everyAligned = (clock: Clock, intervalMs: number, act: () => void): Disposable =>
   repeatAfter(clock, () => alignedDelayMs(clock, intervalMs), act);
@@ -39,16 +39,20 @@ const RUNNING_STEP_COUNT = 20;
 const RUNNING_STEP_MIN_MS = 100;
 
 /**
- * Calls `fire` after the process has run for `durationMs`. It is for all deadlines that declare a device or a peer broken: a process
- * that was stopped or got no processor time must not take its own delay for theirs. The time passes in steps. If a step ends later
- * than another one would last, the process was paused, and the deadline moves by that delay. Otherwise it is as exact as `Clock.after`.
- * Each step counts in full, however late it ends, so no load can postpone the deadline by more than the delays of 20 timers.
+ * Calls `fire` after the process has run for `durationMs`. It is for all deadlines that declare a
+ * device or a peer broken: a process that was stopped or got no processor time must not take its
+ * own delay for theirs. The time passes in steps. If a step ends later than another one would last,
+ * the process was paused, and the deadline moves by that delay. Otherwise it is as exact as
+ * `Clock.after`. Each step counts in full, however late it ends, so no load can postpone the
+ * deadline by more than the delays of 20 timers.
  */
 export function afterRunningFor(clock: Clock, durationMs: number, fire: () => void): Disposable {
   return new RunningTimer(clock, durationMs, fire);
 }
 
-/** A class, because each remote call has one, and V8 is slow to create objects with computed keys. */
+/**
+ * A class, because each remote call has one, and V8 is slow to create objects with computed keys.
+ */
 class RunningTimer implements Disposable {
   readonly #clock: Clock;
   readonly #stepMs: number;
@@ -98,7 +102,10 @@ export function pause(clock: Clock, durationMs: number, signal: AbortSignal): Pr
   });
 }
 
-/** Waits for `work`, but not longer than `maxMs`. The work then continues, and its failure is ignored. */
+/**
+ * Waits for `work`, but not longer than `maxMs`. The work then continues, and its failure is
+ * ignored.
+ */
 export async function waitAtMost(
   clock: Clock,
   maxMs: number,
@@ -109,7 +116,10 @@ export async function waitAtMost(
   await Promise.race([work, new Promise<void>((resolve) => (expire = resolve))]);
 }
 
-/** Returns work that runs on other threads, as that of WebCrypto does. A simulated clock stands still meanwhile. */
+/**
+ * Returns work that runs on other threads, as that of WebCrypto does. A simulated clock stands
+ * still meanwhile.
+ */
 export function onThreads<T>(clock: Clock, work: Promise<T>): Promise<T> {
   clock.stopDuring?.(work);
   return work;
@@ -117,7 +127,10 @@ export function onThreads<T>(clock: Clock, work: Promise<T>): Promise<T> {
 
 const BACKOFF_MAX_MS = 30_000;
 
-/** Returns the pause before a retry: `firstMs` after the first failure in a row, then twice as long each time, up to `maxMs`. */
+/**
+ * Returns the pause before a retry: `firstMs` after the first failure in a row, then twice as long
+ * each time, up to `maxMs`.
+ */
 export function backoffMs(
   failureCount: number,
   { firstMs = 1000, maxMs = BACKOFF_MAX_MS } = {},

@@ -1,4 +1,7 @@
-/** Wraps a disk so that an observer sees each call, also the calls of open files. Deadlines and Raft's watch for stalls are the observers. */
+/**
+ * Wraps a disk so that an observer sees each call, also the calls of open files. Deadlines and
+ * Raft's watch for stalls are the observers.
+ */
 import type { Disk, DiskFile } from "./platform.ts";
 
 export interface DiskCall<T> {
@@ -15,7 +18,9 @@ export interface DiskCall<T> {
 export interface DiskObserver {
   /** Starts the call now or later, or refuses it. */
   run<T>(call: DiskCall<T>): Promise<T>;
-  /** Receives the closing of a file, which has already started: a refusal would leave the file open. */
+  /**
+   * Receives the closing of a file, which has already started: a refusal would leave the file open.
+   */
   awaitClose(closing: Promise<void>): Promise<void>;
 }
 

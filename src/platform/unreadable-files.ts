@@ -1,14 +1,22 @@
-/** A bad sector returns no wrong bytes, but the error EIO. For a file that can be replaced, both are the same damage. */
+/**
+ * A bad sector returns no wrong bytes, but the error EIO. For a file that can be replaced, both are
+ * the same damage.
+ */
 import { errnoOf } from "./go-errors.ts";
 import type { Disk } from "./platform.ts";
 
-/** Whether a read has failed with EIO. Other errors, such as a missing permission or a hung disk, say nothing about the content. */
+/**
+ * Whether a read has failed with EIO. Other errors, such as a missing permission or a hung disk,
+ * say nothing about the content.
+ */
 export function isUnreadable(error: unknown): boolean {
   return error instanceof Error && errnoOf(error.cause) === "EIO";
 }
 
 /**
- * Reads a file that has another copy, or is only a hint. An unreadable file is returned as empty, so that it fails its checksum.
+ * Reads a file that has another copy, or is only a hint. An unreadable file is returned as empty,
+ * so that it fails its checksum.
+ *
  * @returns undefined if the file does not exist
  * @throws {RollcallError} `disk/failed` for other errors
  */

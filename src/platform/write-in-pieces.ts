@@ -7,9 +7,11 @@ const PIECE_BYTES = 16_384;
 type Done = (error?: Error | null) => void;
 
 /**
- * Makes a TLS socket encrypt one record at a time. Node keeps a native buffer as large as the largest write until the socket closes, so
- * one list of 200 kB would cost 200 kB for each client agent. Each piece takes an iteration of the event loop, so this is not for
- * transfers such as snapshots. Other streams stay as they are.
+ * Makes a TLS socket encrypt one record at a time. Node keeps a native buffer as large as the
+ * largest write until the socket closes, so one list of 200 kB would cost 200 kB for each client
+ * agent. Each piece takes an iteration of the event loop, so this is not for transfers such as
+ * snapshots. Other streams stay as they are.
+ *
  * @param stream must get only bytes, no strings
  */
 export function writeInPieces(stream: Duplex): void {

@@ -23,7 +23,10 @@ export interface RaftOptions<Result> extends Omit<
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
-  /** Stores small files, such as the mark of a damaged server, next to `wal` and `snapshots`, which the caller has opened. */
+  /**
+   * Stores small files, such as the mark of a damaged server, next to `wal` and `snapshots`, which
+   * the caller has opened.
+   */
   readonly disk: Disk;
   readonly directory: string;
   readonly wal: Wal;
@@ -36,9 +39,13 @@ export interface RaftOptions<Result> extends Omit<
   readonly verifyIntervalMs?: number;
   /** Whether a server supports pre-votes: hashicorp/raft does since 1.7. Defaults to true. */
   readonly supportsPreVote?: (id: ServerId) => boolean;
-  /** Returns the current address of a server, which can be newer than the one in the configuration. */
+  /**
+   * Returns the current address of a server, which can be newer than the one in the configuration.
+   */
   readonly addressOf?: (id: ServerId, configured: string | undefined) => string | undefined;
-  /** Calls `serveReadIndex` on the leader. Without this function, `followerRead` resolves to false. */
+  /**
+   * Calls `serveReadIndex` on the leader. Without this function, `followerRead` resolves to false.
+   */
   readonly requestReadIndex?: (
     leader: Peer,
     request: ReadIndexRequest,
@@ -75,49 +82,72 @@ export interface Raft<Result> extends AsyncDisposable {
   readonly lastIndex: Index;
   readonly commitIndex: Index;
   readonly applied: Position;
-  /** Milliseconds since the last contact with a leader: 0 on the leader, undefined if there was none. */
+  /**
+   * Milliseconds since the last contact with a leader: 0 on the leader, undefined if there was
+   * none.
+   */
   readonly lastContactMs: number | undefined;
-  /** Milliseconds since the state machine was last known to have all committed entries; undefined if never. */
+  /**
+   * Milliseconds since the state machine was last known to have all committed entries; undefined if
+   * never.
+   */
   readonly stateAgeMs: number | undefined;
   readonly condition: Condition;
   readonly lastTerm: Term;
   leader(): Peer | undefined;
-  /** Returns the milliseconds since a follower's last response to this leader; Infinity if there was none. */
+  /**
+   * Returns the milliseconds since a follower's last response to this leader; Infinity if there was
+   * none.
+   */
   lastResponseMs(id: ServerId): number;
   subscribe(listener: (event: RaftEvent) => void): Disposable;
-  /** Reports that a majority has another state. Takes effect at once, and resolves once it is durable. */
+  /**
+   * Reports that a majority has another state. Takes effect at once, and resolves once it is
+   * durable.
+   */
   markDamaged(reason: string): Promise<void>;
   /** Reports a cause of a stall outside of Raft, or its end. */
   setStall(reason: string | undefined): void;
 
   /**
    * Resolves with the result of the local state machine once the command is committed and applied.
+   *
    * @throws {RaftError}
    */
   apply(data: Uint8Array): Promise<Result>;
-  /** Like `apply`, for a command split into several entries: all of them are accepted, in order, or none. */
+  /**
+   * Like `apply`, for a command split into several entries: all of them are accepted, in order, or
+   * none.
+   */
   applyAll(pieces: readonly CommandChunk[]): Promise<readonly Result[]>;
   /** Resolves once all preceding entries are applied here. */
   barrier(): Promise<void>;
   /** Resolves once the local state contains every write that was acknowledged before this call. */
   readIndex(safety: ReadSafety): Promise<Index>;
   /**
-   * Like `readIndex`, on a server that does not lead. Resolves to false if no leader responds, or this server is too far behind: the
-   * caller must then send its read to the leader.
+   * Like `readIndex`, on a server that does not lead. Resolves to false if no leader responds, or
+   * this server is too far behind: the caller must then send its read to the leader.
    */
   followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean>;
-  /** Returns the read index for a follower. @throws {RaftError} if this server does not lead in the term of the request */
+  /**
+   * Returns the read index for a follower.
+   *
+   * @throws {RaftError} if this server does not lead in the term of the request
+   */
   serveReadIndex(request: ReadIndexRequest): Promise<Index>;
   /**
    * Resolves once the change is committed.
-   * @param latestIndex if not 0, the change is refused unless the current configuration has this index
+   *
+   * @param latestIndex if not 0, the change is refused unless the current configuration has this
+   *   index
    */
   change(change: Change, latestIndex?: Index): Promise<Index>;
   transferLeadership(to?: ServerId): Promise<void>;
   snapshot(): Promise<StoredSnapshot>;
   /**
-   * Replaces the state of the whole cluster; leader only. Resolves once a majority has stored the new state.
-   * Pending writes are rejected with "restored".
+   * Replaces the state of the whole cluster; leader only. Resolves once a majority has stored the
+   * new state. Pending writes are rejected with "restored".
+   *
    * @param index the last index in the snapshot; the index of the restored state is greater
    * @param install updates the local state machine; without it, the stored snapshot is read back
    * @throws {RaftError} after "leadershipLost", the state may still have been replaced
@@ -126,18 +156,29 @@ export interface Raft<Result> extends AsyncDisposable {
 }
 
 export interface StateMachine<Result> {
-  /** Applies a command. Called in log order on every server; must be deterministic. An exception makes this server damaged. */
+  /**
+   * Applies a command. Called in log order on every server; must be deterministic. An exception
+   * makes this server damaged.
+   */
   apply(entry: Entry): Result;
-  /** Returns why a command from another server must not be stored, or undefined. Called for every entry: must be fast. */
+  /**
+   * Returns why a command from another server must not be stored, or undefined. Called for every
+   * entry: must be fast.
+   */
   faultOf?(entry: Entry): string | undefined;
-  /** Returns the current state in slices that are each produced quickly. Later changes must not affect them. */
+  /**
+   * Returns the current state in slices that are each produced quickly. Later changes must not
+   * affect them.
+   */
   snapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /** Changes nothing if it throws. */
   restore(slices: AsyncIterable<Uint8Array>): Promise<void>;
   /** Returns to the state before the first entry. */
   reset(): void;
   /**
-   * Decodes a snapshot from another server before it is stored. Without this function it is not checked.
+   * Decodes a snapshot from another server before it is stored. Without this function it is not
+   * checked.
+   *
    * @returns a function that replaces the state by it
    * @throws {Error} if the snapshot is invalid
    */
@@ -150,7 +191,10 @@ export interface StoredSnapshot extends SnapshotMeta {
 }
 export interface SnapshotSink {
   write(bytes: Uint8Array): Promise<void>;
-  /** Ends the data and makes it durable, which is the slow part of `commit`. The snapshot does not exist yet. */
+  /**
+   * Ends the data and makes it durable, which is the slow part of `commit`. The snapshot does not
+   * exist yet.
+   */
   flush(): Promise<void>;
   /** Resolves once the snapshot is durable and can be the newest. */
   commit(): Promise<StoredSnapshot>;
@@ -164,9 +208,15 @@ export interface SnapshotStore {
   remove(snapshot: StoredSnapshot): Promise<void>;
   /** Like `remove`, but keeps the files for an operator if it can. */
   setAside(snapshot: StoredSnapshot): Promise<void>;
-  /** Reads the snapshot, and sets it aside if it is damaged. @returns whether it is still stored */
+  /**
+   * Reads the snapshot, and sets it aside if it is damaged.
+   *
+   * @returns whether it is still stored
+   */
   verify(snapshot: StoredSnapshot): Promise<boolean>;
-  /** @throws {RollcallError} `disk/failed`; if the checksum does not match, before the last slice */
+  /**
+   * @throws {RollcallError} `disk/failed`; if the checksum does not match, before the last slice
+   */
   read(snapshot: StoredSnapshot): AsyncIterable<Uint8Array>;
 }
 
@@ -220,8 +270,8 @@ const TEXTS: Readonly<Record<RaftErrorReason, string>> = {
 };
 
 /**
- * If the text contains `while committing log`, the command is in the log: it may still be applied, or have been. After any other
- * error it never will be.
+ * If the text contains `while committing log`, the command is in the log: it may still be applied,
+ * or have been. After any other error it never will be.
  */
 export class RaftError extends Error {
   readonly reason: RaftErrorReason;

@@ -66,8 +66,9 @@ test.each([
     await wal.resetTo(5, 1);
     await wal.append([toWalEntry({ index: 6, term: 1, type: "command", data: Uint8Array.of(0) })]);
     const snapshots = memorySnapshotStore();
-    if (snapshotIndex !== undefined)
+    if (snapshotIndex !== undefined) {
       await (await snapshots.create({ ...NO_SNAPSHOT, index: snapshotIndex, term: 1 })).commit();
+    }
     const apply = vi.fn().mockImplementationOnce(() => {
       throw new RangeError("Array buffer allocation failed");
     });

@@ -1,11 +1,13 @@
 /**
- * Applies committed entries to the state machine in log order and resolves the calls that wait for them.
+ * Applies committed entries to the state machine in log order and resolves the calls that wait for
+ * them.
  *
- * Yields to the scheduler, so that a long backlog does not delay heartbeats. Snapshots are
- * restored in order with the entries.
+ * Yields to the scheduler, so that a long backlog does not delay heartbeats. Snapshots are restored
+ * in order with the entries.
  *
- * An entry that throws may have changed a part of the state. The applier rebuilds the state from the newest snapshot and the log, and tries
- * again. After a second exception it rebuilds the state before that entry, and applies nothing further.
+ * An entry that throws may have changed a part of the state. The applier rebuilds the state from
+ * the newest snapshot and the log, and tries again. After a second exception it rebuilds the state
+ * before that entry, and applies nothing further.
  */
 import { strict as assert } from "node:assert";
 import { messageOf, RollcallError } from "../errors/index.ts";
@@ -33,7 +35,10 @@ export interface ApplierOptions<Result> {
   readonly logger: Logger;
   /** Entries that the operator has excluded. */
   readonly skipped: ReadonlySet<Index>;
-  /** Resolves once no snapshot is being taken, since that would compact the log, and the newest one is no backup of a failed restore. */
+  /**
+   * Resolves once no snapshot is being taken, since that would compact the log, and the newest one
+   * is no backup of a failed restore.
+   */
   readonly beforeRebuild: () => Promise<void>;
   /** Called when `failure` or `hasState` has changed. */
   readonly onChange: () => void;
@@ -130,7 +135,10 @@ export class Applier<Result> {
     this.#run();
   }
 
-  /** Rejects all calls that wait for a result: the outcome of their entries is unknown, or replaced by a snapshot. */
+  /**
+   * Rejects all calls that wait for a result: the outcome of their entries is unknown, or replaced
+   * by a snapshot.
+   */
   rejectPending(
     reason: "leadershipLost" | "restored" | "diskOutage" | "stopped",
     detail?: string,

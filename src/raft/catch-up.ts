@@ -1,13 +1,17 @@
 /**
- * Follows how far a server's state machine is behind its leader: whether it may answer stale reads, and their age. Contact with a leader
- * does not show this: heartbeats also reach a server that cannot store or decode the entries.
+ * Follows how far a server's state machine is behind its leader: whether it may answer stale reads,
+ * and their age. Contact with a leader does not show this: heartbeats also reach a server that
+ * cannot store or decode the entries.
  */
 import type { Instant } from "../platform/index.ts";
 import type { Index } from "./core/entry.ts";
 
 /** Reports that wait to be applied. Further ones replace the last, which overstates the age. */
 const PENDING_MAX = 64;
-/** Messages that arrive in this time after a silence may have waited in a buffer, and do not show the present state of the leader. */
+/**
+ * Messages that arrive in this time after a silence may have waited in a buffer, and do not show
+ * the present state of the leader.
+ */
 const BUFFERED_MS = 100;
 
 export class CatchUp {
@@ -26,15 +30,21 @@ export class CatchUp {
   #currentAt: number | undefined;
 
   /**
-   * @param stallMs a server that applies none of its missing entries for this time, while it has a leader, has stopped applying
-   * @param earlierCommit the commit index at which it had caught up before its start, if any. It counts until a leader reports one
+   * @param stallMs a server that applies none of its missing entries for this time, while it has a
+   *   leader, has stopped applying
+   * @param earlierCommit the commit index at which it had caught up before its start, if any. It
+   *   counts until a leader reports one
    */
   constructor(stallMs: number, earlierCommit: Index = Infinity) {
     this.#stallMs = stallMs;
     this.#earlierCommit = earlierCommit;
   }
 
-  /** Notes a message of the leader. @param commit its read index or commit index; 0 in a heartbeat of Consul */
+  /**
+   * Notes a message of the leader.
+   *
+   * @param commit its read index or commit index; 0 in a heartbeat of Consul
+   */
   receive(commit: Index, applied: Index, now: Instant): void {
     if (now - (this.#reportAt ?? now) > this.#stallMs / 2) {
       this.#bufferedUntil = now + Math.min(BUFFERED_MS, this.#stallMs / 10);
@@ -61,7 +71,10 @@ export class CatchUp {
     pending.push({ index, at });
   }
 
-  /** Returns the last time at which this state is known to have had all committed entries; undefined if never since the start. */
+  /**
+   * Returns the last time at which this state is known to have had all committed entries; undefined
+   * if never since the start.
+   */
   currentAt(applied: Index): number | undefined {
     const pending = this.#pending;
     for (let [first] = pending; first !== undefined && first.index <= applied; [first] = pending) {

@@ -1,4 +1,7 @@
-/** Computes a server's condition (current, behind, stalled or damaged) and the age of its state, from Raft's components. */
+/**
+ * Computes a server's condition (current, behind, stalled or damaged) and the age of its state,
+ * from Raft's components.
+ */
 import { messageOf } from "../errors/index.ts";
 import type { RaftOptions } from "./api.ts";
 import type { Applier } from "./applier.ts";
@@ -12,8 +15,8 @@ import type { Request } from "./core/messages.ts";
 import type { Repair } from "./repair/repair.ts";
 
 /**
- * A server reports the condition `behind` if it was last known to have all acknowledged writes more than this many election
- * timeouts ago.
+ * A server reports the condition `behind` if it was last known to have all acknowledged writes more
+ * than this many election timeouts ago.
  */
 const OLD_TIMEOUTS = 2;
 const STALL_TEXTS = { full: "its disk is full", failed: "its disk fails or hangs" } as const;
@@ -28,23 +31,27 @@ export interface TrackedParts {
 
 export class ConditionTracker {
   /**
-   * The reason why the server temporarily cannot keep up with the log, if the cause is outside of Raft, such as a full heap.
-   * Undefined otherwise.
+   * The reason why the server temporarily cannot keep up with the log, if the cause is outside of
+   * Raft, such as a full heap. Undefined otherwise.
    */
   stall: string | undefined;
-  /** Whether the server has stopped Raft in order to repair itself, for example after it has found a corrupt file. */
+  /**
+   * Whether the server has stopped Raft in order to repair itself, for example after it has found a
+   * corrupt file.
+   */
   isRestarting = false;
   readonly #options: RaftOptions<unknown>;
   readonly #parts: TrackedParts;
   readonly #catchUp: CatchUp;
   /**
-   * Whether this server has tried to start an election since its start, which means that it found no leader for an election
-   * timeout.
+   * Whether this server has tried to start an election since its start, which means that it found
+   * no leader for an election timeout.
    */
   #hasCampaigned = false;
   /**
-   * The time until which a majority accepted this server as leader, as of the last time that it stopped leading. `onRole`
-   * compares it with the core's `ledUntil` to notice that another period of leadership has ended.
+   * The time until which a majority accepted this server as leader, as of the last time that it
+   * stopped leading. `onRole` compares it with the core's `ledUntil` to notice that another period
+   * of leadership has ended.
    */
   #ledUntil = Number.NEGATIVE_INFINITY;
 
@@ -66,9 +73,10 @@ export class ConditionTracker {
   }
 
   /**
-   * The fault of this server that the Raft algorithm must be told about: `damaged` if its state is wrong or it failed to apply an
-   * entry, `stalled` if its disk or memory keeps it from working, and otherwise undefined. Lost log entries are not reported
-   * here, because the core tracks them itself.
+   * The fault of this server that the Raft algorithm must be told about: `damaged` if its state is
+   * wrong or it failed to apply an entry, `stalled` if its disk or memory keeps it from working,
+   * and otherwise undefined. Lost log entries are not reported here, because the core tracks them
+   * itself.
    */
   get impairment(): Impairment | undefined {
     const { applier, repair } = this.#parts;
@@ -81,7 +89,10 @@ export class ConditionTracker {
     return applier.hasState && !repair.isStateWrong && !core.state.hasFailedRestore;
   }
 
-  /** The milliseconds since this server last had contact with a leader; 0 on the leader, and undefined if it is unknown. */
+  /**
+   * The milliseconds since this server last had contact with a leader; 0 on the leader, and
+   * undefined if it is unknown.
+   */
   get lastContactMs(): number | undefined {
     const { role, lastContactAt } = this.#parts.core;
     if (role === "leader") return 0;
@@ -89,36 +100,40 @@ export class ConditionTracker {
     return this.#msSinceEarlierContact();
   }
 
-  /** The milliseconds since this server's state was last known to have all acknowledged writes; undefined if it is unknown. */
+  /**
+   * The milliseconds since this server's state was last known to have all acknowledged writes;
+   * undefined if it is unknown.
+   */
   get stateAgeMs(): number | undefined {
     const { clock, heartbeatTimeoutMs } = this.#options;
     const { core, applier } = this.#parts;
     const { state } = core;
     const now = clock.now();
-    // Followers use the time at which their state was last known to be current. So does a new leader until it has applied its own
-    // first entry, because until then it can lack writes that the previous leader acknowledged.
+    // Followers use the time at which their state was last known to be current. So does a new
+    // leader until it has applied its own first entry, because until then it can lack writes that
+    // the previous leader acknowledged.
     if (state.leadership === undefined || applier.applied.index < state.leadership.firstIndex) {
       const at = this.#catchUp.currentAt(applier.applied.index);
       return at === undefined ? this.#msSinceEarlierContact() : now - at;
     }
-    // A leader that was paused may have lost its majority without having noticed. So if its heartbeat is overdue, its state
-    // counts as aging, instead of having the age 0.
+    // A leader that was paused may have lost its majority without having noticed. So if its
+    // heartbeat is overdue, its state counts as aging, instead of having the age 0.
     const isLate =
       now - state.leadership.heartbeatAt > heartbeatTimeoutMs / 2 && state.voters.length > 1;
     return isLate ? now - Math.max(state.acceptedAt, state.leadership.since) : 0;
   }
 
   /**
-   * Reads the leader's commit index from one of its requests, to learn how far this server is behind. The index is valid even if
-   * the Raft core refuses the entries of the request.
+   * Reads the leader's commit index from one of its requests, to learn how far this server is
+   * behind. The index is valid even if the Raft core refuses the entries of the request.
    */
   onRequest(request: Request): void {
     if (request.kind !== "appendEntries" && request.kind !== "installSnapshot") return;
     if (request.term < this.#parts.core.term) return;
     const { index } = this.#parts.applier.applied;
     const now = this.#options.clock.now();
-    // The leader may have committed further entries since it took the snapshot, so a snapshot does not prove that the state is
-    // current.
+    // The leader may have committed further entries since it took the snapshot, so a snapshot does
+    // not prove that the state is current.
     if (request.kind === "installSnapshot") this.#catchUp.report(request.lastIndex, index, now);
     else this.#catchUp.receive(request.readIndex ?? request.commitIndex, index, now);
   }
@@ -133,10 +148,11 @@ export class ConditionTracker {
     const { ledUntil, commitIndex, log } = core.state;
     if (ledUntil > this.#ledUntil) {
       this.#ledUntil = ledUntil;
-      // This server has just stopped leading, and records that its state had all acknowledged writes at the time `ledUntil`. That
-      // is true of the applied index, because a leader applies a write before it acknowledges it. The exception is a new leader
-      // that has applied no entry of the commit index's term. It can lack writes that its predecessor acknowledged, so the record
-      // takes effect only once it has applied the log up to the commit index.
+      // This server has just stopped leading, and records that its state had all acknowledged
+      // writes at the time `ledUntil`. That is true of the applied index, because a leader applies
+      // a write before it acknowledges it. The exception is a new leader that has applied no entry
+      // of the commit index's term. It can lack writes that its predecessor acknowledged, so the
+      // record takes effect only once it has applied the log up to the commit index.
       const { index, term } = applier.applied;
       this.#catchUp.confirm(
         term === log.termAt(commitIndex) ? index : commitIndex,
@@ -150,9 +166,9 @@ export class ConditionTracker {
   }
 
   /**
-   * Writes to `last-contact.json` when this server's state last had all acknowledged writes, so that it can report the age of its
-   * state after a restart. Keeps the existing file if the server has had no contact with a leader since its start, or has not
-   * caught up.
+   * Writes to `last-contact.json` when this server's state last had all acknowledged writes, so
+   * that it can report the age of its state after a restart. Keeps the existing file if the server
+   * has had no contact with a leader since its start, or has not caught up.
    */
   async saveLastContact(): Promise<void> {
     const { clock, logger } = this.#options;
@@ -175,23 +191,25 @@ export class ConditionTracker {
   }
 
   /**
-   * Whether reads may be answered from the local state. A server that has stopped applying the log does not answer them while
-   * there is a leader, because the leader can answer stale reads with newer data.
+   * Whether reads may be answered from the local state. A server that has stopped applying the log
+   * does not answer them while there is a leader, because the leader can answer stale reads with
+   * newer data.
    */
   get #hasState(): boolean {
     const { core, applier } = this.#parts;
     const { index } = applier.applied;
-    if (this.isRestarting || !this.isStateCorrect || !this.#catchUp.hasCaughtUp(index))
+    if (this.isRestarting || !this.isStateCorrect || !this.#catchUp.hasCaughtUp(index)) {
       return false;
+    }
     const { leader, refusedLeader, term } = core.state;
     const hasLeader = leader !== undefined || (refusedLeader?.term ?? -1) >= term;
     return !hasLeader || this.#catchUp.isApplying(index);
   }
 
   /**
-   * Returns the time since the last contact with a leader before the restart, as stored on disk. Returns undefined until this
-   * server has given up waiting for a leader and tried to start an election, and until it has applied all entries that were
-   * committed at that contact.
+   * Returns the time since the last contact with a leader before the restart, as stored on disk.
+   * Returns undefined until this server has given up waiting for a leader and tried to start an
+   * election, and until it has applied all entries that were committed at that contact.
    */
   #msSinceEarlierContact(): number | undefined {
     const { earlierContact: contact, applier } = this.#parts;

@@ -1,5 +1,6 @@
 /**
- * The condition of a server: the one value that decides what it may do. Reads, elections, autopilot, metrics and the UI obey it.
+ * The condition of a server: the one value that decides what it may do. Reads, elections,
+ * autopilot, metrics and the UI obey it.
  *
  *     kind      cause                                           reads                 Raft
  *     current                                                   all                   all
@@ -7,16 +8,17 @@
  *     stalled   the log's disk fails or hangs; a full heap      forwarded             hands the lead over, if a voter can take it
  *     damaged   a damaged log; an exception; a verdict          forwarded             never leads; see `CoreStart.lost` for votes
  *
- * Without a leader, a server in any condition answers stale reads if it `hasState`.
- * Source: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018).
+ * Without a leader, a server in any condition answers stale reads if it `hasState`. Source:
+ * Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018).
  */
 export interface Condition {
   readonly kind: "current" | "behind" | "stalled" | "damaged";
   /** For operators, without paths; "" if current. */
   readonly reason: string;
   /**
-   * Whether the state machine has a correct state that follows the leader's, and is not older than before the start. Otherwise the state
-   * can be wrong, empty, or go back: nothing may be answered from it.
+   * Whether the state machine has a correct state that follows the leader's, and is not older than
+   * before the start. Otherwise the state can be wrong, empty, or go back: nothing may be answered
+   * from it.
    */
   readonly hasState: boolean;
 }

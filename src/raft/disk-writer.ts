@@ -1,4 +1,7 @@
-/** Writes the changes of the core to the write-ahead log, and reports in order when they are durable. */
+/**
+ * Writes the changes of the core to the write-ahead log, and reports in order when they are
+ * durable.
+ */
 import type { EffectOf, Ticket } from "./core/effects.ts";
 import { toWalEntry, type Entry } from "./core/entry.ts";
 import type { Wal } from "./wal/index.ts";

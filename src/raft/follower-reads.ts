@@ -1,9 +1,10 @@
 /**
- * Linearizable reads on followers and nonvoters (thesis §6.4): the server asks the leader for a read index, and waits until it has
- * applied that index.
+ * Linearizable reads on followers and nonvoters (thesis §6.4): the server asks the leader for a
+ * read index, and waits until it has applied that index.
  *
- * One request is in flight at a time, and serves all reads that arrived before it was sent. Later reads wait for the next request:
- * the response may lack a write that was acknowledged before they arrived.
+ * One request is in flight at a time, and serves all reads that arrived before it was sent. Later
+ * reads wait for the next request: the response may lack a write that was acknowledged before they
+ * arrived.
  */
 import { RaftError, type Raft, type RaftOptions, type ReadIndexRequest } from "./api.ts";
 import type { Applier } from "./applier.ts";
@@ -15,12 +16,16 @@ type Safety = ReadIndexRequest["safety"];
 /** Reads that wait for one request. */
 const BATCH_MAX = 16_384;
 /**
- * A request costs the leader as much as several forwarded reads. After this number of concurrent reads, the next request waits until as
- * many have arrived again, at most for `COLLECT_MS`. Otherwise the clients split into small groups that take turns.
+ * A request costs the leader as much as several forwarded reads. After this number of concurrent
+ * reads, the next request waits until as many have arrived again, at most for `COLLECT_MS`.
+ * Otherwise the clients split into small groups that take turns.
  */
 const BUSY_READS = 8;
 const COLLECT_MS = 2;
-/** Time limit of a request, in heartbeat timeouts. A failed leader is detected earlier, so that the reads go to its successor. */
+/**
+ * Time limit of a request, in heartbeat timeouts. A failed leader is detected earlier, so that the
+ * reads go to its successor.
+ */
 const REQUEST_TIMEOUTS = 2;
 /** Time limit for applying the read index, in heartbeat timeouts. */
 const APPLY_TIMEOUTS = 0.1;

@@ -1,4 +1,7 @@
-/** Raft consensus: a pure core (core.ts), and the server that runs it on a clock, a disk and a network (raft.ts). */
+/**
+ * Raft consensus: a pure core (core.ts), and the server that runs it on a clock, a disk and a
+ * network (raft.ts).
+ */
 export { RaftError } from "./api.ts";
 export type {
   Handler,

@@ -1,9 +1,9 @@
 /**
- * The commit index and time of a server's last contact with a leader, for stale reads after a restart without a quorum.
- * The log alone does not tell which of its entries are committed.
+ * The commit index and time of a server's last contact with a leader, for stale reads after a
+ * restart without a quorum. The log alone does not tell which of its entries are committed.
  *
- * A server writes `last-contact.json` when it has lost its leader and when it stops, so that replication never waits for this
- * file. If the log has changed since, the file is ignored.
+ * A server writes `last-contact.json` when it has lost its leader and when it stops, so that
+ * replication never waits for this file. If the log has changed since, the file is ignored.
  */
 import { readReplaceable, type Disk } from "../platform/index.ts";
 import type { Index, Position } from "./core/entry.ts";

@@ -21,8 +21,9 @@ test("settles each call once, and rejects all others after a stop", async () => 
   expect([await read, await write]).toEqual([7, { index: 8, result: "result 8" }]);
   expect([calls.take(readId), calls.size]).toEqual([undefined, 1]);
   calls.stop(new RaftError("stopped"));
-  for (const call of [open, calls.start(begin)])
+  for (const call of [open, calls.start(begin)]) {
     await expect(call).rejects.toMatchObject({ reason: "stopped" });
+  }
   expect([ids.length, calls.size]).toEqual([3, 0]);
 });
 

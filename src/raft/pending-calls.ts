@@ -31,6 +31,7 @@ export class PendingCalls<Result> {
 
   /**
    * Resolves with the read index; with 0 when a leadership transfer is complete.
+   *
    * @param begin passes the call's ID to the core
    */
   start(begin: (call: CallId) => void): Promise<Index> {

@@ -71,8 +71,8 @@ import type { WalState } from "./wal/index.ts";
 /** Calls without a result. */
 const PENDING_MAX = 65_536;
 /**
- * Time after which pending commands are rejected while the disk accepts no writes. Until then, a majority of the other
- * servers can commit them.
+ * Time after which pending commands are rejected while the disk accepts no writes. Until then, a
+ * majority of the other servers can commit them.
  */
 const DISK_OUTAGE_MS = 1000;
 /** For clients. The log has the reason with the file. */
@@ -83,7 +83,8 @@ const DISK_TEXTS = {
 
 /**
  * @param options the state machine must be empty
- * @throws {RollcallError} `disk/failed` if the data on disk is incomplete and no other server has a copy, or its term is too high
+ * @throws {RollcallError} `disk/failed` if the data on disk is incomplete and no other server has a
+ *   copy, or its term is too high
  */
 export async function startRaft<Result>(options: RaftOptions<Result>): Promise<Raft<Result>> {
   const { stateMachine, wal, clock } = options;
@@ -385,8 +386,9 @@ class RaftServer<Result> implements Raft<Result> {
   /** @throws {RaftError} if the log cannot accept this many bytes now */
   #reserve(bytes: number): void {
     const { state, isBehind } = this.#options.wal;
-    if (state !== "ok" && state.kind !== "corrupt")
+    if (state !== "ok" && state.kind !== "corrupt") {
       throw new RaftError("disk", DISK_TEXTS[state.kind]);
+    }
     if (isBehind || this.#calls.size >= PENDING_MAX || !this.#batch.reserve(bytes)) {
       throw new RaftError("busy");
     }

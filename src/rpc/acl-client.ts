@@ -1,9 +1,11 @@
 /**
- * Resolves tokens for agents that do not have them: clients, and servers of a secondary datacenter without token replication
- * (Consul: agent/consul/acl.go). It asks a server with the token itself, so that the agent needs no permission of its own.
+ * Resolves tokens for agents that do not have them: clients, and servers of a secondary datacenter
+ * without token replication (Consul: agent/consul/acl.go). It asks a server with the token itself,
+ * so that the agent needs no permission of its own.
  *
- * A result is used until the shortest of `acl.token_ttl`, `acl.policy_ttl` and `acl.role_ttl` has passed. While no server
- * responds, `acl.down_policy` decides. A token that was never resolved has no permissions then, unless that is "allow".
+ * A result is used until the shortest of `acl.token_ttl`, `acl.policy_ttl` and `acl.role_ttl` has
+ * passed. While no server responds, `acl.down_policy` decides. A token that was never resolved has
+ * no permissions then, unless that is "allow".
  */
 import { createHash } from "node:crypto";
 import {
@@ -68,14 +70,20 @@ const isForbidden = (error: unknown): boolean =>
 interface FoundToken {
   readonly token: AclToken;
   readonly policies: readonly NamedPolicy[];
-  /** Of its roles and policies. They reveal a change that was undone: the agent cache can have results from the time in between. */
+  /**
+   * Of its roles and policies. They reveal a change that was undone: the agent cache can have
+   * results from the time in between.
+   */
   readonly modifyIndexes: readonly number[];
   readonly defaultPolicy: AclConfig["defaultPolicy"];
   readonly resolved: ResolvedToken;
   readonly ruleBytes: number;
 }
 
-/** The memory of a rule besides its name. Each token has a copy of its policies, and logins can create many tokens. */
+/**
+ * The memory of a rule besides its name. Each token has a copy of its policies, and logins can
+ * create many tokens.
+ */
 const RULE_BYTES = 128;
 
 function resolveWith(
@@ -110,7 +118,8 @@ export class AclClient implements PermissionSource {
   constructor(options: AclClientOptions) {
     this.#options = options;
     this.recorder = options.recorder;
-    // A full heap does not clear it: without servers, only the cached tokens keep their permissions.
+    // A full heap does not clear it: without servers, only the cached tokens keep their
+    // permissions.
     this.#cached = new SizedCache(options.memory.cache("acl"));
     this.#waiting = options.memory.open("requests", "tokens");
   }
@@ -119,7 +128,8 @@ export class AclClient implements PermissionSource {
     const { clock, config } = this.#options;
     const id = secret === "" ? ANONYMOUS_SECRET : secret;
     const cached = this.#cached.get(id);
-    // An unknown token is checked each time: a token with a chosen secret can be created after its first use.
+    // An unknown token is checked each time: a token with a chosen secret can be created after its
+    // first use.
     if (cached?.found === undefined) return this.#waitForRefresh(id);
     if (clock.now() >= cached.refreshAt) {
       if (config().acl.downPolicy !== "async-cache") return this.#waitForRefresh(id);

@@ -1,6 +1,7 @@
 /**
- * Errors of remote calls. They are sent as text only: `errorOfText` recovers their codes. `CallFailure` is the error
- * of a call without a reply. `serverFaultOf` says whether an error concerns the server or the request.
+ * Errors of remote calls. They are sent as text only: `errorOfText` recovers their codes.
+ * `CallFailure` is the error of a call without a reply. `serverFaultOf` says whether an error
+ * concerns the server or the request.
  */
 import { messageOf, refused, RollcallError, type ErrorCode } from "../errors/index.ts";
 import { codeOfLimitMessage, heapFull } from "../limits/index.ts";
@@ -79,13 +80,19 @@ export function noServers(): RollcallError {
 }
 const NO_SERVERS = "No known Consul servers";
 
-/** Whether no other call can succeed at present either: there is no leader, or no server can be reached. */
+/**
+ * Whether no other call can succeed at present either: there is no leader, or no server can be
+ * reached.
+ */
 export function isOutage(error: unknown): boolean {
   const hasNoServers = error instanceof RollcallError && error.message === NO_SERVERS;
   return hasNoServers || isNoLeader(error) || outcomeOf(error) === "not sent";
 }
 
-/** Whether the server lost leadership during the call: a write may have been committed, or may still be. */
+/**
+ * Whether the server lost leadership during the call: a write may have been committed, or may still
+ * be.
+ */
 export function isLeadershipLost(error: unknown): boolean {
   return hasCause(error, "leadership lost while ");
 }
@@ -94,7 +101,11 @@ export function isLeadershipLost(error: unknown): boolean {
 export const agentRateLimited = (): RollcallError =>
   new RollcallError("request/rate-limited", RATE_LIMIT_OF_AGENT);
 
-/** Returns an error of `limits.request_limits`. @param retry "later" if no other server could handle the call */
+/**
+ * Returns an error of `limits.request_limits`.
+ *
+ * @param retry "later" if no other server could handle the call
+ */
 export const serverRateLimited = (retry: "elsewhere" | "later"): RollcallError =>
   plainErrorOfText(
     retry === "later"
@@ -102,7 +113,9 @@ export const serverRateLimited = (retry: "elsewhere" | "later"): RollcallError =
       : RATE_LIMIT_OF_SERVER,
   );
 
-/** Whether a server has refused the call because of its rate limit, and another one may accept it. */
+/**
+ * Whether a server has refused the call because of its rate limit, and another one may accept it.
+ */
 const isServerRateLimited = (error: unknown): boolean => hasCause(error, RATE_LIMIT_OF_SERVER);
 
 /** Whether another server has refused a write because of its rate limit as the leader. */
@@ -121,7 +134,8 @@ export function isUnknownMethod(error: unknown): boolean {
 }
 
 /**
- * "not sent": the server has not received the call. "unknown": the server may have executed it, or may still do so.
+ * "not sent": the server has not received the call. "unknown": the server may have executed it, or
+ * may still do so.
  */
 export type Outcome = "not sent" | "unknown";
 
@@ -157,19 +171,28 @@ const REFUSALS = [RATE_LIMIT_OF_SERVER, heapFull().text, "Not ready to serve con
 /** The errors of a connection on which the other side has been silent for seconds. */
 const SILENCES = [KEEPALIVE_TIMEOUT, "connection write timeout", `${NOT_SENT}i/o timeout`];
 
-/** Whether the called server, or the one to which it has forwarded the call, has been silent for seconds. */
+/**
+ * Whether the called server, or the one to which it has forwarded the call, has been silent for
+ * seconds.
+ */
 export const isSilence = (error: unknown): boolean =>
   SILENCES.some((cause) => hasCause(error, cause));
 
-/** Returns the outcome of a call that has failed because of its connection or of an election; undefined for other errors. */
+/**
+ * Returns the outcome of a call that has failed because of its connection or of an election;
+ * undefined for other errors.
+ */
 export function interruptionOf(error: unknown): Outcome | undefined {
   if (isNoLeader(error)) return "not sent";
   return isLeadershipLost(error) ? "unknown" : outcomeOf(error);
 }
 
 /**
- * Returns the outcome of a call whose error concerns the server, so that another one may succeed. Undefined: the error concerns the request.
- * @param target "remote": the server has forwarded the call to another datacenter, whose failures do not concern it
+ * Returns the outcome of a call whose error concerns the server, so that another one may succeed.
+ * Undefined: the error concerns the request.
+ *
+ * @param target "remote": the server has forwarded the call to another datacenter, whose failures
+ *   do not concern it
  */
 export function serverFaultOf(error: unknown, target: "own" | "remote"): Outcome | undefined {
   const outcome = interruptionOf(error);

@@ -43,7 +43,8 @@ function startClient(
 
 const server = (name: string): RemoteServer => ({ name, address: `${name}:8300` });
 
-// The servers of two calls. "s1 s2 s2": repeated on another server; "s1 s2": only the next call goes there.
+// The servers of two calls. "s1 s2 s2": repeated on another server; "s1 s2": only the next call
+// goes there.
 test.each<[text: string, method: MethodName, datacenter: string, called: string]>([
   ["No cluster leader", "KVS.Apply", "", "s1 s2 s2"],
   [

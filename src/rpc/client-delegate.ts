@@ -1,6 +1,6 @@
 /**
- * Calls of a client agent: sends them to a server of its datacenter, and to another one if that fails (Consul:
- * agent/consul/client.go).
+ * Calls of a client agent: sends them to a server of its datacenter, and to another one if that
+ * fails (Consul: agent/consul/client.go).
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { RepeatLimit, type Clock, type Logger, type Random } from "../platform/index.ts";
@@ -57,15 +57,17 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
     try {
       const reply = await pool.call(server, method, args, signal === undefined ? {} : { signal });
       const outdated = outdatedMetaOf(args, reply);
-      if (outdated !== undefined && targetOf(args) === "own")
+      if (outdated !== undefined && targetOf(args) === "own") {
         servers.replaceIfOutdated(server, outdated.LastContactMs);
+      }
       return reply;
     } catch (error) {
       if (retries.faultOf(error, args) !== undefined) {
         const failure = { server: server.address, error: messageOf(error) };
         const limited = failures.admit(`${failure.server} ${failure.error}`);
-        if (limited !== undefined)
+        if (limited !== undefined) {
           logger.error("RPC failed to server", { method, ...failure, ...limited });
+        }
         servers.demote(server);
       }
       throw error;
@@ -78,7 +80,8 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
         args,
         signal,
         attempt: (current) => {
-          // Tokens are resolved with stale reads on the current server, so that server must apply a change of permissions first.
+          // Tokens are resolved with stale reads on the current server, so that server must apply a
+          // change of permissions first.
           const needsVoter = routingOf(method) === "leader" && !changesPermissions(method, current);
           const server = needsVoter ? servers.voter : servers.current;
           if (server !== undefined) return send(server, method, current, signal);

@@ -1,8 +1,8 @@
 /**
- * Damaged and malicious data on a server's port. Every request must receive a reply or an error, or its connection is
- * closed. Nothing may throw unexpectedly. Memory stays limited, and is freed with the connection, like its timers.
- * Recorded calls are damaged within valid yamux frames, as whole connections, and without frames. `FUZZ_RUNS` sets the
- * number of runs, `SEED` the seed.
+ * Damaged and malicious data on a server's port. Every request must receive a reply or an error, or
+ * its connection is closed. Nothing may throw unexpectedly. Memory stays limited, and is freed with
+ * the connection, like its timers. Recorded calls are damaged within valid yamux frames, as whole
+ * connections, and without frames. `FUZZ_RUNS` sets the number of runs, `SEED` the seed.
  */
 import { EventEmitter } from "node:events";
 import { readFileSync } from "node:fs";
@@ -35,7 +35,10 @@ const SEED = Number(process.env["SEED"] ?? 1);
 const RUNS_EACH = Math.ceil(Number(process.env["FUZZ_RUNS"] ?? 6000) / 6);
 const fuzz = (what: string, act: () => Promise<void> | void): void =>
   test(what, { tags: "fuzz" }, act);
-/** Memory limit of a stream: a full window that is not read, doubled because buffers double their capacity. */
+/**
+ * Memory limit of a stream: a full window that is not read, doubled because buffers double their
+ * capacity.
+ */
 const BUFFERED_PER_STREAM_MAX = 600_000;
 
 const testdata = (file: string) => readFileSync(new URL(`testdata/${file}`, import.meta.url));
@@ -133,8 +136,9 @@ function startServer(kind: StreamKind) {
       clock.advance(0);
       await runMicrotasks();
       const bufferedBytes = usedBytes() - CONNECTION_BYTES;
-      if (bufferedBytes > streams * BUFFERED_PER_STREAM_MAX)
+      if (bufferedBytes > streams * BUFFERED_PER_STREAM_MAX) {
         throw new Error(`${bufferedBytes} bytes are buffered`);
+      }
       if (connection.destroyed) totals.closed += 1;
       else if (connection.written.length > 0) totals.replied += 1;
       if (kind === "multiplexed") checkFrames(connection.written);

@@ -24,7 +24,10 @@ export class GrpcCalls implements Disposable {
     this.#dial = dial;
   }
 
-  /** @throws {RollcallError} the server's error; `CallFailure` if there is no reply; the signal's reason */
+  /**
+   * @throws {RollcallError} the server's error; `CallFailure` if there is no reply; the signal's
+   *   reason
+   */
   async call(request: GrpcRequest, signal: AbortSignal | undefined): Promise<GrpcReply> {
     const { path, message, token } = request;
     if (!TOKEN.test(token)) throw errorOfText("ACL not found");

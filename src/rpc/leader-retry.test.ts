@@ -15,7 +15,11 @@ import type { MethodName } from "./methods/table.ts";
 
 type Attempt = (args: QueryOptions, clock: Clock) => Promise<unknown> | undefined;
 
-/** Makes a call in simulated time. @returns the reply, or the text of the error */
+/**
+ * Makes a call in simulated time.
+ *
+ * @returns the reply, or the text of the error
+ */
 function resultOf(method: MethodName, attempt: Attempt, waitedMs = 0): Promise<unknown> {
   const { clock, random } = simPlatform({ seed: 1 });
   const options = {

@@ -1,6 +1,6 @@
 /**
- * Repeats calls while there is no leader, instead of failing at once (Consul: `rpc_hold_timeout`). A blocking query that loses
- * its server returns early, with the current state.
+ * Repeats calls while there is no leader, instead of failing at once (Consul: `rpc_hold_timeout`).
+ * A blocking query that loses its server returns early, with the current state.
  */
 import type { RollcallError } from "../errors/index.ts";
 import type { Clock, Random } from "../platform/index.ts";
@@ -34,7 +34,10 @@ export interface LeaderRetryOptions {
   readonly faultOf: (error: unknown, args: { readonly Datacenter?: string }) => Outcome | undefined;
   /** Whether the pauses double after this error. They do on only one agent on the way of a call. */
   readonly isOverloaded: (error: unknown) => boolean;
-  /** Returns for how long a blocking query that fails with this error has waited for a leader already. Default: 0. */
+  /**
+   * Returns for how long a blocking query that fails with this error has waited for a leader
+   * already. Default: 0.
+   */
   readonly waitedMs?: (error: unknown) => number;
   /** Creates the error after the timeout, from that of the last attempt, if any. */
   readonly noLeader: (failure: unknown) => RollcallError;
@@ -79,8 +82,8 @@ export async function callWithLeaderRetry<M extends MethodName>(
       const { MinQueryIndex = 0 } = args as Partial<QueryOptions>;
       const mayHaveBlocked =
         MinQueryIndex > 0 && (outcomeOf(error) === "unknown" || clock.now() >= deadline);
-      // An attempt that blocked, or met a silent server, can use up all the time for retries, so that no other server would be
-      // tried. The time therefore starts again, once.
+      // An attempt that blocked, or met a silent server, can use up all the time for retries, so
+      // that no other server would be tried. The time therefore starts again, once.
       if (!hasRestarted && (mayHaveBlocked || isSilence(error))) {
         hasRestarted = true;
         args = returningEarly(args);

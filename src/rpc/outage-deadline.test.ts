@@ -3,7 +3,10 @@ import { simPlatform } from "../platform/sim/index.ts";
 import type { Delegate } from "./methods/table.ts";
 import { withOutageDeadline } from "./outage-deadline.ts";
 
-/** @param responseMs the time after which each server responds to a ping; the first is the current one */
+/**
+ * @param responseMs the time after which each server responds to a ping; the first is the current
+ *   one
+ */
 function clientOf(responseMs: readonly number[], callMs = 5000) {
   const { clock } = simPlatform({ seed: 1 });
   const after = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));

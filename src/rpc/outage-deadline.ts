@@ -1,17 +1,24 @@
 /**
- * Ends the calls of DNS before resolvers give up, if no server responds at all. While any server responds to a ping, a call waits as
- * all others do: it can still succeed after an election, or on another server.
+ * Ends the calls of DNS before resolvers give up, if no server responds at all. While any server
+ * responds to a ping, a call waits as all others do: it can still succeed after an election, or on
+ * another server.
  */
 import { RollcallError } from "../errors/index.ts";
 import { afterRunningFor, waitAtMost, type Clock } from "../platform/index.ts";
 import type { Delegate } from "./methods/table.ts";
 
 const PING_AFTER_MS = 700;
-/** The other servers get a ping only after this time, so that a slow server does not cause new connections from all clients. */
+/**
+ * The other servers get a ping only after this time, so that a slow server does not cause new
+ * connections from all clients.
+ */
 const CURRENT_SERVER_MS = 300;
 /** Later than the agent cache uses a saved result. */
 const DEADLINE_MS = 1900;
-/** A call continues after its deadline. Beyond this number, callers wait, so that their own limits apply. */
+/**
+ * A call continues after its deadline. Beyond this number, callers wait, so that their own limits
+ * apply.
+ */
 const ABANDONED_MAX = 4096;
 
 /** @param pings returns a function for each known server, first that of the current one */

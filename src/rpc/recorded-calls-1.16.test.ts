@@ -1,4 +1,7 @@
-/** Compares the methods and fields of Consul 1.16.4 with ours. testdata/README.md describes the recording. */
+/**
+ * Compares the methods and fields of Consul 1.16.4 with ours. testdata/README.md describes the
+ * recording.
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { CheckServiceNode, usageOf, zeroValue, type ServerWithMeta } from "../model/index.ts";
@@ -30,11 +33,13 @@ function lostFields(all: unknown, part: unknown, path = ""): readonly string[] {
 }
 
 const SKIPPED_FIELDS = [
-  // A server may send the whole result although it has not changed. Rollcall agents never allow otherwise.
+  // A server may send the whole result although it has not changed. Rollcall agents never allow
+  // otherwise.
   /\.(AllowNotModifiedResponse|NotModified)$/,
   // Only agents set it.
   /reply\.Backend$/,
-  // Requests for partitions are refused (`checkUnknownField`), and so are those for peers outside of the catalog.
+  // Requests for partitions are refused (`checkUnknownField`), and so are those for peers outside
+  // of the catalog.
   /\.(Partition|NodePartition)$/,
   /^(?!Health|Catalog\.(List|Node|Service|Virtual)|Internal\.(NodeInfo|ServiceDump)).* args\.PeerName$/,
   // Methods share the struct of their arguments, and Consul ignores these fields too.

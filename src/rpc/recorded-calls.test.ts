@@ -1,4 +1,5 @@
-// Decodes and encodes all recorded calls of Consul, and converts them to the types of `Methods` and back.
+// Decodes and encodes all recorded calls of Consul, and converts them to the types of `Methods` and
+// back.
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { ServerWithMeta } from "../model/index.ts";
@@ -59,7 +60,10 @@ test.each(SUPPORTED)("$name: decodes and encodes the arguments", (call) => {
   }
 });
 
-/** These replies are one raw with msgpack in it. They have the fields of Consul 1.16 too, which must be empty. */
+/**
+ * These replies are one raw with msgpack in it. They have the fields of Consul 1.16 too, which must
+ * be empty.
+ */
 const EXTENDED = new Set(["ConfigEntry.List", "ConfigEntry.ResolveServiceConfig"]);
 
 /** Returns the values of a reply that are not empty. */
@@ -193,7 +197,8 @@ test.each([...COMBINED])("replies to %s from the state of the servers", async (m
   const { Servers, ...rest } = decodeToJson(writer.finish()) as { readonly Servers: object[] };
   const expected = response.decoded as { readonly Servers: { readonly ID: string }[] };
   expect({ ...rest, Servers: [] }).toEqual({ ...expected, Servers: [] });
-  // The order may differ, later versions have more fields, and times are in UTC and have milliseconds.
+  // The order may differ, later versions have more fields, and times are in UTC and have
+  // milliseconds.
   for (const server of expected.Servers) {
     const StableSince = "StableSince" in server ? { StableSince: expect.anything() } : {};
     const known = expect.objectContaining({ ...server, ...StableSince }) as unknown;
@@ -201,7 +206,10 @@ test.each([...COMBINED])("replies to %s from the state of the servers", async (m
   }
 });
 
-/** Removes zero values, fields that Consul does not have, and a query source that is not used for sorting. */
+/**
+ * Removes zero values, fields that Consul does not have, and a query source that is not used for
+ * sorting.
+ */
 function normalize(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(normalize);
   if (typeof value !== "object" || value === null) return value;

@@ -29,7 +29,10 @@ function startClients(names: string, consul = "") {
   };
   for (const name of names) add(name);
   const used = () => clients.map(({ current }) => current?.name);
-  /** Returns the servers that have at least half of an equal share of the clients. Others must have none. */
+  /**
+   * Returns the servers that have at least half of an equal share of the clients. Others must have
+   * none.
+   */
   const rebalance = async () => {
     await clock.run(REBALANCED_MS);
     const servers = [...new Set(used().map(String))].toSorted();
@@ -88,7 +91,10 @@ test("also uses the leader of two servers, and a leader to which followers forwa
 });
 
 describe("a server that has returned an outdated state", () => {
-  /** The client uses the server a, which has been outdated for 2 seconds. Only the servers in `current` are current. */
+  /**
+   * The client uses the server a, which has been outdated for 2 seconds. Only the servers in
+   * `current` are current.
+   */
   function startClient(current: string) {
     const { clock, random } = simPlatform({ seed: "servers" });
     const cluster = { current, asked: [] as string[], interrupted: [] as string[] };

@@ -1,11 +1,19 @@
-/** The servers that a client agent knows, in the order in which it uses them (Consul: agent/router/manager.go). */
+/**
+ * The servers that a client agent knows, in the order in which it uses them (Consul:
+ * agent/router/manager.go).
+ */
 import { backoffMs, pause, type Clock, type Random } from "../platform/index.ts";
 import { isConsul, type RemoteServer } from "./known-server.ts";
 
-/** The list is rebalanced at most this often, to limit the new connections of all clients together. */
+/**
+ * The list is rebalanced at most this often, to limit the new connections of all clients together.
+ */
 const REBALANCE_MIN_MS = 120_000;
 const NEW_CONNECTIONS_PER_S_MAX = 64;
-/** Spreads the checks of all clients of a server with an outdated state. It doubles while no other server is current. */
+/**
+ * Spreads the checks of all clients of a server with an outdated state. It doubles while no other
+ * server is current.
+ */
 const CHECK_SPREAD_MS = 2000;
 /** A single follower would get the calls of all clients. */
 const FOLLOWERS_MIN = 2;
@@ -19,18 +27,23 @@ export interface ServerListOptions {
   readonly holdTimeoutMs: number;
   /** Resolves to whether a server answers a stale query with a current state. */
   readonly isCurrent: (server: RemoteServer) => Promise<boolean>;
-  /** Resolves to the address of the leader that a server knows; to "" if it knows none, or does not answer. */
+  /**
+   * Resolves to the address of the leader that a server knows; to "" if it knows none, or does not
+   * answer.
+   */
   readonly findLeader: (server: RemoteServer) => Promise<string>;
   /** Ends the calls in progress that another server can take. */
   readonly interrupt: (server: RemoteServer, reason: string) => void;
 }
 
 /**
- * The servers of a client's datacenter. Calls are sent to the first one, over one connection, until that server fails,
- * its state is outdated, or the list is rebalanced. Writes skip read replicas, so that a slow one does not delay them.
+ * The servers of a client's datacenter. Calls are sent to the first one, over one connection, until
+ * that server fails, its state is outdated, or the list is rebalanced. Writes skip read replicas,
+ * so that a slow one does not delay them.
  *
- * Consul shuffles the list to rebalance it. Each move costs a TLS handshake and the whole result of each blocking query. So a client ranks the
- * servers at random once, and returns to the first that is current and does not lead. It moves only after a failure, an election or a join.
+ * Consul shuffles the list to rebalance it. Each move costs a TLS handshake and the whole result of
+ * each blocking query. So a client ranks the servers at random once, and returns to the first that
+ * is current and does not lead. It moves only after a failure, an election or a join.
  */
 export class ServerList implements Disposable {
   readonly #options: ServerListOptions;
@@ -70,7 +83,9 @@ export class ServerList implements Disposable {
     return this.#joinListeners !== undefined;
   }
 
-  /** Makes calls wait for the first server until the result is disposed. Consul fails them at once. */
+  /**
+   * Makes calls wait for the first server until the result is disposed. Consul fails them at once.
+   */
   markAsJoining(): Disposable {
     this.#joinListeners = new Set();
     return { [Symbol.dispose]: () => this.#endJoin() };
@@ -92,7 +107,8 @@ export class ServerList implements Disposable {
   add(server: RemoteServer): void {
     const at = this.#servers.findIndex(({ name }) => name === server.name);
     if (at < 0) {
-      // At a random position, so that clients that learn of the servers in the same order use different ones.
+      // At a random position, so that clients that learn of the servers in the same order use
+      // different ones.
       const position = Math.floor(this.#options.random.float() * (this.#servers.length + 1));
       this.#servers = this.#servers.toSpliced(position, 0, server);
       this.#ranking = this.#ranking.toSpliced(position, 0, server.name);
@@ -117,8 +133,9 @@ export class ServerList implements Disposable {
   }
 
   /**
-   * Moves all calls away from a server that has returned an outdated state, once another one is current. Not at once: in an election
-   * all servers are outdated, and without a quorum this one may be the only one that responds.
+   * Moves all calls away from a server that has returned an outdated state, once another one is
+   * current. Not at once: in an election all servers are outdated, and without a quorum this one
+   * may be the only one that responds.
    */
   replaceIfOutdated(server: RemoteServer, ageMs: number): void {
     if (this.#outdated.has(server.name)) return;
@@ -143,7 +160,10 @@ export class ServerList implements Disposable {
     }
   }
 
-  /** Selects the server for further calls. Those in progress continue. A timer calls this every few minutes. */
+  /**
+   * Selects the server for further calls. Those in progress continue. A timer calls this every few
+   * minutes.
+   */
   async rebalance(): Promise<void> {
     if (this.current === undefined) return;
     const leader = await this.#options.findLeader(this.current);
@@ -179,7 +199,11 @@ export class ServerList implements Disposable {
     });
   }
 
-  /** Moves the first of these servers that is current to the front. @returns false if there is none */
+  /**
+   * Moves the first of these servers that is current to the front.
+   *
+   * @returns false if there is none
+   */
   async #useFirstCurrent(order: readonly RemoteServer[]): Promise<boolean> {
     for (const server of order) {
       if (!(await this.#options.isCurrent(server))) continue;

@@ -78,7 +78,10 @@ function withBigints(value: unknown): AnyValue {
   );
 }
 
-/** Converts a value to the form of the index: integers and floats are numbers, and binary data is hex. */
+/**
+ * Converts a value to the form of the index: integers and floats are numbers, and binary data is
+ * hex.
+ */
 export function toJson(value: unknown): unknown {
   if (typeof value === "bigint") return Number(value);
   if (typeof value === "string") return textToJson(value);
@@ -95,8 +98,8 @@ const rawTextToJson = (bytes: Uint8Array): unknown =>
   textToJson(decodeGoText(bytes, 0, bytes.length));
 
 /**
- * Returns both ends of a connection. Data arrives in chunks of random size with random delays, and an end that does
- * not read blocks the other one.
+ * Returns both ends of a connection. Data arrives in chunks of random size with random delays, and
+ * an end that does not read blocks the other one.
  */
 export function connectionPair(
   clock: Clock,

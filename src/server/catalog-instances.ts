@@ -1,4 +1,7 @@
-/** Single instances of the catalog in this server's state store, for the proxies that no agent serves. */
+/**
+ * Single instances of the catalog in this server's state store, for the proxies that no agent
+ * serves.
+ */
 import {
   mergeServiceConfig,
   resolveServiceConfig,
@@ -17,7 +20,10 @@ type Found = CachedResult<{ readonly instance: Instance | undefined }>;
 export interface CatalogInstances {
   /** Returns an instance; a proxy with the settings of config entries. */
   readonly find: (node: string, id: string) => NodeService | undefined;
-  /** Calls the listener with the instance at once, and whenever it may have changed, but only while the store has the state. */
+  /**
+   * Calls the listener with the instance at once, and whenever it may have changed, but only while
+   * the store has the state.
+   */
   readonly watch: (
     node: string,
     id: string,

@@ -1,6 +1,7 @@
 /**
  * Whole agents on the data directories of Consul. import/ has the tests of the formats, the
  * refusals and the crashes.
+ *
  * @module-tag slow
  */
 import { readFileSync } from "node:fs";

@@ -1,8 +1,10 @@
 /**
- * Recognizes the data directory of a Consul server, and one that was imported from Consul (import/data-dir-import.ts).
+ * Recognizes the data directory of a Consul server, and one that was imported from Consul
+ * (import/data-dir-import.ts).
  *
- * An import replaces `raft/raft.db` by the import record, a short text. Consul opens a file of that name with both of its log stores, and
- * exits because it is no database. Without the record, Consul would start with an empty log, and could vote twice in a term.
+ * An import replaces `raft/raft.db` by the import record, a short text. Consul opens a file of that
+ * name with both of its log stores, and exits because it is no database. Without the record, Consul
+ * would start with an empty log, and could vote twice in a term.
  */
 import { join } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -26,13 +28,18 @@ export interface ImportRecord {
   readonly isComplete: boolean;
 }
 
-/** Whether a file in `raft/wal` belongs to Consul's write-ahead log. The names of Rollcall's segments are shorter. */
+/**
+ * Whether a file in `raft/wal` belongs to Consul's write-ahead log. The names of Rollcall's
+ * segments are shorter.
+ */
 export const isConsulWalFile = (name: string): boolean =>
   name.startsWith(WAL_META_NAME) || /^\d{20}-[\da-f]{16}\.wal$/.test(name);
 
 /**
  * Changes nothing.
- * @returns "consul" for a log of Consul, also a damaged one; undefined if the directory is new, or only Rollcall has written its log
+ *
+ * @returns "consul" for a log of Consul, also a damaged one; undefined if the directory is new, or
+ *   only Rollcall has written its log
  */
 export async function findConsulData(
   disk: Disk,

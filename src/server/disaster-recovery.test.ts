@@ -1,5 +1,6 @@
 /**
  * Disaster recovery from the remaining data directories of a cluster.
+ *
  * @module-tag slow
  */
 import { beforeEach, describe, expect, test } from "vitest";

@@ -1,10 +1,10 @@
 /**
- * Disaster recovery after the permanent loss of a majority: inspects the remaining data directories without changing
- * them, finds the most complete log, and turns that server into a new cluster.
+ * Disaster recovery after the permanent loss of a majority: inspects the remaining data directories
+ * without changing them, finds the most complete log, and turns that server into a new cluster.
  *
- * The log with the highest last term and index is the safest: the leader of that term was elected with all entries
- * acknowledged before (Raft paper §5.4). Entries that other inspected servers have beyond it were never acknowledged.
- * Entries that only the lost servers had may have been.
+ * The log with the highest last term and index is the safest: the leader of that term was elected
+ * with all entries acknowledged before (Raft paper §5.4). Entries that other inspected servers have
+ * beyond it were never acknowledged. Entries that only the lost servers had may have been.
  */
 import { join } from "node:path";
 import { readRaftNodeId, validateDataFormat } from "../config/index.ts";
@@ -54,8 +54,8 @@ export interface DataDirComparison {
   /** Voters in the safest server's configuration without a usable data directory. */
   readonly missingVoters: readonly RaftServer[];
   /**
-   * Whether a majority of the voters is present and undamaged: they can elect a leader, and no acknowledged entry is
-   * lost.
+   * Whether a majority of the voters is present and undamaged: they can elect a leader, and no
+   * acknowledged entry is lost.
    */
   readonly hasMajority: boolean;
 }
@@ -64,7 +64,9 @@ const LISTED_MAX = 20;
 
 /**
  * Inspects a data directory through an overlay, so that repairs at opening do not reach the disk.
- * @throws {RollcallError} `config/invalid` for a format that this version does not read: without this directory, a recovery could lose its writes
+ *
+ * @throws {RollcallError} `config/invalid` for a format that this version does not read: without
+ *   this directory, a recovery could lose its writes
  */
 export async function inspectDataDir(
   platform: Platform,
@@ -208,6 +210,7 @@ interface SingleServerRecovery {
 
 /**
  * Makes the server the only member of its cluster and keeps all its entries.
+ *
  * @throws {RollcallError} `disk/failed`, also while an agent uses the directory
  */
 export async function recoverAsSingleServer(

@@ -3,7 +3,10 @@ import { laterFieldOf, newestFieldOf } from "../connect/config-entries/index.ts"
 import type { ConfigEntry } from "../model/index.ts";
 import type { Gates } from "./feature-gates.ts";
 
-/** Returns why a server that runs Consul would stop at the entry, or drop a part of it; undefined if none would. */
+/**
+ * Returns why a server that runs Consul would stop at the entry, or drop a part of it; undefined if
+ * none would.
+ */
 export function faultBesideConsul(gates: Gates, entry: ConfigEntry): string | undefined {
   const old = gates.blockerOf("config entries of Consul 1.16");
   const later = old === undefined ? undefined : laterFieldOf(entry);

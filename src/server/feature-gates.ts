@@ -1,6 +1,6 @@
 /**
- * Feature gates: what the servers of a cluster may use, given the versions and feature tags of all of them. No other file of the
- * server reads these tags.
+ * Feature gates: what the servers of a cluster may use, given the versions and feature tags of all
+ * of them. No other file of the server reads these tags.
  *
  * To add a gate, add a row. It guards writes, and with `usedBy` also joins and restores.
  */
@@ -45,7 +45,10 @@ const hasKey =
   (view) =>
     view.systemMetadata(key) === undefined ? [] : [`system metadata ${key}`];
 const hasAnyKey: RecordFinder = (view) => (view.hasSystemMetadata() ? ["system metadata"] : []);
-/** For a gate that only selects the form of commands. Their records are the same with and without it. */
+/**
+ * For a gate that only selects the form of commands. Their records are the same with and without
+ * it.
+ */
 const noRecord: RecordFinder = () => [];
 const isRollcall = ({ Features }: ServerTags): boolean => Features["pv"] !== undefined;
 
@@ -82,34 +85,55 @@ const GATES = {
     isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags),
     usedBy: entriesAfterConsul18,
   },
-  /** Earlier versions of Consul search the private key of the CA under another ID, and create another root if it is not there. */
+  /**
+   * Earlier versions of Consul search the private key of the CA under another ID, and create
+   * another root if it is not there.
+   */
   "ID of the CA's key": {
     isMetBy: since("1.11.0"),
     // Leaders write this mark beside the same versions.
     usedBy: hasKey(SYSTEM_METADATA.virtualIps),
   },
-  /** Consul 1.16 drops unknown fields, such as conditions of intentions, and stops at a `file-system-certificate`. */
+  /**
+   * Consul 1.16 drops unknown fields, such as conditions of intentions, and stops at a
+   * `file-system-certificate`.
+   */
   "config entries after Consul 1.16": {
     isMetBy: (tags) => isRollcall(tags) || since("1.22.0")(tags),
     usedBy: entriesAfterConsul116,
   },
-  /** Consul's state machine refuses an entry that contradicts others, also in a secondary datacenter. */
+  /**
+   * Consul's state machine refuses an entry that contradicts others, also in a secondary
+   * datacenter.
+   */
   "unvalidated config entries": { isMetBy: isRollcall, usedBy: noRecord },
-  /** Legacy tokens no longer exist, and leaders write the token of the servers and the policy `builtin/global-read-only`. */
+  /**
+   * Legacy tokens no longer exist, and leaders write the token of the servers and the policy
+   * `builtin/global-read-only`.
+   */
   "ACLs of Consul 1.16": { isMetBy: since("1.9.0"), usedBy: hasAnyKey, staysOpen: true },
-  /** Earlier versions of Consul drop them from tokens and roles, and fail logins whose binding rules name a policy. */
+  /**
+   * Earlier versions of Consul drop them from tokens and roles, and fail logins whose binding rules
+   * name a policy.
+   */
   "templated policies": {
     isMetBy: (tags) => isRollcall(tags) || since("1.17.0")(tags),
     usedBy: recordsWithTemplatedPolicies,
   },
   /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall, usedBy: keysWithTtl },
-  /** Consul 1.8 and Rollcall 1.1.0 drop a template with a condition, and calculate without operator precedence. */
+  /**
+   * Consul 1.8 and Rollcall 1.1.0 drop a template with a condition, and calculate without operator
+   * precedence.
+   */
   "expressions in query templates": {
     isMetBy: (tags) => (isRollcall(tags) ? tags.Features["qt"] === 1 : since("1.16.0")(tags)),
     usedBy: queriesWithExpressions,
   },
-  /** Tests show that these versions ignore the bytes after the body of a command. See `state/command-stamp.ts`. */
+  /**
+   * Tests show that these versions ignore the bytes after the body of a command. See
+   * `state/command-stamp.ts`.
+   */
   stamps: {
     isMetBy: (tags) => isRollcall(tags) || tags.Version === "1.16.4" || tags.Version === "1.8.7",
     usedBy: noRecord,
@@ -150,7 +174,8 @@ export class FeatureGates implements Gates {
     const { store, ownId, servers, peerIds, isUnproven } = this.#options;
     const gate: Gate = GATES[name];
     if (gate.staysOpen && gate.usedBy(store.view()).length > 0) return undefined;
-    // A gate that stays open would lock out a real server that is about to join, so it waits for all servers.
+    // A gate that stays open would lock out a real server that is about to join, so it waits for
+    // all servers.
     const counts = (id: string): boolean => gate.staysOpen === true || !isUnproven(id);
     const known = servers().filter(({ id }) => counts(id));
     // A development agent does not advertise the features of Rollcall.
@@ -162,7 +187,10 @@ export class FeatureGates implements Gates {
     );
   }
 
-  /** Returns a feature of the state that this server would lose, or stop at. Rollcall refuses such records by itself. */
+  /**
+   * Returns a feature of the state that this server would lose, or stop at. Rollcall refuses such
+   * records by itself.
+   */
   featureMissingOn(
     { id, tags }: KnownServer,
     view = this.#options.store.view(),
@@ -176,7 +204,10 @@ export class FeatureGates implements Gates {
     return undefined;
   }
 
-  /** @throws {RollcallError} `request/refused` if a server of this datacenter could not restore the state */
+  /**
+   * @throws {RollcallError} `request/refused` if a server of this datacenter could not restore the
+   *   state
+   */
   requireRestorable(state: ReadView): void {
     for (const server of this.#options.servers()) {
       const missing = this.featureMissingOn(server, state);
@@ -189,8 +220,9 @@ export class FeatureGates implements Gates {
 }
 
 /**
- * Any member can announce a server in gossip, and the leader then adds that server to Raft without a vote. It must close no gate
- * before it has responded. A leader does not know which servers have responded to earlier leaders, so all that it has taken over count.
+ * Any member can announce a server in gossip, and the leader then adds that server to Raft without
+ * a vote. It must close no gate before it has responded. A leader does not know which servers have
+ * responded to earlier leaders, so all that it has taken over count.
  */
 export function trackUnprovenServers(
   consensus: Pick<Consensus, "isLeader" | "term" | "members" | "lastResponseMs" | "subscribe">,
@@ -218,8 +250,9 @@ export const omitsAuthMethods = (server: KnownServer | undefined): boolean =>
   server !== undefined && !isRollcall(server.tags) && !since("1.16.0")(server.tags);
 
 /**
- * Only such a server gets pre-votes and requests for a read index. Consul 1.16 closes a connection that carries a pre-vote,
- * and later versions have no tag for it. Returns false for an unknown server.
+ * Only such a server gets pre-votes and requests for a read index. Consul 1.16 closes a connection
+ * that carries a pre-vote, and later versions have no tag for it. Returns false for an unknown
+ * server.
  */
 export const runsRollcall = (server: KnownServer | undefined): boolean =>
   server !== undefined && isRollcall(server.tags);

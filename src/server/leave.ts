@@ -46,8 +46,8 @@ export async function transferLeadershipAway(consensus: Consensus, logger: Logge
 }
 
 /**
- * Checks that the leader will be able to remove this server. The last server of a cluster may always
- * leave, and so may a server whose cluster has lost its quorum already.
+ * Checks that the leader will be able to remove this server. The last server of a cluster may
+ * always leave, and so may a server whose cluster has lost its quorum already.
  *
  * @throws {RollcallError} `request/refused`, with the safe way to leave
  */
@@ -101,8 +101,9 @@ async function isNeededForQuorum(options: LeaveOptions): Promise<boolean> {
   const { rpc, ownId } = options;
   const voters = (await observePeers(options)).filter(({ isVoter }) => isVoter);
   const isOtherLive = ({ id, isLive }: ObservedPeer): boolean => isLive && id !== ownId;
-  if (!hasMajority(voters, ({ isLive }) => isLive) || hasMajority(voters, isOtherLive))
+  if (!hasMajority(voters, ({ isLive }) => isLive) || hasMajority(voters, isOtherLive)) {
     return false;
+  }
 
   // A removed server does not always receive the entry that removes it.
   const ownAddress = voters.find(({ id }) => id === ownId)?.address ?? "";

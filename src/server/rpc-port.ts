@@ -1,4 +1,7 @@
-/** The server's RPC port (8300). The first byte of a connection selects RPC, gRPC, Raft or snapshots. */
+/**
+ * The server's RPC port (8300). The first byte of a connection selects RPC, gRPC, Raft or
+ * snapshots.
+ */
 import type { Duplex } from "node:stream";
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf } from "../errors/index.ts";
@@ -39,7 +42,9 @@ interface RpcPortOptions {
 }
 
 export interface RpcPort extends AsyncDisposable {
-  /** Asks all clients to use other servers. Waits until their calls have ended, for a limited time. */
+  /**
+   * Asks all clients to use other servers. Waits until their calls have ended, for a limited time.
+   */
   drain(): Promise<void>;
 }
 

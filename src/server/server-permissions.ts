@@ -1,6 +1,6 @@
 /**
- * Resolves the tokens of requests that no routing precedes: those of the agent's own endpoints, of proxies, snapshots and events.
- * The leader does it while this server's store must not be used.
+ * Resolves the tokens of requests that no routing precedes: those of the agent's own endpoints, of
+ * proxies, snapshots and events. The leader does it while this server's store must not be used.
  */
 import { createAuthorizer, type PermissionSource, type ResolvedToken } from "../acl/index.ts";
 import { RollcallError } from "../errors/index.ts";
@@ -37,13 +37,17 @@ export class ServerPermissions implements PermissionSource {
     });
   }
 
-  /** @throws {RollcallError} `request/forbidden`; `raft/no-leader` if this server has no state, and finds no leader */
+  /**
+   * @throws {RollcallError} `request/forbidden`; `raft/no-leader` if this server has no state, and
+   *   finds no leader
+   */
   resolve(secret: string): ResolvedToken | Promise<ResolvedToken> {
     const { tokens, consensus, config } = this.#options;
     if (usesOwnState(consensus)) return tokens.resolve(secret);
     const isAnonymous = secret === "" || secret === ANONYMOUS_SECRET;
     if (!isAnonymous || consensus.leader !== undefined) return this.#leader.resolve(secret);
-    // As on a client agent without servers. A new server must accept a join; a damaged one has known the rules.
+    // As on a client agent without servers. A new server must accept a join; a damaged one has
+    // known the rules.
     if (consensus.condition.kind === "damaged") throw new RollcallError("raft/no-leader");
     const authorizer = createAuthorizer([], config().acl.defaultPolicy);
     return { accessor: ANONYMOUS_ACCESSOR_ID, authorizer };
@@ -52,8 +56,9 @@ export class ServerPermissions implements PermissionSource {
   /** See `TokenResolver.tokenForOtherDatacenter`. */
   async tokenForOtherDatacenter(secret: string): Promise<string> {
     const { tokens, consensus, delegate } = this.#options;
-    if (secret === "" || consensus.condition.hasState)
+    if (secret === "" || consensus.condition.hasState) {
       return tokens.tokenForOtherDatacenter(secret);
+    }
     const args = {
       ...DEFAULT_QUERY,
       Token: secret,

@@ -8,7 +8,9 @@ import type { KeyringRequest, KeyringResponse, KnownServer, PoolMember } from ".
 export interface ServerPool {
   /** Members in any status, including this server. */
   members(): readonly PoolMember[];
-  /** Returns the gossip addresses of the live servers, with which other agents can join the pool. */
+  /**
+   * Returns the gossip addresses of the live servers, with which other agents can join the pool.
+   */
   joinAddresses(): readonly string[];
   /**
    * Returns the live servers of this datacenter that the agents of `retry_join` and `start_join`
@@ -27,7 +29,8 @@ export interface ServerPool {
   /** Makes the agent of a node fetch its tasks from the leader. */
   notifyAgentTask(node: string): void;
   /**
-   * Applies a keyring request to this datacenter's pools; to the LAN pool only if it is `LocalOnly` or was forwarded.
+   * Applies a keyring request to this datacenter's pools; to the LAN pool only if it is `LocalOnly`
+   * or was forwarded.
    */
   keyring(request: KeyringRequest): Promise<readonly KeyringResponse[]>;
   readonly wan: WanPool;

@@ -1,6 +1,7 @@
 /**
- * The decisions on which a server's guarantees rest. They are in one table so that tests can replace one with a wrong
- * decision and check that the simulator detects it (`sim/datacenter/datacenter-mutants.ts`).
+ * The decisions on which a server's guarantees rest. They are in one table so that tests can
+ * replace one with a wrong decision and check that the simulator detects it
+ * (`sim/datacenter/datacenter-mutants.ts`).
  */
 import type { Consensus } from "./consensus/consensus.ts";
 import type { AcceptsFence } from "./endpoints/index.ts";
@@ -15,13 +16,17 @@ export interface ServerRules {
   readonly answersLocally: (call: IncomingCall) => boolean;
   /**
    * Returns for how long the leader still refuses a lock.
+   *
    * @param remainingMs remaining lock delay
    */
   readonly lockDelayMs: (remainingMs: number) => number;
   readonly acceptsFence: AcceptsFence;
   /** Whether an acquire waits for invalidations of sessions that are in flight. */
   readonly awaitsInvalidations: boolean;
-  /** Whether a change of the server's condition wakes its blocking queries, so that their callers can leave it. */
+  /**
+   * Whether a change of the server's condition wakes its blocking queries, so that their callers
+   * can leave it.
+   */
   readonly wakesQueries: boolean;
   /** Lets a simulation watch the condition of the server. */
   readonly observe?: (consensus: Pick<Consensus, "condition" | "onCondition">) => void;

@@ -1,6 +1,7 @@
 /**
- * A Consul server: the state store, the Raft log that feeds it, the RPC port and the leader's duties.
- * `start` first creates all parts, with the functions in start/. Then it binds the port, and starts Raft.
+ * A Consul server: the state store, the Raft log that feeds it, the RPC port and the leader's
+ * duties. `start` first creates all parts, with the functions in start/. Then it binds the port,
+ * and starts Raft.
  */
 import type { PermissionSource } from "../acl/index.ts";
 import type { GrpcService } from "../grpc/index.ts";
@@ -65,7 +66,10 @@ export interface Server extends AsyncDisposable {
   readonly snapshots: Snapshots;
   /** Resolves tokens, if possible from the state store; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
-  /** Returns the token with all permissions that each leader creates for the servers; "" before, and beside Consul 1.8. */
+  /**
+   * Returns the token with all permissions that each leader creates for the servers; "" before, and
+   * beside Consul 1.8.
+   */
   readonly serverToken: () => string;
   readonly gauges: readonly Gauge[];
   readonly clockComparison: Pick<ClockComparison, "offsetMs">;
@@ -79,7 +83,10 @@ export interface Server extends AsyncDisposable {
   keyring(request: KeyringRequest): Promise<readonly KeyringResponse[]>;
   /** Resolves once there is a leader; on the leader, once the catalog contains the LAN members. */
   readonly leaderEstablished: Promise<void>;
-  /** Creates the missing entries of `config_entries.bootstrap`, if this server is the leader. Call it after a reload. */
+  /**
+   * Creates the missing entries of `config_entries.bootstrap`, if this server is the leader. Call
+   * it after a reload.
+   */
   bootstrapConfigEntries(): Promise<void>;
   /** Creates the services that only servers have on `ports.grpc` and `ports.grpc_tls`. */
   loadGrpcServices(answerDns: AnswerDns | undefined): Promise<readonly GrpcService[]>;
@@ -90,7 +97,10 @@ export interface Server extends AsyncDisposable {
   requireSafeLeave(): Promise<void>;
   /** Transfers leadership to another server, if possible. Call it before leaving the LAN pool. */
   transferLeadership(): Promise<void>;
-  /** Asks clients to use other servers, and waits until their calls have ended. Call it before a stop without a leave. */
+  /**
+   * Asks clients to use other servers, and waits until their calls have ended. Call it before a
+   * stop without a leave.
+   */
   drain(): Promise<void>;
   /**
    * Resolves once the cluster no longer needs this server. Call it after leaving the LAN pool.
@@ -100,7 +110,9 @@ export interface Server extends AsyncDisposable {
   waitForRemoval(): Promise<void>;
 }
 
-/** @throws {RollcallError} `net/bind`, `disk/failed`; everything that was started is stopped then */
+/**
+ * @throws {RollcallError} `net/bind`, `disk/failed`; everything that was started is stopped then
+ */
 export async function startServer(options: ServerOptions): Promise<Server> {
   const scope = new DisposableScope();
   try {

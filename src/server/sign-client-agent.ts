@@ -1,4 +1,7 @@
-/** Issues the certificate of a client agent that has none yet (`auto_encrypt`; Consul: agent/consul/auto_encrypt_endpoint.go). */
+/**
+ * Issues the certificate of a client agent that has none yet (`auto_encrypt`; Consul:
+ * agent/consul/auto_encrypt_endpoint.go).
+ */
 import type { RuntimeConfig } from "../config/index.ts";
 import { refused } from "../errors/index.ts";
 import type { SignedResponse } from "../model/index.ts";

@@ -1,5 +1,6 @@
 /**
  * Snapshots of a single server, with a data directory and in memory.
+ *
  * @module-tag slow
  */
 import { readFileSync } from "node:fs";
@@ -61,7 +62,10 @@ async function keysOf(server: Server): Promise<readonly string[]> {
   return (await server.delegate.call("KVS.ListKeys", args)).value.Keys;
 }
 
-/** Archives are compressed in a thread, outside of virtual time: advances it only slightly meanwhile. */
+/**
+ * Archives are compressed in a thread, outside of virtual time: advances it only slightly
+ * meanwhile.
+ */
 async function untilSettled<T>({ clock }: SimPlatform, work: Promise<T>): Promise<T> {
   const progress = { isOver: false };
   const over = (): void => void (progress.isOver = true);

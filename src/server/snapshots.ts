@@ -1,7 +1,8 @@
 /**
- * Saves and restores snapshots of all state (Consul: agent/consul/snapshot_endpoint.go). An archive is encoded while it
- * is sent, from the tables as they were at the request. A restored archive is read and decoded completely before any
- * state changes. Nothing is written to disk after the first invalid byte of its state.
+ * Saves and restores snapshots of all state (Consul: agent/consul/snapshot_endpoint.go). An archive
+ * is encoded while it is sent, from the tables as they were at the request. A restored archive is
+ * read and decoded completely before any state changes. Nothing is written to disk after the first
+ * invalid byte of its state.
  */
 import { messageOf, refused, RollcallError } from "../errors/index.ts";
 import type { SkipsType } from "../model/index.ts";
@@ -60,7 +61,10 @@ export interface ServerSnapshotsOptions {
     call: (server: RemoteServer) => Promise<R>,
   ) => Promise<R>;
   readonly dial: (server: RemoteServer) => Promise<Duplex>;
-  /** Resolves once this server is the leader and has applied all writes acknowledged before its election. */
+  /**
+   * Resolves once this server is the leader and has applied all writes acknowledged before its
+   * election.
+   */
   readonly waitUntilReady: () => Promise<void>;
   /** Called after the state was replaced. */
   readonly onRestored: () => Promise<void>;
@@ -69,8 +73,8 @@ export interface ServerSnapshotsOptions {
 const STALE_RESTORE = "stale not allowed for restore";
 const META_VERSION = 1;
 /**
- * Forwarded requests at the same time whose tokens this server refuses. The other server may know such a token, but it accepts only
- * 100 connections from this one.
+ * Forwarded requests at the same time whose tokens this server refuses. The other server may know
+ * such a token, but it accepts only 100 connections from this one.
  */
 const UNAUTHORIZED_MAX = 8;
 /** Time for the other server to refuse an unauthorized token, before it receives the archive. */
@@ -149,15 +153,19 @@ export class ServerSnapshots implements Snapshots {
     await onRestored();
   }
 
-  /** Encodes the state twice: its length comes first in an archive, and buffering it would cost more. */
+  /**
+   * Encodes the state twice: its length comes first in an archive, and buffering it would cost
+   * more.
+   */
   async *#archive(
     meta: Omit<SnapshotMetaJson, "Size">,
     content: SnapshotContent,
   ): AsyncGenerator<Uint8Array, void> {
     const { clock, scheduler } = this.#options;
     let Size = 0;
-    for await (const slice of paced(encodeSnapshot(content), scheduler, "snapshots"))
+    for await (const slice of paced(encodeSnapshot(content), scheduler, "snapshots")) {
       Size += slice.byteLength;
+    }
     const state = paced(encodeSnapshot(content), scheduler, "snapshots");
     const head = { meta: { ...meta, Size }, nowMs: clock.wallMs() };
     yield* convertOnThreads(clock, state, (slices) => writeArchive({ ...head, state: slices }));
@@ -184,8 +192,9 @@ export class ServerSnapshots implements Snapshots {
   ): Promise<R> {
     const { authorize, datacenter, tokenForOtherDatacenter } = this.#options;
     const send = async (isAuthorized: boolean): Promise<R> => {
-      if (!this.#isRemote(options))
+      if (!this.#isRemote(options)) {
         return request(await this.#dialLeader(), { ...options, datacenter }, isAuthorized);
+      }
       const token = await tokenForOtherDatacenter(options.token);
       const stream = await this.#dialDatacenter(options.datacenter);
       return request(stream, { ...options, token }, isAuthorized);

@@ -1,4 +1,7 @@
-/** A LAN pool for tests with a single server. The server is alive, so that it is registered and can have sessions. */
+/**
+ * A LAN pool for tests with a single server. The server is alive, so that it is registered and can
+ * have sessions.
+ */
 import { testConfig } from "../config/testkit.ts";
 import type { PoolMember } from "../rpc/index.ts";
 import type { ServerPool } from "./server-pool.ts";

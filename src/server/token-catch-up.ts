@@ -1,6 +1,7 @@
 /**
- * Waits for the replication of new tokens. A follower applies a write some time after the leader has acknowledged it, and a secondary
- * datacenter later still. Until then, they cannot tell a new token from an unknown one.
+ * Waits for the replication of new tokens. A follower applies a write some time after the leader
+ * has acknowledged it, and a secondary datacenter later still. Until then, they cannot tell a new
+ * token from an unknown one.
  */
 import { getOrCreate } from "../collections/index.ts";
 import type { Clock } from "../platform/index.ts";
@@ -21,9 +22,15 @@ export interface TokenCatchUpOptions {
   readonly clock: Clock;
   readonly store: Store;
   readonly consensus: Pick<Consensus, "appliedIndex">;
-  /** Whether this server is the leader and has applied all writes acknowledged before its election. */
+  /**
+   * Whether this server is the leader and has applied all writes acknowledged before its election.
+   */
   readonly isReady: () => boolean;
-  /** Returns the index of the last entry in the leader's log. @throws if no leader responds in time */
+  /**
+   * Returns the index of the last entry in the leader's log.
+   *
+   * @throws if no leader responds in time
+   */
   readonly leadersIndex: (timeoutMs: number) => Promise<number>;
   /** Undefined in the primary datacenter. */
   readonly primary: { readonly datacenter: string; readonly delegate: Delegate } | undefined;
@@ -41,7 +48,9 @@ export class TokenCatchUp {
   }
 
   /**
-   * Resolves when the state store has the token, if it existed at the time of the call. Also resolves if no other server responds.
+   * Resolves when the state store has the token, if it existed at the time of the call. Also
+   * resolves if no other server responds.
+   *
    * @returns undefined if the state store is known to be current
    * @throws {RollcallError} `request/overloaded` if this server stays behind
    */
@@ -50,7 +59,11 @@ export class TokenCatchUp {
     return isReady() && primary === undefined ? undefined : this.#waitFor(secret);
   }
 
-  /** Waits for the writes that the leader has acknowledged. Concurrent callers share one call. @returns false if this server stays behind */
+  /**
+   * Waits for the writes that the leader has acknowledged. Concurrent callers share one call.
+   *
+   * @returns false if this server stays behind
+   */
   async waitForLeader(): Promise<boolean> {
     if (this.#options.isReady()) return true;
     // A running call may have been answered before the caller's write.
@@ -101,7 +114,10 @@ export class TokenCatchUp {
   }
 }
 
-/** Delays the reply to a change of permissions until this server has applied it: its next request may need them. */
+/**
+ * Delays the reply to a change of permissions until this server has applied it: its next request
+ * may need them.
+ */
 export function withAppliedPermissions(delegate: Delegate, catchUp: TokenCatchUp): Delegate {
   return {
     call(method, args, options) {

@@ -25,7 +25,10 @@ const ISSUED: AutoCertificate = {
   verifyServerHostname: false,
 };
 
-/** Starts a server that answers with the first byte, and whether the client has the issued certificate. */
+/**
+ * Starts a server that answers with the first byte, and whether the client has the issued
+ * certificate.
+ */
 async function serve(name: string, requiresCertificate: boolean): Promise<string> {
   const context = {
     cert: pem(`${name}.pem`),

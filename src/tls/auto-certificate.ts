@@ -1,6 +1,6 @@
 /**
- * A certificate that the servers issued to this agent (`auto_encrypt`), and its effect on the settings of the configuration.
- * It is kept in memory only.
+ * A certificate that the servers issued to this agent (`auto_encrypt`), and its effect on the
+ * settings of the configuration. It is kept in memory only.
  */
 import type { TlsContext } from "../platform/index.ts";
 import { certificatesIn, type LoadedTls, type TlsFiles } from "./tls-files.ts";
@@ -10,8 +10,8 @@ export interface AutoCertificate {
   readonly certificate: string;
   readonly privateKey: string;
   /**
-   * PEM text: the authorities of the servers' own certificates. The authority of this certificate is not one of them: every
-   * service has a certificate of it, and could act as a server.
+   * PEM text: the authorities of the servers' own certificates. The authority of this certificate
+   * is not one of them: every service has a certificate of it, and could act as a server.
    */
   readonly authorities: string;
   /** ID of the active root of the service mesh, which signed the certificate. */
@@ -21,8 +21,8 @@ export interface AutoCertificate {
 }
 
 /**
- * Returns the settings that apply with an issued certificate. Connections to servers always use it, with TLS. On the HTTPS and gRPC ports
- * the configured certificate has precedence.
+ * Returns the settings that apply with an issued certificate. Connections to servers always use it,
+ * with TLS. On the HTTPS and gRPC ports the configured certificate has precedence.
  */
 export function withAutoCertificate(
   { settings, rpc, https, grpc }: LoadedTls,

@@ -1,6 +1,6 @@
 /**
- * Watches the certificate files of an agent: new content is used for new handshakes without a reload, and certificates that
- * expire soon are logged.
+ * Watches the certificate files of an agent: new content is used for new handshakes without a
+ * reload, and certificates that expire soon are logged.
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { every, secondsTimestamp, type Logger, type Platform } from "../platform/index.ts";

@@ -1,4 +1,7 @@
-/** Waits for the first TLS record of a client, so that a handshake uses memory and processor time only when it can proceed. */
+/**
+ * Waits for the first TLS record of a client, so that a handshake uses memory and processor time
+ * only when it can proceed.
+ */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
 
@@ -10,8 +13,9 @@ const RECORD_MAX_BYTES = HEADER_BYTES + 16_384 + 256;
 export const HANDSHAKE_RECORD = 22;
 
 /**
- * Returns the first byte of a stream once the whole record has been received, which stays unread. If it is not a record of a
- * handshake, its header is enough.
+ * Returns the first byte of a stream once the whole record has been received, which stays unread.
+ * If it is not a record of a handshake, its header is enough.
+ *
  * @throws {RollcallError} `net/dial` if the stream closes before, or the signal's reason
  */
 export function firstRecordType(stream: Duplex, signal: AbortSignal): Promise<number> {
@@ -56,8 +60,8 @@ export function firstRecordType(stream: Duplex, signal: AbortSignal): Promise<nu
 }
 
 /**
- * Returns whether the received ClientHello, which stays unread, contains a server name. A client that has it in another field gains
- * nothing: it could ask for the name.
+ * Returns whether the received ClientHello, which stays unread, contains a server name. A client
+ * that has it in another field gains nothing: it could ask for the name.
  */
 export function asksForName(stream: Duplex, name: string | undefined): boolean {
   if (name === undefined) return false;

@@ -1,6 +1,6 @@
 /**
- * Logs failed handshakes, and connections that a server refuses, with their cause and what to change. Equal failures with the
- * same host are logged once a minute.
+ * Logs failed handshakes, and connections that a server refuses, with their cause and what to
+ * change. Equal failures with the same host are logged once a minute.
  */
 import { RepeatLimit, type Clock, type LogFields, type Logger } from "../platform/index.ts";
 

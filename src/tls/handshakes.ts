@@ -1,6 +1,6 @@
 /**
- * The memory and the processor time of a TLS handshake in progress. Many slow or new connections of one client do not delay those of
- * others.
+ * The memory and the processor time of a TLS handshake in progress. Many slow or new connections of
+ * one client do not delay those of others.
  */
 import type { MemoryBudget } from "../limits/index.ts";
 import type { Job, Scheduler } from "../platform/index.ts";
@@ -9,7 +9,10 @@ import type { Job, Scheduler } from "../platform/index.ts";
 const HANDSHAKE_BYTES = 50_000;
 
 export interface Handshake extends Disposable {
-  /** Resolves when the handshake may use processor time, or was disposed. It takes 0.5 to 10 ms, depending on the key exchange. */
+  /**
+   * Resolves when the handshake may use processor time, or was disposed. It takes 0.5 to 10 ms,
+   * depending on the key exchange.
+   */
   turn(): Promise<void>;
 }
 
@@ -23,6 +26,7 @@ const countsOf = new WeakMap<Scheduler, Map<string, number>>();
 
 /**
  * Dispose the handshake when it is complete or has failed.
+ *
  * @param client an IP address
  * @param abort called if there is no memory for the handshake, also before this function returns
  */

@@ -1,4 +1,7 @@
-/** The limits of handshakes refuse a chain of eleven certificates, which OpenSSL accepts. So such a chain shows whether they apply. */
+/**
+ * The limits of handshakes refuse a chain of eleven certificates, which OpenSSL accepts. So such a
+ * chain shows whether they apply.
+ */
 import { expect, onTestFinished, test } from "vitest";
 import { hostPort } from "../platform/index.ts";
 import type { GossipPool } from "./pool-proof.ts";

@@ -10,7 +10,9 @@ import { configurator, listen, pem, tlsConfig } from "./testkit.ts";
 const { network } = nodePlatform();
 const { signal } = new AbortController();
 
-/** Connects with a first byte that selects the protocol. Returns the received text and the session. */
+/**
+ * Connects with a first byte that selects the protocol. Returns the received text and the session.
+ */
 async function call(
   address: string,
   first: 3 | 7,

@@ -33,11 +33,11 @@ async function serveRpc(settings: Parameters<typeof tlsConfig>, network?: Networ
     await listen((stream, peer) => {
       stream.once("readable", () => {
         const [first] = stream.read(1) as Uint8Array;
-        if (first === 3)
+        if (first === 3) {
           void server.tls.rpc
             .accept(stream, peer)
             .then((far) => far?.stream.end(far.isServer ? "hello" : "hello client"));
-        else stream.end(server.tls.rpc.isRequired ? "" : "hello");
+        } else stream.end(server.tls.rpc.isRequired ? "" : "hello");
       });
     }, network),
   );
@@ -172,7 +172,8 @@ test("client agents can connect with certificates of the mesh, but not as server
   expect(await connectAs(client)).toBe("hello client");
   expect(await connectAs("ns/default/dc/dc1/svc/web")).toBe("closed");
 
-  // Vault keeps the trust domain of the request. Without verify_server_hostname, any other certificate is that of a server.
+  // Vault keeps the trust domain of the request. Without verify_server_hostname, any other
+  // certificate is that of a server.
   const unverified = await serveRpc(["server", incoming]);
   unverified.tls.trustClientAgents({ trustDomain: TRUST_DOMAIN, authorities: RootCert });
   address = unverified.address;

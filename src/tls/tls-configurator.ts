@@ -1,6 +1,6 @@
 /**
- * TLS of an agent: its certificates, and the handshakes of all connections that use them. Only this module knows the
- * `verify_*` settings (Consul: tlsutil/config.go).
+ * TLS of an agent: its certificates, and the handshakes of all connections that use them. Only this
+ * module knows the `verify_*` settings (Consul: tlsutil/config.go).
  *
  * New handshakes use the files that were loaded last; open connections continue.
  */
@@ -59,7 +59,10 @@ export function tlsWarnings(
 /** Select TLS on the RPC port, with and without a client certificate. */
 const TLS_BYTE = Uint8Array.of(3);
 const NEW_CLIENT_BYTE = Uint8Array.of(7);
-/** A fatal alert "unrecognized_name" (RFC 6066 §3), which Go's server sends if it has no certificate. */
+/**
+ * A fatal alert "unrecognized_name" (RFC 6066 §3), which Go's server sends if it has no
+ * certificate.
+ */
 const NO_CERTIFICATE_ALERT = Uint8Array.of(21, 3, 1, 0, 2, 2, 112);
 const PLAINTEXT_RESPONSE =
   "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
@@ -82,7 +85,10 @@ export interface MeshAuthorities {
   readonly authorities: string;
 }
 
-/** The certificate that a server presents to the servers of peered clusters, which have no client certificate. */
+/**
+ * The certificate that a server presents to the servers of peered clusters, which have no client
+ * certificate.
+ */
 interface PeerCertificate {
   serverName(): string | undefined;
   certificate(): Promise<Pick<TlsContext, "cert" | "key">>;
@@ -101,9 +107,13 @@ export class TlsConfigurator {
   readonly #listeners = { dialer: new Set<() => void>(), acceptor: new Set<() => void>() };
   #files: LoadedTls;
   #issued: AutoCertificate | undefined;
-  /** Whether a server closed a connection, maybe because it does not accept the issued certificate. */
+  /**
+   * Whether a server closed a connection, maybe because it does not accept the issued certificate.
+   */
   isIssuedRefused = false;
-  /** Time at which a server last closed a connection before its first reply, on the monotonic clock. */
+  /**
+   * Time at which a server last closed a connection before its first reply, on the monotonic clock.
+   */
   refusedAtMs = -Infinity;
   /** The files, with the issued certificate. */
   #loaded: LoadedTls;
@@ -111,7 +121,9 @@ export class TlsConfigurator {
   /** The contexts that also trust the authorities of the mesh. */
   #meshContexts = new WeakMap<TlsContext, TlsContext>();
   readonly rpc: RpcTls;
-  /** Undefined until it has started. Connections between its members skip the limits of handshakes. */
+  /**
+   * Undefined until it has started. Connections between its members skip the limits of handshakes.
+   */
   pool: GossipPool | undefined;
 
   constructor(options: TlsConfiguratorOptions) {
@@ -155,8 +167,8 @@ export class TlsConfigurator {
   }
 
   /**
-   * Uses other settings and certificates for new handshakes. Connections between agents that may violate the new settings are
-   * replaced.
+   * Uses other settings and certificates for new handshakes. Connections between agents that may
+   * violate the new settings are replaced.
    */
   replace(loaded: LoadedTls): void {
     const previous = this.#loaded;
@@ -176,10 +188,12 @@ export class TlsConfigurator {
   }
 
   /**
-   * Connects to the RPC port of a server, without a client certificate: the servers issue one there. Without `ca_file`, the
-   * server is verified only if this agent knows the authorities of the servers from an earlier reply.
-   * @param isExpired whether the issued certificate is invalid. Then those authorities may be outdated too, and do not count
-   *   without `ca_file`: the agent would never recover
+   * Connects to the RPC port of a server, without a client certificate: the servers issue one
+   * there. Without `ca_file`, the server is verified only if this agent knows the authorities of
+   * the servers from an earlier reply.
+   *
+   * @param isExpired whether the issued certificate is invalid. Then those authorities may be
+   *   outdated too, and do not count without `ca_file`: the agent would never recover
    * @throws {RollcallError} `net/dial`, or the signal's reason
    */
   async connectAsNewClient(
@@ -203,7 +217,9 @@ export class TlsConfigurator {
   }
 
   /**
-   * Connects to a server through a mesh gateway. Gateways can be public, so both sides are verified whatever the settings are.
+   * Connects to a server through a mesh gateway. Gateways can be public, so both sides are verified
+   * whatever the settings are.
+   *
    * @throws {RollcallError} `net/dial`, or the signal's reason
    */
   connectThroughGateway(
@@ -216,13 +232,20 @@ export class TlsConfigurator {
     return this.#options.platform.network.connect(gateway, { signal, tls });
   }
 
-  /** From now on, client agents can also connect with a certificate that these authorities have signed. */
+  /**
+   * From now on, client agents can also connect with a certificate that these authorities have
+   * signed.
+   */
   trustClientAgents(mesh: MeshAuthorities): void {
     this.#mesh = mesh;
     this.#meshContexts = new WeakMap();
   }
 
-  /** Performs the handshake of a connection to the HTTPS port. @returns undefined if it failed */
+  /**
+   * Performs the handshake of a connection to the HTTPS port.
+   *
+   * @returns undefined if it failed
+   */
   async acceptHttps(stream: Duplex, peer: IpAddress): Promise<AcceptedTls | undefined> {
     const timeoutMs = this.#options.config.limits.httpsHandshakeTimeoutMs;
     const incoming: Incoming = { stream, peer, port: "HTTPS", alpn: HTTP_PROTOCOLS };
@@ -232,7 +255,11 @@ export class TlsConfigurator {
     });
   }
 
-  /** Performs the handshake of a connection to the gRPC port. @returns undefined if it failed */
+  /**
+   * Performs the handshake of a connection to the gRPC port.
+   *
+   * @returns undefined if it failed
+   */
   async acceptGrpc(
     stream: Duplex,
     peer: IpAddress,
@@ -254,7 +281,10 @@ export class TlsConfigurator {
     return accepted && { stream: accepted.stream, isOfPeer };
   }
 
-  /** Returns the options of a check's connection: with the agent's certificates if `enable_agent_tls_for_checks` is set. */
+  /**
+   * Returns the options of a check's connection: with the agent's certificates if
+   * `enable_agent_tls_for_checks` is set.
+   */
   checkOptions(): TlsOptions {
     const { settings, rpc } = this.#loaded;
     if (!settings.isUsedForChecks) return {};
@@ -275,7 +305,8 @@ export class TlsConfigurator {
       this.#handshake(incoming, rpc, verifyIncoming, signal),
     );
     if (accepted === undefined) return undefined;
-    // Consul's client agents verify the server after the handshake, unless verify_server_hostname is set.
+    // Consul's client agents verify the server after the handshake, unless verify_server_hostname
+    // is set.
     accepted.stream.once("close", () => {
       if (accepted.stream.readableDidRead) return;
       const message = "client closed a connection after the TLS handshake";
@@ -334,12 +365,16 @@ export class TlsConfigurator {
   /** Whether a client has a certificate of the mesh whose URI has this path. */
   #isOfMesh({ clientNames }: AcceptedTls, path = ""): boolean {
     if (this.#mesh === undefined) return false;
-    // Vault keeps the trust domain of a request, and a new client agent does not know the right one.
+    // Vault keeps the trust domain of a request, and a new client agent does not know the right
+    // one.
     if (/spiffe:\/\/[^/]*\/agent\/client\//.test(clientNames)) return true;
     return clientNames.includes(`spiffe://${this.#mesh.trustDomain}/${path}`);
   }
 
-  /** Calls `accept` when the client has sent the start of its handshake, and clients with fewer handshakes had their turn. */
+  /**
+   * Calls `accept` when the client has sent the start of its handshake, and clients with fewer
+   * handshakes had their turn.
+   */
   async #withDeadline(
     { stream, peer, port }: Incoming,
     timeoutMs: number,
@@ -375,7 +410,8 @@ export class TlsConfigurator {
       if (!(error instanceof RollcallError)) throw error;
       const from = hostPort(peer);
       this.#log.add(`TLS handshake failed on the ${port} port`, error.message, peer.host, { from });
-      // Closing with unread data would reset the connection, and the client would lose the response or alert.
+      // Closing with unread data would reset the connection, and the client would lose the response
+      // or alert.
       if (stream.writableEnded) stream.resume();
       else stream.destroy();
       if (stream.closed) settled();
@@ -400,7 +436,10 @@ export class TlsConfigurator {
     });
   }
 
-  /** Connects from `bind_addr`, as Consul does: servers recognize each other by it, and firewalls may require it. */
+  /**
+   * Connects from `bind_addr`, as Consul does: servers recognize each other by it, and firewalls
+   * may require it.
+   */
   #dial(address: string, signal: AbortSignal): Promise<Duplex> {
     const { platform, config } = this.#options;
     const remote = ipAddress(address);
@@ -432,16 +471,19 @@ export class TlsConfigurator {
     try {
       return await platform.network.secure(stream, { signal, tls });
     } catch (error) {
-      if (!signal.aborted)
+      if (!signal.aborted) {
         this.#log.add("TLS handshake with a server failed", messageOf(error), address, {
           server: address,
         });
+      }
       throw error;
     }
   }
 }
 
-/** Whether a connection that was verified with the previous settings could fail with the next ones. */
+/**
+ * Whether a connection that was verified with the previous settings could fail with the next ones.
+ */
 function isStricter(side: "dialer" | "acceptor", previous: LoadedTls, next: LoadedTls): boolean {
   const verifies = side === "dialer" ? "verifyOutgoing" : "verifyIncoming";
   const [before, after] = [previous.settings.rpc, next.settings.rpc];

@@ -1,6 +1,7 @@
 /**
- * Reads and checks the certificate files of one kind of connection, with Consul's error texts (Consul: tlsutil/config.go).
- * Errors are reported in Consul's order: certificate, authorities, version, `verify_outgoing`, `verify_incoming`.
+ * Reads and checks the certificate files of one kind of connection, with Consul's error texts
+ * (Consul: tlsutil/config.go). Errors are reported in Consul's order: certificate, authorities,
+ * version, `verify_outgoing`, `verify_incoming`.
  */
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import type { TlsConfig, TlsSettings } from "../config/index.ts";
@@ -64,10 +65,12 @@ export async function readTlsFiles(
     );
   }
   if (authorities === undefined) {
-    if (settings.verifyOutgoing === true)
+    if (settings.verifyOutgoing === true) {
       throw invalidConfig("VerifyOutgoing set, and no CA certificate provided!");
-    if (verifyIncoming)
+    }
+    if (verifyIncoming) {
       throw invalidConfig("VerifyIncoming set but no CA certificates were provided");
+    }
   } else if (verifyIncoming && !hasCertificate && !isIssued) {
     throw invalidConfig(
       "VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled",
@@ -91,8 +94,10 @@ export async function readTlsFiles(
 }
 
 /**
- * Returns whether all files still have the content in use, which costs far less than parsing keys and certificates. Reads each file once,
- * although several kinds of connections usually share it. Returns false for a directory of authorities.
+ * Returns whether all files still have the content in use, which costs far less than parsing keys
+ * and certificates. Reads each file once, although several kinds of connections usually share it.
+ * Returns false for a directory of authorities.
+ *
  * @throws {RollcallError} `disk/failed`
  */
 export async function hasSameFiles(disk: Disk, loaded: LoadedTls): Promise<boolean> {
@@ -161,7 +166,11 @@ async function readCa(disk: Disk, path: string): Promise<string> {
   return text;
 }
 
-/** Reads all files in a directory and those below it. @returns undefined if no directory is configured */
+/**
+ * Reads all files in a directory and those below it.
+ *
+ * @returns undefined if no directory is configured
+ */
 async function readDirectory(disk: Disk, path: string): Promise<string | undefined> {
   if (path === "") return undefined;
   const texts: string[] = [];
@@ -198,7 +207,8 @@ function isParseable(pem: string): boolean {
 export function certificatesIn(pem: string, file: string): readonly CertificateInfo[] {
   return certificateBlocks(pem).map((block) => {
     const { subject: given, subjectAltName = "", validTo } = new X509Certificate(block);
-    // Node 20 returns undefined for an empty subject, which is in the certificates that Consul 1.16 issues.
+    // Node 20 returns undefined for an empty subject, which is in the certificates that Consul 1.16
+    // issues.
     const subject = given || subjectAltName;
     const name = /^CN=(.*)$/m.exec(subject)?.[1] ?? subject.replaceAll("\n", ", ");
     return { file, subject: name, expiresAtWallMs: parseValidity(validTo) };
@@ -210,7 +220,10 @@ const DEFAULT_CIPHERS = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES+SHA1";
 /** OpenSSL has no setting for the suites of TLS 1.3 alone: the list must contain them. */
 const TLS13_CIPHERS = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 
-/** Converts Go's names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, to OpenSSL's: ECDHE-RSA-AES128-GCM-SHA256. */
+/**
+ * Converts Go's names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, to OpenSSL's:
+ * ECDHE-RSA-AES128-GCM-SHA256.
+ */
 function cipherList(names: readonly string[], version: TlsVersion): string {
   const converted = names.map((name) =>
     name
@@ -228,7 +241,10 @@ function cipherList(names: readonly string[], version: TlsVersion): string {
   return list.join(":");
 }
 
-/** @throws {RollcallError} `config/invalid`, so that the agent does not start with a list that would fail each handshake */
+/**
+ * @throws {RollcallError} `config/invalid`, so that the agent does not start with a list that would
+ *   fail each handshake
+ */
 function groupList(curves: readonly string[]): string {
   try {
     // The types are those of the oldest supported Node.
@@ -241,6 +257,7 @@ function groupList(curves: readonly string[]): string {
 
 /**
  * Parses a time in the format of OpenSSL: `Dec 21 05:05:44 2026 GMT`.
+ *
  * @returns milliseconds since 1970 UTC
  */
 export function parseValidity(text: string): number {

@@ -1,8 +1,14 @@
-/** A call as a recording sees it. Of its arguments only the subject is kept: the others can contain secrets. */
+/**
+ * A call as a recording sees it. Of its arguments only the subject is kept: the others can contain
+ * secrets.
+ */
 import { keyGroupOf, type TxnOp } from "../model/index.ts";
 
 export interface AnsweredCall {
-  /** `api`: HTTP and DNS. `agent`: port 8300. `server`: the same, from a server that has recorded the call itself, or makes its own. */
+  /**
+   * `api`: HTTP and DNS. `agent`: port 8300. `server`: the same, from a server that has recorded
+   * the call itself, or makes its own.
+   */
   readonly via: "api" | "agent" | "server";
   /** An IP address; "" on a Unix socket. */
   readonly source: string;
@@ -17,7 +23,10 @@ export interface AnsweredCall {
   readonly sizeBytes: number;
 }
 
-/** Returns `service web`, `node n1`, or `key app/config/` for the key `app/config/port`; "" unless the name is a text. */
+/**
+ * Returns `service web`, `node n1`, or `key app/config/` for the key `app/config/port`; "" unless
+ * the name is a text.
+ */
 export function subjectOf(resource: "key" | "service" | "node", name: unknown): string {
   if (typeof name !== "string") return "";
   if (resource !== "key") return name === "" ? "" : `${resource} ${name}`;
@@ -34,8 +43,9 @@ interface Args extends Named {
 /** Returns the subject of an RPC call. That of a transaction is its first key. */
 export function subjectOfArgs(method: string, args: Args): string {
   // In other methods, `Key` can be the gossip key.
-  if (method.startsWith("KVS."))
+  if (method.startsWith("KVS.")) {
     return subjectOf("key", args.DirEnt?.Key ?? args.Key ?? args.Prefix);
+  }
   if (method.startsWith("Txn.")) return subjectOf("key", args.Ops?.[0]?.KV?.DirEnt.Key);
   const service = subjectOf("service", args.ServiceName ?? args.Service?.Service);
   return service || subjectOf("node", args.Node);

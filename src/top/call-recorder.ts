@@ -1,4 +1,7 @@
-/** The recordings of an agent. Calls count at their reply, so a recording also sees the blocking queries that have started before it. */
+/**
+ * The recordings of an agent. Calls count at their reply, so a recording also sees the blocking
+ * queries that have started before it.
+ */
 import { LimitError, LIMITS } from "../limits/index.ts";
 import { checkTopQuery, type Top } from "../model/index.ts";
 import { onThreads, pause, type Clock } from "../platform/index.ts";
@@ -28,7 +31,9 @@ export class CallRecorder {
   }
 
   /**
-   * Records for the duration of the query, and returns up to 1,024 unsorted rows. Rejects with the signal's reason.
+   * Records for the duration of the query, and returns up to 1,024 unsorted rows. Rejects with the
+   * signal's reason.
+   *
    * @throws {RollcallError} at once: `request/bad`, the limit `top_recordings`
    */
   record(options: RecordingOptions, signal: AbortSignal): Promise<Top> {

@@ -1,8 +1,10 @@
 /**
- * Counts calls by name in bounded memory: Space-Saving with weights (Metwally, Agrawal, El Abbadi, ICDT 2005).
+ * Counts calls by name in bounded memory: Space-Saving with weights (Metwally, Agrawal, El Abbadi,
+ * ICDT 2005).
  *
- * A full table drops its lighter half at once, so that it needs no order in between. A row counts only the calls since it was added.
- * It lacks at most `maxMissedWeight`, which is at most 1/512 of the weight of all calls. A name without a row has no more weight either.
+ * A full table drops its lighter half at once, so that it needs no order in between. A row counts
+ * only the calls since it was added. It lacks at most `maxMissedWeight`, which is at most 1/512 of
+ * the weight of all calls. A name without a row has no more weight either.
  */
 import { NO_CALLS, weightOf, type TopCounts } from "../model/index.ts";
 import type { AnsweredCall } from "./answered-call.ts";

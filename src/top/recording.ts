@@ -1,4 +1,6 @@
-/** One recording: selects and groups calls, and names its rows as far as its caller may see them. */
+/**
+ * One recording: selects and groups calls, and names its rows as far as its caller may see them.
+ */
 import type { Authorizer, PermissionSource } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
@@ -11,7 +13,10 @@ const NAME_MAX_CHARS = 200;
 const TOKENS_MAX = 128;
 const LOCAL_SOURCES: ReadonlySet<string> = new Set(["", "127.0.0.1", "::1"]);
 
-/** The permissions of the caller, and the source of accessors. Both are undefined if access control is disabled. */
+/**
+ * The permissions of the caller, and the source of accessors. Both are undefined if access control
+ * is disabled.
+ */
 export interface Viewer {
   readonly authorizer: Authorizer | undefined;
   readonly permissions: PermissionSource | undefined;

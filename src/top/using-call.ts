@@ -1,4 +1,7 @@
-/** A call as the record of usage sees it (`rollcall usage`). Unlike `top`, usage needs all subjects of a call, and its start if it waits. */
+/**
+ * A call as the record of usage sees it (`rollcall usage`). Unlike `top`, usage needs all subjects
+ * of a call, and its start if it waits.
+ */
 import { keyGroupOf, type TxnOp } from "../model/index.ts";
 import { subjectOf } from "./answered-call.ts";
 
@@ -9,10 +12,15 @@ export interface UsingCall {
   readonly token: string;
   /** The datacenter of the subjects; "" for this one. */
   readonly datacenter: string;
-  /** Such as `service web`, `query nearest-db`, `key app/config/`, or `prefix app/` for all keys with a shorter prefix. */
+  /**
+   * Such as `service web`, `query nearest-db`, `key app/config/`, or `prefix app/` for all keys
+   * with a shorter prefix.
+   */
   subjects: readonly string[];
   readonly isDns: boolean;
-  /** Whether a person reads in the web UI. A visit is a use of its token, but not of its subjects. */
+  /**
+   * Whether a person reads in the web UI. A visit is a use of its token, but not of its subjects.
+   */
   readonly isVisit?: boolean;
   /** Whether it is a blocking query or a subscription. */
   readonly isWaiting: boolean;
@@ -38,8 +46,9 @@ export const useOfToken = (token: string): UsingCall => ({
 });
 
 /**
- * Returns the subject of a call for keys, or "". A list of `names` is how people browse and search. It has a subject only within
- * one group of keys, because otherwise one visit to the web UI would mark all keys as used.
+ * Returns the subject of a call for keys, or "". A list of `names` is how people browse and search.
+ * It has a subject only within one group of keys, because otherwise one visit to the web UI would
+ * mark all keys as used.
  */
 export function subjectOfKeys(key: string, scope: "key" | "tree" | "names"): string {
   const isWithinGroup = key.includes("/", key.indexOf("/") + 1);
@@ -74,21 +83,29 @@ interface Args {
 }
 
 function subjectsOfArgs(method: string, args: Args): readonly string[] {
-  if (method.startsWith("Health.") || method.startsWith("Catalog."))
+  if (method.startsWith("Health.") || method.startsWith("Catalog.")) {
     return args.PeerName ? NO_SUBJECTS : [subjectOf("service", args.ServiceName)];
-  if (method === "KVS.ListKeys")
+  }
+  if (method === "KVS.ListKeys") {
     return [subjectOfKeys(args.Prefix ?? "", args.Seperator || args.Search ? "names" : "tree")];
+  }
   if (method === "KVS.List") return [subjectOfKeys(args.Key ?? "", "tree")];
-  if (method.startsWith("KVS."))
+  if (method.startsWith("KVS.")) {
     return [subjectOfKeyOp(args.Op ?? "", args.DirEnt?.Key ?? args.Key ?? "")];
+  }
   if (method.startsWith("Txn.")) return subjectsOfOps(args.Ops ?? []);
   if (method === "PreparedQuery.Execute") return [`query ${args.QueryIDOrName}`];
-  if (method === "PreparedQuery.ExecuteRemote")
+  if (method === "PreparedQuery.ExecuteRemote") {
     return [subjectOf("service", args.Query?.Service.Service)];
+  }
   return NO_SUBJECTS;
 }
 
-/** Returns undefined for the calls between servers that have no token. @param given those of an unsupported method can be any value */
+/**
+ * Returns undefined for the calls between servers that have no token.
+ *
+ * @param given those of an unsupported method can be any value
+ */
 export function useOfRpc(
   method: string,
   given: unknown,

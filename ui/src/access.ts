@@ -1,4 +1,7 @@
-/** Tokens, policies and roles: their common parts, their editable fields as text, and who may do what in sentences. */
+/**
+ * Tokens, policies and roles: their common parts, their editable fields as text, and who may do
+ * what in sentences.
+ */
 import type {
   ACLExplanation,
   ACLNodeIdentity,
@@ -161,7 +164,10 @@ type Grants = { readonly Policies?: readonly { readonly ID: string }[] | null };
 const isManager = ({ Policies }: Grants): boolean =>
   (Policies ?? []).some(({ ID }) => ID === GLOBAL_MANAGEMENT_ID);
 
-/** Heading of the list: how many tokens have the management policy, by themselves or through a role. Other policies can allow as much. */
+/**
+ * Heading of the list: how many tokens have the management policy, by themselves or through a role.
+ * Other policies can allow as much.
+ */
 export function managersTitle(
   tokens: readonly ACLTokenListStub[],
   roles: readonly ACLRole[],

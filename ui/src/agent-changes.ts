@@ -1,6 +1,6 @@
 /**
- * Maintenance mode and deregistration at the agent of a node. Only that agent can do both: if a client changed the catalog, the
- * agent would change it back at its next sync.
+ * Maintenance mode and deregistration at the agent of a node. Only that agent can do both: if a
+ * client changed the catalog, the agent would change it back at its next sync.
  */
 import { agentSettings } from "./agent-settings.ts";
 import { client, datacenter } from "./connection.ts";
@@ -31,7 +31,10 @@ export const deregister: AgentChange = (target) =>
     ? client.peek().agent.deregister(target.serviceId)
     : request(target, "deregister");
 
-/** Whether the agent that serves this page is the one of the node. It needs no help from the servers, which may be Consul's. */
+/**
+ * Whether the agent that serves this page is the one of the node. It needs no help from the
+ * servers, which may be Consul's.
+ */
 const isServedHere = ({ node }: AgentTarget): boolean =>
   node === agentSettings.node && datacenter.peek() === agentSettings.datacenter;
 

@@ -41,7 +41,10 @@ function readSettings(): Partial<AgentSettings> {
   return JSON.parse(element?.content || "{}") as Partial<AgentSettings>;
 }
 
-/** Returns the URL of a service's dashboard, or "" if none is configured. Accepts only web addresses. */
+/**
+ * Returns the URL of a service's dashboard, or "" if none is configured. Accepts only web
+ * addresses.
+ */
 export function dashboardUrlOf(template: string, service: string, datacenter: string): string {
   const values: Readonly<Record<string, string>> = {
     "Service.Name": service,

@@ -1,4 +1,7 @@
-/** The browser's clock, timers, storage and visibility. Only this file uses these globals, so that tests can load all others. */
+/**
+ * The browser's clock, timers, storage and visibility. Only this file uses these globals, so that
+ * tests can load all others.
+ */
 import { signal } from "@preact/signals";
 
 export const wallMs = (): number => Date.now();
@@ -86,7 +89,10 @@ export async function copyText(text: string): Promise<boolean> {
   }
 }
 
-/** Browsers offer the clipboard only to HTTPS pages and this machine, and most agents serve plain HTTP. */
+/**
+ * Browsers offer the clipboard only to HTTPS pages and this machine, and most agents serve plain
+ * HTTP.
+ */
 function copyWithSelection(text: string): boolean {
   const area = document.createElement("textarea");
   area.value = text;

@@ -1,4 +1,7 @@
-/** The state of all services and nodes, which the navigation, the search and most pages share: the same live queries for the whole UI. */
+/**
+ * The state of all services and nodes, which the navigation, the search and most pages share: the
+ * same live queries for the whole UI.
+ */
 import type { CatalogSummary } from "@rollcall/client";
 import { computed, signal } from "@preact/signals";
 import { agentSettings } from "./agent-settings.ts";
@@ -30,16 +33,18 @@ async function readFaults(options: ReadOptions) {
   if (datacenter.peek() !== agentSettings.datacenter) return { ...answer, value: NO_FAULTS };
   const members = await api.call("GET /v1/agent/members", { ...options, filter: FAULTS_FILTER });
   const { text } = members;
-  if (api === last.api && text === last.text && wallMs() - last.atMs < SERVICES_EVERY_MS)
+  if (api === last.api && text === last.text && wallMs() - last.atMs < SERVICES_EVERY_MS) {
     return { ...answer, value: last.value };
+  }
   const found = memberFaultsOf(members.value ?? []);
   const services = new Map([...found.unsynced.keys()].map((node) => [node, [] as string[]]));
   if (services.size > 0) {
     // The nodes are shown also without their services.
     const all = await api.call("GET /v1/internal/ui/services", options).catch(() => undefined);
     for (const one of all?.value ?? []) {
-      for (const node of new Set("PeerName" in one ? [] : one.Nodes))
+      for (const node of new Set("PeerName" in one ? [] : one.Nodes)) {
         services.get(node)?.push(one.Name);
+      }
     }
   }
   last = {
@@ -99,8 +104,9 @@ export async function loadDatacenters(): Promise<void> {
 /** Returns the health of a service of this datacenter, for its card in a graph. */
 export function localHealth(name: string): Readonly<{ status: Status; text: string }> {
   const health = overview.value?.all.get(name);
-  if (health !== undefined)
+  if (health !== undefined) {
     return { status: health.status, text: `${health.passing} of ${health.total} passing` };
+  }
   return {
     status: "none",
     text: catalog.value.isPartial ? "No visible instances" : "No instances",

@@ -68,14 +68,18 @@ export const EDIT_KINDS: readonly string[] = [...UNDO_KINDS, "acl"];
 export function authorOf({ Author }: StateChange): string {
   const token =
     Author?.Description || (Author?.AccessorID && `token ${Author.AccessorID.slice(0, 8)}`);
-  if (Author?.IsCallerUnknown)
+  if (Author?.IsCallerUnknown) {
     return `by an unknown caller (${Author.Source || "an agent"} synced with ${Author.Description && "token "}${token})`;
+  }
   return [token && `by ${token}`, Author?.Source && `from ${Author.Source}`]
     .filter(Boolean)
     .join(" ");
 }
 
-/** Equal changes within this time are one line. Writes of the same key always are: some programs write one every second. */
+/**
+ * Equal changes within this time are one line. Writes of the same key always are: some programs
+ * write one every second.
+ */
 const FOLD_MS = 10_000;
 
 /** A transaction with more keys is one line. */
@@ -83,15 +87,19 @@ const SEPARATE_KEYS_MAX = 5;
 
 type FoldedChange = StateChange & Pick<ChangeLine, "keys">;
 
-/** Replaces the keys of a recursive delete, or of a large transaction, by one change with their common folder. */
+/**
+ * Replaces the keys of a recursive delete, or of a large transaction, by one change with their
+ * common folder.
+ */
 function foldRequests(changes: readonly StateChange[]): readonly FoldedChange[] {
   const requestOf = ({ Kind, Count, Index, Action }: StateChange): string =>
     Kind === "key" && !Count ? `${Index} ${Action}` : "";
   const requests = new Map<string, StateChange[]>();
   for (const change of changes) {
     const request = requestOf(change);
-    if (request !== "" && requests.get(request)?.push(change) === undefined)
+    if (request !== "" && requests.get(request)?.push(change) === undefined) {
       requests.set(request, [change]);
+    }
   }
   return changes.flatMap((change) => {
     const all = requests.get(requestOf(change)) ?? [];
@@ -209,9 +217,11 @@ type Description = Pick<
 function describe(change: StateChange, dc: string): Description {
   const { Kind, Action, Name, Node = "", Service = "", ServiceID = "", Count = 0 } = change;
   const plain = { status: undefined, subject: Name, text: Action, detail: "", page: undefined };
-  // The summary of a heavy writer's changes has only a prefix of their names, so it leads to no page.
-  if (Count > 0 && Kind !== "key")
+  // The summary of a heavy writer's changes has only a prefix of their names, so it leads to no
+  // page.
+  if (Count > 0 && Kind !== "key") {
     return { ...plain, group: "servers", subject: `${Name}*`, text: `${Count} ${Kind} changes` };
+  }
   const [, type = "", subject = Name] = /^(.*?)\/(.*)$/s.exec(Name) ?? [];
   switch (Kind) {
     case "config-entry": {
@@ -322,8 +332,9 @@ function describeCheck(change: StateChange, dc: string): Description {
     return { ...common, status: isDown ? "critical" : "passing", text, detail: "" };
   }
   const name = Name === `Service '${Service}' check` ? "check" : Name;
-  if (isEnd)
+  if (isEnd) {
     return { ...common, status: undefined, text: `${name}: removed while ${Before}`, detail: "" };
+  }
   const status = Status === "critical" || Status === "warning" ? Status : "passing";
   const text = Before === "" ? `${name}: ${Status}` : `${name}: ${Before} → ${Status}`;
   return { ...common, status, text, detail };

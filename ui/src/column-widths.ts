@@ -1,11 +1,17 @@
 /**
- * Gives the columns of a list the width that their longest text needs. The browser cannot do this itself, because a long list
- * renders only its visible rows, and its columns would change their widths while the page scrolls.
+ * Gives the columns of a list the width that their longest text needs. The browser cannot do this
+ * itself, because a long list renders only its visible rows, and its columns would change their
+ * widths while the page scrolls.
  */
 
-/** Only the texts with the most characters are measured, so that a list of 10,000 names stays fast. */
+/**
+ * Only the texts with the most characters are measured, so that a list of 10,000 names stays fast.
+ */
 const MEASURED_MAX = 200;
-/** The page has digits of equal width, and a canvas has not. Their fonts can also differ by rounding. */
+/**
+ * The page has digits of equal width, and a canvas has not. Their fonts can also differ by
+ * rounding.
+ */
 const SLACK = 1.02;
 
 let canvas: CanvasRenderingContext2D | null | undefined;
@@ -22,10 +28,16 @@ function widestPx(texts: readonly string[], weight: number): number {
   return Math.ceil(Math.max(0, ...widths) * SLACK);
 }
 
-/** A style with one variable for each column, such as `--name`. The style sheet of the list decides how far a column may grow. */
+/**
+ * A style with one variable for each column, such as `--name`. The style sheet of the list decides
+ * how far a column may grow.
+ */
 export type ColumnWidths = Readonly<Record<string, string>>;
 
-/** @param columns returns the text of an item for each column. Columns whose key begins with `name` are bold. */
+/**
+ * @param columns returns the text of an item for each column. Columns whose key begins with `name`
+ *   are bold.
+ */
 export const columnWidths = <T>(
   items: readonly T[],
   columns: Readonly<Record<string, (item: T) => string>>,

@@ -1,4 +1,7 @@
-/** Composes the commands that pages offer for copying, so that they reach the cluster that the page shows. */
+/**
+ * Composes the commands that pages offer for copying, so that they reach the cluster that the page
+ * shows.
+ */
 
 /** The addresses at which commands find their agent without a flag. */
 const DEFAULT_ADDRESS = /^http:\/\/(localhost|127\.0\.0\.1):8500$/;
@@ -10,7 +13,10 @@ export interface CommandTarget {
   readonly datacenter?: string;
 }
 
-/** Quotes a word for a POSIX shell. Names come from links and from other users, and must not run as code. */
+/**
+ * Quotes a word for a POSIX shell. Names come from links and from other users, and must not run as
+ * code.
+ */
 export const shellWord = (word: string): string =>
   /^[\w./:-][\w./:=-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 

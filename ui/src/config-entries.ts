@@ -1,4 +1,7 @@
-/** Config entries: their kinds, their text without private keys, and writes that never overwrite another change. */
+/**
+ * Config entries: their kinds, their text without private keys, and writes that never overwrite
+ * another change.
+ */
 import type { Client, ConfigEntryInput, ConfigKind } from "@rollcall/client";
 import type { Version } from "./drafts.ts";
 
@@ -150,6 +153,7 @@ export interface ParsedEntry {
 
 /**
  * Parses an edited text, whose placeholders stand for the private keys of `base`.
+ *
  * @throws {Error} if it is no entry, or another one than `base`
  */
 export function parseEntry(text: string, base?: StoredEntry): ParsedEntry {
@@ -184,6 +188,7 @@ export async function readEntry(
 
 /**
  * Replaces the stored version `from` by `to`. Undefined stands for no entry.
+ *
  * @returns a function that undoes it; undefined if `from` is no longer the stored version
  */
 export async function replaceEntry(

@@ -1,6 +1,6 @@
 /**
- * The client of the agent's API, and whether the agent and the leader respond. Without a leader all reads are stale reads, because
- * others would block for seconds and then fail.
+ * The client of the agent's API, and whether the agent and the leader respond. Without a leader all
+ * reads are stale reads, because others would block for seconds and then fail.
  */
 import { ApiError, Client, NoAnswerError, type Consistency } from "@rollcall/client";
 import { batch, computed, signal } from "@preact/signals";
@@ -78,7 +78,10 @@ function setConnection(state: ConnectionState): void {
   });
 }
 
-/** Handles errors that concern the whole UI. Returns whether the request can succeed later without a change by the user. */
+/**
+ * Handles errors that concern the whole UI. Returns whether the request can succeed later without a
+ * change by the user.
+ */
 export function isTemporary(error: unknown, usedToken: string): boolean {
   if (error instanceof NoAnswerError) {
     checkConnection();

@@ -66,7 +66,10 @@ function changedLines(a: readonly string[], b: readonly string[]): readonly Diff
   return lines;
 }
 
-/** Leaves out unchanged lines that are more than `context` lines from a change; `undefined` stands for them. */
+/**
+ * Leaves out unchanged lines that are more than `context` lines from a change; `undefined` stands
+ * for them.
+ */
 export function withoutDistantLines(
   lines: readonly DiffLine[],
   context = 3,

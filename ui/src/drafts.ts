@@ -1,4 +1,7 @@
-/** Texts in open editors. They stay when another page is opened, and the browser asks before it closes the tab. */
+/**
+ * Texts in open editors. They stay when another page is opened, and the browser asks before it
+ * closes the tab.
+ */
 import { signal } from "@preact/signals";
 
 /** A stored version of a key or a config entry. */

@@ -1,4 +1,7 @@
-/** The services that fail open (src/rpc/feeds/fail-open.ts), and the write that switches it on or off. */
+/**
+ * The services that fail open (src/rpc/feeds/fail-open.ts), and the write that switches it on or
+ * off.
+ */
 import type { CallOptions, ExplainedInstances } from "@rollcall/client";
 import { agentSettings } from "./agent-settings.ts";
 import { client } from "./connection.ts";
@@ -13,7 +16,9 @@ const IDENTITY = /^(Kind|Name|Hash|CreateIndex|ModifyIndex)$/;
 export type FailOpenState = "on" | "active";
 
 /**
- * Returns the services that have opted in, by their names in lower case; undefined until they are known.
+ * Returns the services that have opted in, by their names in lower case; undefined until they are
+ * known.
+ *
  * @param mayBeActive tells for which of them the agent is asked whether the rule applies
  */
 export function useFailOpen(
@@ -40,7 +45,11 @@ async function isActive(path: string, options: CallOptions): Promise<boolean> {
   return (value as ExplainedInstances).FailOpen === true;
 }
 
-/** Keeps all other fields, and deletes an entry that has none. @throws {Error} if the entry changes meanwhile */
+/**
+ * Keeps all other fields, and deletes an entry that has none.
+ *
+ * @throws {Error} if the entry changes meanwhile
+ */
 export async function setFailOpen(Name: string, viewed: string, isOn: boolean): Promise<void> {
   const { config } = client.peek();
   // The primary datacenter compares the index, and its replicas have other ones.

@@ -4,7 +4,10 @@ import { expect, test } from "vitest";
 import { formatTimeMs } from "./browser.ts";
 import { dropsOf, healthSteps } from "./health-steps.ts";
 
-/** The model: the status of each node `n`, instance `n/i` and check `n//c` or `n/i/c`. Only checks have one. */
+/**
+ * The model: the status of each node `n`, instance `n/i` and check `n//c` or `n/i/c`. Only checks
+ * have one.
+ */
 type Catalog = ReadonlyMap<string, string>;
 const PATHS = ["a", "b"].flatMap((n) =>
   ["", "/1", "/2", "//x", "//y", "/1/x", "/1/y", "/2/x"].map((rest) => n + rest),
@@ -37,7 +40,10 @@ function recordOf(path: string) {
   };
 }
 
-/** Like a server, it leaves out passing checks that come and go, and checks that come with their owner. */
+/**
+ * Like a server, it leaves out passing checks that come and go, and checks that come with their
+ * owner.
+ */
 function changesOf(before: Catalog, after: Catalog, Index: number): StateChange[] {
   return PATHS.flatMap((path) => {
     const [Before, Status, record] = [before.get(path), after.get(path), recordOf(path)];

@@ -1,6 +1,7 @@
 /**
- * The number of a service's instances over time. The servers store no counts, so the recorded changes are undone one by one,
- * beginning at the present. An instance is healthy if neither it nor its node has a critical check, as for DNS.
+ * The number of a service's instances over time. The servers store no counts, so the recorded
+ * changes are undone one by one, beginning at the present. An instance is healthy if neither it nor
+ * its node has a critical check, as for DNS.
  */
 import type { HealthCheck, StateChange } from "@rollcall/client";
 import { parseTimeMs } from "./browser.ts";
@@ -29,6 +30,7 @@ export const HEALTH_KINDS: readonly string[] = ["service", "check", "node"];
 
 /**
  * Returns the steps, oldest first. The time before the first one is unknown.
+ *
  * @param recorded must be read after `present`
  */
 export function healthSteps(present: PresentHealth, recorded: RecordedChanges): HealthStep[] {

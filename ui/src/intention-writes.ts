@@ -1,4 +1,7 @@
-/** Writes one intention, with Undo. A write fails if somebody else has changed that intention since the page read it. */
+/**
+ * Writes one intention, with Undo. A write fails if somebody else has changed that intention since
+ * the page read it.
+ */
 import type { Intention, IntentionInput } from "@rollcall/client";
 import { client } from "./connection.ts";
 import { arrow, sameConnection, type Connection } from "./intentions.ts";
@@ -21,7 +24,10 @@ const CONFLICT =
 const effectOf = (rule: Rule): string =>
   JSON.stringify([rule?.Action ?? "", rule?.Permissions ?? []]);
 
-/** Returns the intentions that can apply to the destination, and the one for exactly this connection. */
+/**
+ * Returns the intentions that can apply to the destination, and the one for exactly this
+ * connection.
+ */
 async function read(connection: Connection) {
   const name = connection.destination;
   const { value } = await client
@@ -39,21 +45,23 @@ async function write({ connection, from, to }: Change): Promise<Rule> {
   if (effectOf(known) !== effectOf(from)) throw new Error(CONFLICT);
   const { Action = "", Permissions, Description = "", Meta, JWT } = to ?? {};
   const rule = { Action, Permissions: Permissions ?? [], Description };
-  // The agent accepts its own null values. It refuses a JWT that the destination no longer requires.
+  // The agent accepts its own null values. It refuses a JWT that the destination no longer
+  // requires.
   const body = { ...rule, JWT, SourceName: source, DestinationName: destination } as IntentionInput;
-  // A write by name removes the IDs of all intentions for the destination, but only it can have permissions.
+  // A write by name removes the IDs of all intentions for the destination, but only it can have
+  // permissions.
   const hasIds = Action !== "" && all.some((one) => one.DestinationName === destination && one.ID);
   const withMeta = { ...body, Meta: Meta ?? {} };
   if (peer) await writeSourceOfPeer(connection, to && rule);
-  else if (to === undefined && known?.ID)
+  else if (to === undefined && known?.ID) {
     await api.call("DELETE /v1/connect/intentions/:intention", { path: known.ID });
-  else if (to === undefined)
+  } else if (to === undefined) {
     await api.call("DELETE /v1/connect/intentions/exact", { source, destination });
-  else if (!hasIds)
+  } else if (!hasIds) {
     await api.call("PUT /v1/connect/intentions/exact", { source, destination, body });
-  else if (known?.ID)
+  } else if (known?.ID) {
     await api.call("PUT /v1/connect/intentions/:intention", { path: known.ID, body: withMeta });
-  else await api.call("POST /v1/connect/intentions", { body: withMeta });
+  } else await api.call("POST /v1/connect/intentions", { body: withMeta });
   reloadQueries();
   return (await read(connection)).known;
 }
@@ -80,7 +88,11 @@ async function writeSourceOfPeer(
   if (!isWritten) throw new Error(CONFLICT);
 }
 
-/** Writes, and shows the text with Undo. @throws {Error} if nothing was written */
+/**
+ * Writes, and shows the text with Undo.
+ *
+ * @throws {Error} if nothing was written
+ */
 export async function saveIntention(text: string, change: Change): Promise<void> {
   const stored = await write(change);
   sayChanged(text, () => write({ ...change, from: stored, to: change.from }));
@@ -96,7 +108,9 @@ export const changeIntention = (text: string, change: Change): Promise<boolean> 
     },
   );
 
-/** Changes the intention for these two services, or creates it. The action replaces its permissions. */
+/**
+ * Changes the intention for these two services, or creates it. The action replaces its permissions.
+ */
 export function decide(
   intentions: readonly Intention[],
   connection: Connection,

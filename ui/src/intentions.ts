@@ -1,4 +1,7 @@
-/** Intentions: which services may connect to which. The first matching one decides, in the order of the servers' list. */
+/**
+ * Intentions: which services may connect to which. The first matching one decides, in the order of
+ * the servers' list.
+ */
 import type {
   Intention,
   IntentionHTTPHeaderPermission,
@@ -57,7 +60,10 @@ export type Verdict = "allowed" | "denied" | "per request";
 
 const needsToken = ({ JWT }: Pick<Intention, "JWT">): boolean => Boolean(JWT?.Providers?.length);
 
-/** Returns what proxies make of an intention. Sources that differ only in case are one, which all of them must allow. */
+/**
+ * Returns what proxies make of an intention. Sources that differ only in case are one, which all of
+ * them must allow.
+ */
 export function verdictOf(intention: Intention, all: readonly Intention[]): Verdict {
   const connection = connectionOf(intention);
   const twins = all.filter((one) => isFor(one, connection));
@@ -94,7 +100,10 @@ function permissionText(permission: IntentionPermission): string {
     .join(" ");
 }
 
-/** Returns the conditions under which an intention allows a request; none if it decides about connections. */
+/**
+ * Returns the conditions under which an intention allows a request; none if it decides about
+ * connections.
+ */
 export const conditionsOf = (intention: Intention): readonly string[] => [
   ...(needsToken(intention) && intention.Action !== "deny" ? ["needs a JWT"] : []),
   ...(intention.Permissions ?? []).map(permissionText),
@@ -114,7 +123,8 @@ export const intentionsOf = (
 const isOne = (service: string): boolean => service !== "" && service !== ANY;
 
 /**
- * The heading: the answer to the user's question, or who may connect if no other intention says otherwise.
+ * The heading: the answer to the user's question, or who may connect if no other intention says
+ * otherwise.
  *
  * @param isAllowed undefined if the token may not ask
  */
@@ -153,7 +163,8 @@ export function reasonText(deciding: Intention | undefined, isAllowed: boolean):
     return `No intention applies, and the default ${isAllowed ? "allows" : "denies"} it.`;
   }
   const [name, conditions] = [arrow(connectionOf(deciding)), conditionsOf(deciding)];
-  if (conditions.length === 0)
+  if (conditions.length === 0) {
     return `The intention \`${name}: ${deciding.Action ?? ""}\` decides.`;
+  }
   return `The intention \`${name}\` decides about each request: ${conditions.join("; ")}.`;
 }

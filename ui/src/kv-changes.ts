@@ -1,4 +1,7 @@
-/** Writes to the key/value store that never overwrite the change of somebody else, and their reversal. */
+/**
+ * Writes to the key/value store that never overwrite the change of somebody else, and their
+ * reversal.
+ */
 import type { Client, KvEntry } from "@rollcall/client";
 
 /** Consul's limit for the operations of a transaction. */
@@ -19,7 +22,11 @@ export function saveKey(
   return api.kv.cas(key, value, seen, seen === undefined ? {} : { flags: seen.exactFlags });
 }
 
-/** Writes the value from before a save. @throws {Error} if the key has changed since */
+/**
+ * Writes the value from before a save.
+ *
+ * @throws {Error} if the key has changed since
+ */
 export async function restoreValue(api: Client, before: KvEntry, written: string): Promise<void> {
   const current = await api.kv.get(before.Key);
   if (current?.text() !== written) throw new Error(`${before.Key} has changed since`);
@@ -36,6 +43,7 @@ export async function deleteKey(api: Client, seen: KeyRecord): Promise<boolean> 
 
 /**
  * Creates keys, without their locks. Keys that exist are kept.
+ *
  * @returns the created keys
  */
 export const createKeys = (
@@ -43,13 +51,20 @@ export const createKeys = (
   entries: readonly KeyRecord[],
 ): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "create");
 
-/** Deletes the keys that have not changed since they were read. @returns these */
+/**
+ * Deletes the keys that have not changed since they were read.
+ *
+ * @returns these
+ */
 export const deleteKeys = (
   api: Client,
   entries: readonly KeyRecord[],
 ): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "delete");
 
-/** Copies all keys of a folder to another one, but no locks. Keys that exist there are kept. Both names end with a slash. */
+/**
+ * Copies all keys of a folder to another one, but no locks. Keys that exist there are kept. Both
+ * names end with a slash.
+ */
 export async function copyFolder(api: Client, from: string, to: string): Promise<FolderCopy> {
   const originals = await api.kv.list(from);
   const target = (key: string): string => to + key.slice(from.length);

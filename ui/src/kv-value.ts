@@ -2,7 +2,9 @@
 
 export type KvFormat = "JSON" | "invalid JSON" | "text" | "binary" | "empty";
 
-/** Returns undefined for bytes that an editor would change: no valid UTF-8, or control characters. */
+/**
+ * Returns undefined for bytes that an editor would change: no valid UTF-8, or control characters.
+ */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);

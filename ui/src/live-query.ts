@@ -1,6 +1,6 @@
 /**
- * A live query: repeats a blocking query while the tab is active, and keeps the last result after errors. It resumes with
- * the last index, so that a tab that was hidden receives only changes.
+ * A live query: repeats a blocking query while the tab is active, and keeps the last result after
+ * errors. It resumes with the last index, so that a tab that was hidden receives only changes.
  */
 import type { Answer, CallOptions } from "@rollcall/client";
 import { useEffect, useMemo, useState } from "preact/hooks";
@@ -22,8 +22,9 @@ export function withoutIndex(options: ReadOptions): CallOptions {
 }
 
 /**
- * Returns a read that does not wait for a change, and so is repeated every few seconds. Browsers allow six connections to an
- * agent for all tabs, so a page has at most one blocking query besides that of the frame.
+ * Returns a read that does not wait for a change, and so is repeated every few seconds. Browsers
+ * allow six connections to an agent for all tabs, so a page has at most one blocking query besides
+ * that of the frame.
  */
 export const polled =
   <T>(read: Read<T>): Read<T> =>
@@ -42,7 +43,10 @@ export interface Live<T> {
 const WAIT = "55s";
 /** Changes are shown at most four times a second. */
 const PAUSE_MIN_MS = 250;
-/** Large results are requested less often, so that a busy catalog does not keep the browser and the agent busy. */
+/**
+ * Large results are requested less often, so that a busy catalog does not keep the browser and the
+ * agent busy.
+ */
 const BYTES_PER_MS = 500;
 const POLL_MS = 5000;
 const RETRY_MIN_MS = 1000;
@@ -124,7 +128,10 @@ export class LiveQuery<T> {
   }
 }
 
-/** Runs a live query while the component is shown. `key` names the query: another key starts another one. */
+/**
+ * Runs a live query while the component is shown. `key` names the query: another key starts another
+ * one.
+ */
 export function useLive<T>(key: string, read: Read<T>): Live<T> {
   const query = useMemo(() => new LiveQuery(read), [key]);
   useEffect(() => query.start(), [query]);

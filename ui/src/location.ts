@@ -1,4 +1,7 @@
-/** The address bar as signals: the open page and its query string. Links of the UI change them without loading a page. */
+/**
+ * The address bar as signals: the open page and its query string. Links of the UI change them
+ * without loading a page.
+ */
 import { computed, signal } from "@preact/signals";
 import { agentSettings } from "./agent-settings.ts";
 import { pageOf, pathOf, type Page } from "./routes.ts";
@@ -10,7 +13,10 @@ if (location.hash.startsWith("#/")) {
 }
 const current = signal(new URL(location.href));
 
-/** A signal of its own, so that a change of the query string does not render everything that depends on the page. */
+/**
+ * A signal of its own, so that a change of the query string does not render everything that depends
+ * on the page.
+ */
 const path = computed(() => current.value.pathname.slice(base.pathname.length));
 
 export const page = computed<Page>(() => pageOf(path.value, agentSettings.datacenter));
@@ -41,7 +47,10 @@ export function setQueryValue(name: string, value: string, initial = ""): void {
   current.value = url;
 }
 
-/** Returns the path and query of a pasted link if it belongs to this UI or to Consul's; otherwise undefined. */
+/**
+ * Returns the path and query of a pasted link if it belongs to this UI or to Consul's; otherwise
+ * undefined.
+ */
 export function localHref(text: string): string | undefined {
   const found = /^https?:\/\/[^/]+(?:\/[^?#]*?)?\/ui\/([^#]*)/.exec(text.trim());
   return found === null ? undefined : base.pathname + (found[1] ?? "");

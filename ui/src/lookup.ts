@@ -1,4 +1,7 @@
-/** Why clients do not find an instance: the result of `/v1/health/service/:name?explain` in sentences. */
+/**
+ * Why clients do not find an instance: the result of `/v1/health/service/:name?explain` in
+ * sentences.
+ */
 import type { CheckServiceNode, ExplainedInstances } from "@rollcall/client";
 import { agentSettings } from "./agent-settings.ts";
 import { instanceKey, instanceOf, type Instance } from "../../src/health-rules/index.ts";
@@ -35,7 +38,10 @@ export interface LookupResult {
   readonly excluded: readonly Excluded[];
 }
 
-/** @param all the instances without any restriction: the explanation has no address of those that it excludes */
+/**
+ * @param all the instances without any restriction: the explanation has no address of those that it
+ *   excludes
+ */
 export function lookupResult(
   explained: ExplainedInstances,
   all: readonly CheckServiceNode[],

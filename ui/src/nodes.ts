@@ -61,8 +61,9 @@ export function nodesTitle(nodes: readonly NodeHealth[]): string {
     ({ status }) => status === "critical" || status === "warning",
   ).length;
   const subject = (count: number): string => (count === 1 ? "1 node" : `${count} nodes`);
-  if (unreachable > 0)
+  if (unreachable > 0) {
     return `${subject(unreachable)} ${unreachable === 1 ? "is" : "are"} unreachable`;
+  }
   if (failing > 0) return `${subject(failing)} ${failing === 1 ? "needs" : "need"} attention`;
   return nodes.length === 1
     ? "The only node is healthy"

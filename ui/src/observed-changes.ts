@@ -1,8 +1,13 @@
-/** Finds changes without a history. It is separate from changes.ts, because the first page needs only this. */
+/**
+ * Finds changes without a history. It is separate from changes.ts, because the first page needs
+ * only this.
+ */
 import type { CatalogSummary, FailingCheck, StateChange } from "@rollcall/client";
 import { isMaintenanceCheck } from "../../src/health-rules/index.ts";
 
-/** Returns the differences between two states of the catalog, for servers that record no changes. */
+/**
+ * Returns the differences between two states of the catalog, for servers that record no changes.
+ */
 export function observedChanges(
   before: CatalogSummary,
   after: CatalogSummary,

@@ -1,4 +1,7 @@
-/** The program that each agent runs, and the progress of a migration from Consul. Both follow from the tags of gossip. */
+/**
+ * The program that each agent runs, and the progress of a migration from Consul. Both follow from
+ * the tags of gossip.
+ */
 import type { Member } from "@rollcall/client";
 
 type Agent = Pick<Member, "Name" | "Status" | "Tags">;

@@ -1,6 +1,6 @@
 /**
- * Reads the records from which topology.ts derives the edges of a service. Consul's servers provide them too. The requests
- * follow one another, because browsers allow few connections to an agent.
+ * Reads the records from which topology.ts derives the edges of a service. Consul's servers provide
+ * them too. The requests follow one another, because browsers allow few connections to an agent.
  */
 import {
   ApiError,
@@ -23,7 +23,10 @@ import {
 export interface Topology extends Edges, Pick<MeshRecords, "kind" | "inbound" | "outbound"> {
   /** The proxies and terminating gateways of the service, and its native instances. */
   readonly endpoints: readonly CheckServiceNode[];
-  /** The instances of each upstream in another datacenter or a peer, by the key of its edge. It lacks those that cannot be read. */
+  /**
+   * The instances of each upstream in another datacenter or a peer, by the key of its edge. It
+   * lacks those that cannot be read.
+   */
   readonly remote: ReadonlyMap<string, readonly CheckServiceNode[]>;
   /** Whether the token may not read all of it. */
   readonly isPartial: boolean;
@@ -74,8 +77,9 @@ export async function readTopology(
 }
 
 /**
- * Returns the answers of `/v1/connect/troubleshoot` for the edges that proxies are set up to use, by their side and key. It lacks the edges
- * that the endpoint cannot follow, and those without an answer in time.
+ * Returns the answers of `/v1/connect/troubleshoot` for the edges that proxies are set up to use,
+ * by their side and key. It lacks the edges that the endpoint cannot follow, and those without an
+ * answer in time.
  */
 export async function readAnswers(
   api: Client,
@@ -100,7 +104,10 @@ export async function readAnswers(
   return answers;
 }
 
-/** Returns undefined for an error of the API: a missing permission, or a feature that these servers lack or have disabled. */
+/**
+ * Returns undefined for an error of the API: a missing permission, or a feature that these servers
+ * lack or have disabled.
+ */
 const ifAvailable = <T>(reading: Promise<T>): Promise<T | undefined> =>
   reading.catch((error: unknown) => {
     if (error instanceof ApiError) return undefined;
@@ -141,9 +148,11 @@ class TopologyReader {
     const open = [...downstreams, ...upstreams].find(
       ({ connection, intention, peer }) => connection && !intention && !peer,
     );
-    // The check knows no peers. For their edges, only an intention between all services can hide the default.
-    if (open === undefined && decidingIntention(records.outbound, ALL) !== undefined)
+    // The check knows no peers. For their edges, only an intention between all services can hide
+    // the default.
+    if (open === undefined && decidingIntention(records.outbound, ALL) !== undefined) {
       return undefined;
+    }
     const { source, destination } = open?.connection ?? ALL;
     const request = { ...this.#options, source, destination };
     return (await ifAvailable(this.#api.call("GET /v1/connect/intentions/check", request)))?.value
@@ -165,7 +174,10 @@ class TopologyReader {
     return (value ?? []).map(({ Service }) => registered(Service.Name));
   }
 
-  /** Returns the services and gateways that are set up to call the service, and the peers that it is exported to. */
+  /**
+   * Returns the services and gateways that are set up to call the service, and the peers that it is
+   * exported to.
+   */
   async callers(): Promise<readonly Neighbor[]> {
     const [api, options, { service }] = [this.#api, this.#options, this.#subject];
     const listing = await this.#listingServices();
@@ -213,7 +225,8 @@ class TopologyReader {
     const named = `Service.Proxy.Upstreams.DestinationName == ${JSON.stringify(service)}`;
     const names = await this.#servicesOfProxies(named);
     if (names.length === 0) return [];
-    // A filter cannot require two fields of one upstream, and the name can be that of a query or of a peer's service.
+    // A filter cannot require two fields of one upstream, and the name can be that of a query or of
+    // a peer's service.
     const others =
       'Service.Proxy.Upstreams.DestinationType == prepared_query or Service.Proxy.Upstreams.DestinationPeer matches "."';
     const doubtful = await ifAvailable(this.#servicesOfProxies(`${named} and (${others})`));

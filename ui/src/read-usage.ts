@@ -1,4 +1,7 @@
-/** Reads reports of usage. Each report is a request to all servers, so a page reads it once and does not poll. */
+/**
+ * Reads reports of usage. Each report is a request to all servers, so a page reads it once and does
+ * not poll.
+ */
 import type { Client, UsageReport } from "@rollcall/client";
 import { useMemo } from "preact/hooks";
 import { client, datacenter } from "./connection.ts";
@@ -29,8 +32,9 @@ export interface UsageQuestion {
 function ask({ usage }: Client, { question, name = "", period }: UsageQuestion) {
   const options = { since: period, timeoutMs: TIMEOUT_MS };
   if (question === "graph") return usage.graph(options);
-  if (question === "services" || question === "keys" || question === "tokens")
+  if (question === "services" || question === "keys" || question === "tokens") {
     return usage.list({ ...options, kind: question.slice(0, -1), prefix: name });
+  }
   return usage[question](name, options);
 }
 
@@ -42,7 +46,10 @@ function needsOf({ question, name = "" }: UsageQuestion): string {
   return question.startsWith("token") || question === "policy" ? "`acl:read`" : "`service:read`";
 }
 
-/** Returns undefined while the report loads, and without a question. It never returns the answer to an earlier question. */
+/**
+ * Returns undefined while the report loads, and without a question. It never returns the answer to
+ * an earlier question.
+ */
 export function useUsage(
   asked: UsageQuestion | undefined,
   reloadKey: unknown = "",

@@ -12,7 +12,9 @@ const NONE: RecordedChanges = { server: "", sinceMs: 0, changes: [], gaps: [], n
 
 export const observed = signal(NONE);
 
-/** Compares the states of the catalog while the tab is open, if the servers do not record changes. */
+/**
+ * Compares the states of the catalog while the tab is open, if the servers do not record changes.
+ */
 export function observeChanges(): void {
   effect(() => {
     const api = client.value;

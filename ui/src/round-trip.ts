@@ -1,7 +1,10 @@
 /** Round-trip times between nodes, estimated from their network coordinates. */
 import type { Coordinate, NodeCoordinate } from "@rollcall/client";
 
-/** As in Serf: the distance in space, plus both access links, plus the adjustments unless the sum would be negative. */
+/**
+ * As in Serf: the distance in space, plus both access links, plus the adjustments unless the sum
+ * would be negative.
+ */
 export function roundTripMs(a: Coordinate, b: Coordinate): number {
   const squares = (a.Vec ?? []).map((value, i) => (value - (b.Vec?.[i] ?? 0)) ** 2);
   const raw = Math.sqrt(squares.reduce((sum, square) => sum + square, 0)) + a.Height + b.Height;

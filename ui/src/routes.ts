@@ -1,6 +1,7 @@
 /**
- * The pages and their paths, relative to `ui_content_path`. Paths of Consul's UI lead to the page with the same content.
- * A page that does not exist leads to `missing`, with a note about what to use instead.
+ * The pages and their paths, relative to `ui_content_path`. Paths of Consul's UI lead to the page
+ * with the same content. A page that does not exist leads to `missing`, with a note about what to
+ * use instead.
  */
 import { ACCESS_KINDS, type AccessKind } from "./access.ts";
 
@@ -74,8 +75,9 @@ export function pageOf(path: string, localDc: string): Page {
     const known = SERVICE_TABS.get(tab);
     if (known !== undefined) return { name: "service", dc, service: name, tab: known };
   }
-  if (section === "nodes")
+  if (section === "nodes") {
     return name === "" ? { name: "nodes", dc } : { name: "node", dc, node: name };
+  }
   if (section === "kv") return keyPage(dc, segments.slice(2).join("/"));
   if (section === "acls") return accessPage(dc, name, tab, path);
   if (section === "intentions") return { name: "intentions", dc, service: "" };
@@ -102,7 +104,9 @@ function accessPage(dc: string, section: string, id: string, path: string): Page
   return { name: "access-record", dc, kind, id: id === "create" ? "" : id };
 }
 
-/** The last segment of a key's path says what to do with it: `app/edit/edit` is the key `app/edit`. */
+/**
+ * The last segment of a key's path says what to do with it: `app/edit/edit` is the key `app/edit`.
+ */
 function keyPage(dc: string, path: string): Page {
   if (path === "create" || path.endsWith("/create")) {
     return { name: "create-key", dc, folder: path.slice(0, -"create".length) };

@@ -1,4 +1,6 @@
-/** A discovery chain as the cards of a graph: routes, splits, targets, and the targets of failover. */
+/**
+ * A discovery chain as the cards of a graph: routes, splits, targets, and the targets of failover.
+ */
 import type {
   CheckServiceNode,
   CompiledDiscoveryChain,
@@ -137,7 +139,10 @@ export interface TargetHealth {
   readonly counts: Readonly<Record<Status, number>>;
 }
 
-/** Counts the instances that proxies use: those with a warning too, unless the subset or their weight excludes them. */
+/**
+ * Counts the instances that proxies use: those with a warning too, unless the subset or their
+ * weight excludes them.
+ */
 export function targetHealth(
   { Subset }: DiscoveryTarget,
   instances: readonly CheckServiceNode[],
@@ -152,8 +157,9 @@ export function targetHealth(
     const status = statusOfChecks(Checks ?? []);
     counts[status] += 1;
     const usesWarning = !Subset.OnlyPassing && Service.Weights?.Warning !== 0;
-    if (status === "passing" || status === "none" || (status === "warning" && usesWarning))
+    if (status === "passing" || status === "none" || (status === "warning" && usesWarning)) {
       healthy += 1;
+    }
   }
   return {
     status:

@@ -1,4 +1,7 @@
-/** Finds the lines of the faults in the rules of a policy, in HCL or JSON. The servers name a line only for errors of syntax. */
+/**
+ * Finds the lines of the faults in the rules of a policy, in HCL or JSON. The servers name a line
+ * only for errors of syntax.
+ */
 
 export interface RuleFault {
   readonly line: number;
@@ -67,8 +70,9 @@ function faultOfLevel(
   mayList: boolean,
 ): RuleFault | undefined {
   const valid = mayList ? '"read", "list", "write" or "deny"' : '"read", "write" or "deny"';
-  if (value?.isQuoted !== true)
+  if (value?.isQuoted !== true) {
     return refused(field, `Set ${field.text} to ${valid}, with the quotes.`);
+  }
   if (valid.includes(`"${value.text.toLowerCase()}"`)) return undefined;
   return refused(value, `"${value.text}" is not a valid value of ${field.text}. Use ${valid}.`);
 }

@@ -1,4 +1,7 @@
-/** Search over names: exact matches first, then prefixes, starts of words, and other parts; broken objects first among equals. */
+/**
+ * Search over names: exact matches first, then prefixes, starts of words, and other parts; broken
+ * objects first among equals.
+ */
 export interface Searchable {
   readonly name: string;
   readonly isBroken?: boolean;

@@ -1,6 +1,7 @@
 /**
- * Keyboard shortcuts. A page offers an action by marking a control with `data-key`: the shortcut clicks or focuses it.
- * Rows are the elements with the role `row`; their first link is the one that `j` and `k` move to.
+ * Keyboard shortcuts. A page offers an action by marking a control with `data-key`: the shortcut
+ * clicks or focuses it. Rows are the elements with the role `row`; their first link is the one that
+ * `j` and `k` move to.
  */
 import { signal } from "@preact/signals";
 import { hrefOf, open } from "./location.ts";

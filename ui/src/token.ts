@@ -1,6 +1,6 @@
 /**
- * The ACL token of this tab. It is sent only in the header of API requests. A new tab receives it from an open one, and
- * logging out reaches all tabs.
+ * The ACL token of this tab. It is sent only in the header of API requests. A new tab receives it
+ * from an open one, and logging out reaches all tabs.
  */
 import { signal } from "@preact/signals";
 import { readStorage, wallMs, writeStorage } from "./browser.ts";

@@ -1,4 +1,7 @@
-/** The edges of a service in the mesh: its downstreams and upstreams, each with the intention that decides. */
+/**
+ * The edges of a service in the mesh: its downstreams and upstreams, each with the intention that
+ * decides.
+ */
 import type { Intention, Troubleshooting, Upstream } from "@rollcall/client";
 import {
   ANY,
@@ -18,7 +21,10 @@ export interface Neighbor {
   readonly datacenter?: string | undefined;
   readonly peer?: string | undefined;
   readonly isPreparedQuery?: boolean;
-  /** Whether a registration or the config entry of a gateway names the edge. Otherwise only an intention does. */
+  /**
+   * Whether a registration or the config entry of a gateway names the edge. Otherwise only an
+   * intention does.
+   */
   readonly isRegistered?: boolean;
   readonly hasMeshGateway?: boolean;
 }
@@ -107,7 +113,10 @@ export function neighborOf(upstream: Upstream, dc: string): Neighbor {
 export const keyOf = ({ name, datacenter, peer, isPreparedQuery = false }: Neighbor): string =>
   JSON.stringify([peer ?? "", datacenter ?? "", name.toLowerCase(), isPreparedQuery]);
 
-/** Sorts by cluster and name, so that no edge moves if its verdict changes. Of several for one service, the last one counts. */
+/**
+ * Sorts by cluster and name, so that no edge moves if its verdict changes. Of several for one
+ * service, the last one counts.
+ */
 function distinct(neighbors: readonly Neighbor[]): readonly Neighbor[] {
   const order = (one: Neighbor): string => `${Number(one.name === ANY)}${keyOf(one)}`;
   return [...new Map(neighbors.map((one) => [keyOf(one), one])).values()].toSorted((a, b) =>
@@ -147,12 +156,16 @@ export interface Fault {
   readonly text: string;
 }
 
-/** Returns the fault in the answer of `troubleshoot`, unless the verdict of the edge names it already. */
+/**
+ * Returns the fault in the answer of `troubleshoot`, unless the verdict of the edge names it
+ * already.
+ */
 export function faultOf({ verdict }: Edge, answer: Troubleshooting | undefined): Fault | undefined {
   if (answer?.Status !== "failed" && answer?.Status !== "partial") return undefined;
   const { Status, Step, Steps } = answer;
-  if (Step === "intention" && verdict === (Status === "failed" ? "denied" : "per request"))
+  if (Step === "intention" && verdict === (Status === "failed" ? "denied" : "per request")) {
     return undefined;
+  }
   const text = Steps?.find(({ Name }) => Name === Step)?.Findings?.[0]?.Text ?? answer.Summary;
   return { status: Status === "failed" ? "critical" : "warning", text };
 }

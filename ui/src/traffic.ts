@@ -1,4 +1,7 @@
-/** Rates and errors on the edges of a service, from the metrics that Prometheus has of the calling proxies. */
+/**
+ * Rates and errors on the edges of a service, from the metrics that Prometheus has of the calling
+ * proxies.
+ */
 import type { CallOptions, Client } from "@rollcall/client";
 import { keyOf } from "./topology.ts";
 
@@ -63,8 +66,9 @@ export async function readTraffic(
       side.set(key, { ...rates, [kind]: (rates?.[kind] ?? 0) + Number(value[1]) });
     };
     const datacenter = peer || to === dc ? undefined : to;
-    if (source === service && from === dc)
+    if (source === service && from === dc) {
       add(traffic.upstreams, keyOf({ name, peer, datacenter }));
+    }
     // Intentions do not tell datacenters apart, so one edge has the calls from all of them.
     if (name === service && to === dc && !peer) add(traffic.downstreams, keyOf({ name: source }));
   }
@@ -77,7 +81,10 @@ const formatNumber = (value: number): string =>
     value < 100 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 },
   );
 
-/** Describes the requests of an edge, or the connections if it has none. `errors` is "" if there are none. */
+/**
+ * Describes the requests of an edge, or the connections if it has none. `errors` is "" if there are
+ * none.
+ */
 export function trafficText(rates: Rates): Readonly<Record<"rate" | "errors", string>> {
   const { requests = 0, errors = 0, connections = 0, failures = 0 } = rates;
   if (requests + connections === 0) return { rate: "No traffic", errors: "" };

@@ -1,4 +1,7 @@
-/** The servers' verdicts on usage, in words. A record is called unused only if the servers say so: every doubt gives "unknown". */
+/**
+ * The servers' verdicts on usage, in words. A record is called unused only if the servers say so:
+ * every doubt gives "unknown".
+ */
 import { ApiError, type UsageReport, type UsageVerdict } from "@rollcall/client";
 import { parseTimeMs } from "./browser.ts";
 import { duration } from "./time.ts";
@@ -28,16 +31,24 @@ export const NO_VERDICT = unknown("The servers give no verdict on it.");
 export const stateOf = ({ Verdict: state }: Verdict) =>
   state === "used" || state === "unused" ? state : "unknown";
 
-/** Returns why the servers have sent no report. @param needs the permission for the request, such as `acl:read` */
+/**
+ * Returns why the servers have sent no report.
+ *
+ * @param needs the permission for the request, such as `acl:read`
+ */
 export function failureReason(error: Error, needs: string): string {
   const status = error instanceof ApiError ? error.status : 0;
-  if (status === 403 && error.message.includes("Permission denied"))
+  if (status === 403 && error.message.includes("Permission denied")) {
     return `Your token needs ${needs}.`;
+  }
   if (status === 404) return "This agent has no record of usage. Upgrade the agent.";
   return `${error.message.replace(/\.$/, "")}.`;
 }
 
-/** Returns `3 min ago`. It uses the clock of the server, and the servers record times only to the minute. */
+/**
+ * Returns `3 min ago`. It uses the clock of the server, and the servers record times only to the
+ * minute.
+ */
 export function agoText(time: string, { Now }: Pick<UsageReport, "Now">): string {
   const ms = parseTimeMs(Now) - parseTimeMs(time);
   return ms < 120_000 ? "just now" : `${duration(ms)} ago`;
@@ -57,8 +68,9 @@ export function lastUseText(
 }
 
 /**
- * Returns a function that gives the verdict on an entry of a folder. The servers record keys by their first two segments, so an entry
- * belongs to one such group, or is a top-level folder with many groups.
+ * Returns a function that gives the verdict on an entry of a folder. The servers record keys by
+ * their first two segments, so an entry belongs to one such group, or is a top-level folder with
+ * many groups.
  *
  * @param folderDoubt why groups may be missing in `verdicts`; "" if none is missing
  */
@@ -72,8 +84,9 @@ export function keyVerdicts(verdicts: readonly UsageVerdict[], folderDoubt: stri
     if (known === undefined || rank(one) > rank(known)) folders.set(folder, one);
   }
   return (entry: string): Verdict => {
-    if (!/^[^/]*\/$/.test(entry))
+    if (!/^[^/]*\/$/.test(entry)) {
       return byName.get(/^[^/]*\/[^/]*\//.exec(entry)?.[0] ?? entry) ?? NO_VERDICT;
+    }
     const verdict = folders.get(entry) ?? NO_VERDICT;
     return folderDoubt !== "" && stateOf(verdict) === "unused" ? unknown(folderDoubt) : verdict;
   };

@@ -40,7 +40,11 @@ export class Acl {
     this.bindingRule = new AclBindingRules(transport);
   }
 
-  /** Creates the first token, which has all permissions. @throws {ApiError} with status 403 if it was created before */
+  /**
+   * Creates the first token, which has all permissions.
+   *
+   * @throws {ApiError} with status 403 if it was created before
+   */
   async bootstrap(
     secret = "",
     options: Options<"PUT /v1/acl/bootstrap"> = {},
@@ -68,7 +72,10 @@ export class Acl {
     return (await this.#transport.call("POST /v1/acl/oidc/auth-url", request)).value.AuthURL;
   }
 
-  /** Completes a login in the browser, with the state and the code that the provider adds to the redirect URI. */
+  /**
+   * Completes a login in the browser, with the state and the code that the provider adds to the
+   * redirect URI.
+   */
   async completeBrowserLogin(
     login: ACLOIDCCallbackParams,
     options: Options<"POST /v1/acl/oidc/callback"> = {},
@@ -77,7 +84,10 @@ export class Acl {
     return (await this.#transport.call("POST /v1/acl/oidc/callback", request)).value;
   }
 
-  /** Returns which rule allows or denies an access: `{ resource: "key", name: "a", access: "write" }`. */
+  /**
+   * Returns which rule allows or denies an access: `{ resource: "key", name: "a", access: "write"
+   * }`.
+   */
   async explain(options: Options<"GET /v1/acl/explain">): Promise<ACLExplanation> {
     return (await this.#transport.call("GET /v1/acl/explain", options)).value;
   }
@@ -89,7 +99,10 @@ export class Acl {
     return (await this.#transport.call("GET /v1/acl/explain/tokens", options)).value ?? [];
   }
 
-  /** Records what a token uses, until `for` has passed after the last call. Returns the smallest policy since the start. */
+  /**
+   * Records what a token uses, until `for` has passed after the last call. Returns the smallest
+   * policy since the start.
+   */
   async record(
     accessor: string,
     options: Options<"PUT /v1/acl/record/:accessor"> = {},
@@ -98,7 +111,11 @@ export class Acl {
     return (await this.#transport.call("PUT /v1/acl/record/:accessor", request)).value;
   }
 
-  /** Deletes the client's token. @throws {ApiError} if a login did not create it */
+  /**
+   * Deletes the client's token.
+   *
+   * @throws {ApiError} if a login did not create it
+   */
   async logout(options: Options<"POST /v1/acl/logout"> = {}): Promise<void> {
     await this.#transport.call("POST /v1/acl/logout", options);
   }

@@ -57,7 +57,10 @@ export class Agent {
     await this.#transport.call("PUT /v1/agent/leave", options);
   }
 
-  /** Records which callers cause the most HTTP and DNS load on this agent, for `duration` (default: 5s). Rollcall only. */
+  /**
+   * Records which callers cause the most HTTP and DNS load on this agent, for `duration` (default:
+   * 5s). Rollcall only.
+   */
   async top(options: Options<"GET /v1/agent/top"> = {}): Promise<Top> {
     const { duration = "5s", timeoutMs = this.#transport.timeoutMs } = options;
     const request = { ...options, timeoutMs: timeoutMs + durationMs(duration) };

@@ -58,7 +58,10 @@ export class Catalog {
     return value?.Node ? value : undefined;
   }
 
-  /** Registers a node without an agent, and its services. For services of an agent, use `client.agent.register`. */
+  /**
+   * Registers a node without an agent, and its services. For services of an agent, use
+   * `client.agent.register`.
+   */
   async register(registration: RegisterRequest, options: CallOptions = {}): Promise<void> {
     await this.#transport.call("PUT /v1/catalog/register", { ...options, body: registration });
   }

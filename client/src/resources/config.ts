@@ -63,7 +63,9 @@ export class Config {
   }
 
   /**
-   * Creates or replaces an entry. With `cas`, only if it has this `ModifyIndex`; 0 stands for no entry.
+   * Creates or replaces an entry. With `cas`, only if it has this `ModifyIndex`; 0 stands for no
+   * entry.
+   *
    * @returns whether it was written
    */
   async set<K extends ConfigKind>(

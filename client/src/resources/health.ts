@@ -13,7 +13,9 @@ export class Health {
     this.#transport = transport;
   }
 
-  /** Returns the instances of a service; with `passing: true`, only those with all checks passing. */
+  /**
+   * Returns the instances of a service; with `passing: true`, only those with all checks passing.
+   */
   async service(name: string, options: InstanceOptions = {}): Promise<readonly CheckServiceNode[]> {
     const request = { ...options, path: name };
     const { value } = await this.#transport.call("GET /v1/health/service/:service", request);
@@ -21,10 +23,11 @@ export class Health {
   }
 
   /**
-   * Watches the instances of a service. Continues after restarts of the agent and leader elections; `staleMs` is the
-   * maximum age of the last result.
+   * Watches the instances of a service. Continues after restarts of the agent and leader elections;
+   * `staleMs` is the maximum age of the last result.
    *
-   *     for await (const instances of client.health.watch("web", { passing: true })) use(instances);
+   *     for await (const instances of client.health.watch("web", { passing: true }))
+   *       use(instances);
    */
   watch(
     name: string,
@@ -38,7 +41,9 @@ export class Health {
     );
   }
 
-  /** Returns the instances of a service, and why others are excluded. Consul does not support this. */
+  /**
+   * Returns the instances of a service, and why others are excluded. Consul does not support this.
+   */
   async explain(name: string, options: InstanceOptions = {}): Promise<ExplainedInstances> {
     const request = { ...options, path: name, explain: "1" };
     const { value } = await this.#transport.call("GET /v1/health/service/:service", request);

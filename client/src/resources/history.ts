@@ -1,4 +1,6 @@
-/** The changes of a datacenter, with their times and authors (`/v1/history`). Consul has no history. */
+/**
+ * The changes of a datacenter, with their times and authors (`/v1/history`). Consul has no history.
+ */
 import type { HistoryPage, HistoryPurge } from "../endpoints.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
@@ -16,7 +18,10 @@ export class History {
     this.#transport = transport;
   }
 
-  /** Returns one page, newest change first. It can be empty although more follow: pass its `Next` as `before`. */
+  /**
+   * Returns one page, newest change first. It can be empty although more follow: pass its `Next` as
+   * `before`.
+   */
   async list(options: ListOptions = {}): Promise<HistoryPage> {
     return (await this.#transport.call("GET /v1/history", options)).value;
   }
@@ -24,8 +29,9 @@ export class History {
   /** Yields all pages. */
   async *pages(options: ListOptions = {}): AsyncGenerator<HistoryPage, void> {
     let page = await this.list(options);
-    for (yield page; page.Next; yield page)
+    for (yield page; page.Next; yield page) {
       page = await this.list({ ...options, before: page.Next });
+    }
   }
 
   /** Deletes the history on all servers. Those in `Missing` still have theirs. */
@@ -34,9 +40,13 @@ export class History {
   }
 
   /**
-   * Returns the writes that revert the request with this Raft index, without those that were made already. Writes nothing.
-   * @throws {UndoError} for a gap in the history, a withheld value, a locked key, a later change, or a kind without undo
-   * @throws {ApiError} if the leader would refuse to restore an ACL object, for example because another one has its name
+   * Returns the writes that revert the request with this Raft index, without those that were made
+   * already. Writes nothing.
+   *
+   * @throws {UndoError} for a gap in the history, a withheld value, a locked key, a later change,
+   *   or a kind without undo
+   * @throws {ApiError} if the leader would refuse to restore an ACL object, for example because
+   *   another one has its name
    */
   async planUndo(index: number, options: UndoOptions = {}): Promise<UndoPlan> {
     return (await loadUndo()).planUndo(
@@ -47,7 +57,9 @@ export class History {
   }
 
   /**
-   * Makes the writes of a plan with check-and-set. After any error, a new plan has the remaining ones.
+   * Makes the writes of a plan with check-and-set. After any error, a new plan has the remaining
+   * ones.
+   *
    * @throws {UndoError} if a record has changed since the plan was made
    */
   async undo(plan: UndoPlan): Promise<void> {

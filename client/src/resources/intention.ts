@@ -1,4 +1,7 @@
-/** Intentions: which service may connect to which (`/v1/connect/intentions`). Reads and writes by name need Consul 1.9 or Rollcall. */
+/**
+ * Intentions: which service may connect to which (`/v1/connect/intentions`). Reads and writes by
+ * name need Consul 1.9 or Rollcall.
+ */
 import type { Intention, IntentionInput } from "../endpoints.ts";
 import { unlessMissing } from "../errors.ts";
 import type { Options } from "../request.ts";
@@ -21,7 +24,9 @@ export class Intentions {
     return (await this.#transport.call("GET /v1/connect/intentions", options)).value ?? [];
   }
 
-  /** Returns the intention with exactly these names, which can be `*`; undefined if there is none. */
+  /**
+   * Returns the intention with exactly these names, which can be `*`; undefined if there is none.
+   */
   async get(
     source: string,
     destination: string,

@@ -28,7 +28,10 @@ export class KvEntry {
   readonly Value: Uint8Array;
   /** Rounded from 2^53 on, as for locks: see `exactFlags`. */
   readonly Flags: number;
-  /** Number of times that the lock was acquired since the last write without it. Not a fencing token: see `Lock.fence`. */
+  /**
+   * Number of times that the lock was acquired since the last write without it. Not a fencing
+   * token: see `Lock.fence`.
+   */
   readonly LockIndex: number;
   /** ID of the session that holds the lock. */
   readonly Session: string | undefined;
@@ -84,14 +87,17 @@ export class Kv {
     return entryOf((await this.#read({ ...options, path: key })).value);
   }
 
-  /** Returns all entries with the prefix, sorted by key. With `limit`, pass the last key as `after` to get the next page. */
+  /**
+   * Returns all entries with the prefix, sorted by key. With `limit`, pass the last key as `after`
+   * to get the next page.
+   */
   async list(prefix: string, options: ReadOptions & Page = {}): Promise<readonly KvEntry[]> {
     return entriesOf((await this.#read({ ...options, path: prefix, recurse: true })).value);
   }
 
   /**
-   * Returns only the keys. With a `separator`, each key ends at the first separator after the prefix. `search` selects the keys that
-   * contain a text.
+   * Returns only the keys. With a `separator`, each key ends at the first separator after the
+   * prefix. `search` selects the keys that contain a text.
    */
   async keys(
     prefix: string,
@@ -110,8 +116,8 @@ export class Kv {
   }
 
   /**
-   * Returns the last versions of a key, latest first. Needs the permission to write it. Servers of Consul keep none, and the list is
-   * then empty.
+   * Returns the last versions of a key, latest first. Needs the permission to write it. Servers of
+   * Consul keep none, and the list is then empty.
    */
   async versions(key: string, options: ReadOptions = {}): Promise<readonly KvVersion[]> {
     const { value, status } = await this.#read({ ...options, path: key, versions: true });
@@ -119,7 +125,10 @@ export class Kv {
     return ((value ?? []) as readonly KeyVersion[]).map((version) => versionOf(key, version));
   }
 
-  /** @param options with `ttl`, such as `30s`, the servers delete the key after this time, unless it is written again */
+  /**
+   * @param options with `ttl`, such as `30s`, the servers delete the key after this time, unless it
+   *   is written again
+   */
   async put(
     key: string,
     value: Value,
@@ -129,7 +138,9 @@ export class Kv {
   }
 
   /**
-   * Check-and-set: writes only if the key has not changed since `seen` was read. `undefined` stands for no entry.
+   * Check-and-set: writes only if the key has not changed since `seen` was read. `undefined` stands
+   * for no entry.
+   *
    * @returns whether the value was written
    */
   cas(
@@ -142,7 +153,9 @@ export class Kv {
   }
 
   /**
-   * Writes only while the lock of the key `lock` is held that was acquired with the number `fence`: see `Lock.put`.
+   * Writes only while the lock of the key `lock` is held that was acquired with the number `fence`:
+   * see `Lock.put`.
+   *
    * @returns whether the value was written
    */
   putFenced(
@@ -155,8 +168,9 @@ export class Kv {
   }
 
   /**
-   * Writes the value and acquires the lock for a session. `client.lock` also manages the session. With `wait`, the servers wait for
-   * the lock, in the order of the requests; those of Consul do not wait.
+   * Writes the value and acquires the lock for a session. `client.lock` also manages the session.
+   * With `wait`, the servers wait for the lock, in the order of the requests; those of Consul do
+   * not wait.
    */
   acquire(
     key: string,

@@ -31,7 +31,10 @@ export class Operator {
     );
   }
 
-  /** Transfers leadership to the server with this `id`, or to any. Requires Rollcall, or Consul 1.15 or newer. */
+  /**
+   * Transfers leadership to the server with this `id`, or to any. Requires Rollcall, or Consul 1.15
+   * or newer.
+   */
   async transferLeader(
     options: Options<"PUT /v1/operator/raft/transfer-leader"> = {},
   ): Promise<void> {
@@ -82,7 +85,10 @@ export class Operator {
     return (await this.#transport.call("PUT /v1/operator/verify", options)).value;
   }
 
-  /** Records which callers cause the most load on the servers, for `duration` (default: 5s). Rollcall only. */
+  /**
+   * Records which callers cause the most load on the servers, for `duration` (default: 5s).
+   * Rollcall only.
+   */
   async top(options: Options<"GET /v1/operator/top"> = {}): Promise<Top> {
     const { duration = "5s", timeoutMs = this.#transport.timeoutMs } = options;
     const request = { ...options, timeoutMs: timeoutMs + durationMs(duration) };
@@ -96,7 +102,10 @@ export class Operator {
     return (await this.#transport.call("GET /v1/operator/keyring", options)).value ?? [];
   }
 
-  /** Changes the gossip keys of all members. To rotate them: install a new key, use it, remove the old one. `key` is base64. */
+  /**
+   * Changes the gossip keys of all members. To rotate them: install a new key, use it, remove the
+   * old one. `key` is base64.
+   */
   async changeGossipKey(
     step: "install" | "use" | "remove",
     key: string,

@@ -1,4 +1,7 @@
-/** Cluster peering: connections to other clusters, which share the services that they export (`/v1/peering`). */
+/**
+ * Cluster peering: connections to other clusters, which share the services that they export
+ * (`/v1/peering`).
+ */
 import type {
   Peering,
   PeeringEstablishRequest,

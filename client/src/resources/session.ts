@@ -27,7 +27,11 @@ export class Sessions {
     await this.#transport.call("PUT /v1/session/destroy/:session", { ...options, path: id });
   }
 
-  /** Restarts the TTL. @throws {ApiError} with status 404 if the session has ended */
+  /**
+   * Restarts the TTL.
+   *
+   * @throws {ApiError} with status 404 if the session has ended
+   */
   async renew(id: string, options: Options<"PUT /v1/session/renew/:session"> = {}): Promise<void> {
     await this.#transport.call("PUT /v1/session/renew/:session", { ...options, path: id });
   }

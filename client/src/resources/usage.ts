@@ -1,4 +1,6 @@
-/** The nodes and tokens that use a service, a key or a token (`/v1/usage`). Consul records no usage. */
+/**
+ * The nodes and tokens that use a service, a key or a token (`/v1/usage`). Consul records no usage.
+ */
 import type { UsageReport } from "../endpoints.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
@@ -30,7 +32,10 @@ export class Usage {
     return (await this.#transport.call("GET /v1/usage/token/:id", { ...options, path: id })).value;
   }
 
-  /** Returns the uses of all tokens that have the policy with an ID in `Uses`, and one verdict for them. */
+  /**
+   * Returns the uses of all tokens that have the policy with an ID in `Uses`, and one verdict for
+   * them.
+   */
   async policy(id: string, options: UsageOptions = {}): Promise<UsageReport> {
     return (await this.#transport.call("GET /v1/usage/policy/:id", { ...options, path: id })).value;
   }

@@ -1,8 +1,9 @@
 /**
- * Sends the same requests to Consul 1.16.4 and to Rollcall. Status, headers and JSON must be equal, unless
- * codegen/consul-differences.ts lists the difference.
+ * Sends the same requests to Consul 1.16.4 and to Rollcall. Status, headers and JSON must be equal,
+ * unless codegen/consul-differences.ts lists the difference.
  *
- * After a change of the cases, record Consul again: set `CONSUL_1_16` and `RECORD=1`, and run this file.
+ * After a change of the cases, record Consul again: set `CONSUL_1_16` and `RECORD=1`, and run this
+ * file.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
@@ -52,7 +53,10 @@ function expectOnlyListed(lines: readonly string[]): void {
   expect(unlisted.slice(0, 50), `${unlisted.length} differences`).toEqual([]);
 }
 
-/** A running Consul sometimes cannot encode its own metrics. The recording does not have that error, so it is not a listed difference. */
+/**
+ * A running Consul sometimes cannot encode its own metrics. The recording does not have that error,
+ * so it is not a listed difference.
+ */
 const CONSUL_HAS_NAN = /agent\/metrics.* status: 500 .*NaN/;
 const ONLY_CONSUL_SUCCEEDS = /\| status: 2\d\d .* → [45]\d\d /;
 /** Consul sends its errors with status 200 here. Federation states are missing, not refused. */
@@ -92,7 +96,10 @@ test("responds like the recording of Consul 1.16.4", () => {
 /** Structs that the client sends as query parameters, or within another struct. */
 const IN_OTHER_CASES = `ACLTemplatedPolicy ACLTokenFilterOptions ForceLeaveOpts IntentionCheck IntentionMatch KVPair KVTxnOp MembersOpts
   QueryOptions ServiceRegisterOpts UserEvent WriteOptions`;
-/** Structs of Consul Enterprise, and of legacy ACLs: neither program has their endpoints. Those of peering are in `../peering.test.ts`. */
+/**
+ * Structs of Consul Enterprise, and of legacy ACLs: neither program has their endpoints. Those of
+ * peering are in `../peering.test.ts`.
+ */
 const WITHOUT_ENDPOINT = `ACLEntry ACLOIDCAuthURLParams ACLOIDCCallbackParams Area AuditHashRequest Namespace Partition
   PeeringEstablishRequest PeeringGenerateTokenRequest UtilizationBundleRequest`;
 

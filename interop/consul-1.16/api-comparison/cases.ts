@@ -1,4 +1,7 @@
-/** Derives the compared requests from the operations of Consul and Rollcall, and from the parameters and headers of each. */
+/**
+ * Derives the compared requests from the operations of Consul and Rollcall, and from the parameters
+ * and headers of each.
+ */
 import { readFileSync } from "node:fs";
 import { ROUTES } from "../../../src/http/routes/routes.ts";
 import { fieldCases } from "./field-cases.ts";
@@ -34,10 +37,12 @@ for (const { prefix, operations } of ROUTES) {
   for (const [method, { query }] of operations) {
     const names = OPERATIONS.get(`${method} ${prefix}`);
     if (names === undefined) OWN_OPERATIONS.push(`${method} ${prefix}`);
-    // Where Consul ignores `peer`, it returns local records. src/server/endpoints/imported-catalog.test.ts covers these reads.
-    // Consul does not know `fail-open`: see interop/cluster/fail-open.test.ts.
-    for (const name of Object.keys(query))
+    // Where Consul ignores `peer`, it returns local records.
+    // src/server/endpoints/imported-catalog.test.ts covers these reads. Consul does not know
+    // `fail-open`: see interop/cluster/fail-open.test.ts.
+    for (const name of Object.keys(query)) {
       if (name !== "peer" && name !== "fail-open") names?.add(name);
+    }
   }
 }
 

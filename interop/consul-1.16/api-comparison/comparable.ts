@@ -1,4 +1,7 @@
-/** Removes from a response what differs between two runs of the same program, and lists the differences between two responses. */
+/**
+ * Removes from a response what differs between two runs of the same program, and lists the
+ * differences between two responses.
+ */
 import type { IncomingHttpHeaders } from "node:http";
 
 export interface Comparable {
@@ -89,7 +92,8 @@ export function toComparable(
 const show = (value: unknown): string => JSON.stringify(value)?.slice(0, 400) ?? "missing";
 
 function compareValues(path: string, consul: unknown, rollcall: unknown): string[] {
-  // The leader writes the status of a route after the response. api-gateway-binding.test.ts compares it.
+  // The leader writes the status of a route after the response. api-gateway-binding.test.ts
+  // compares it.
   if (consul === rollcall || path.endsWith(".Status.Conditions")) return [];
   const lengthOf = (value: unknown) => (Array.isArray(value) ? value.length : undefined);
   if (!isObject(consul) || !isObject(rollcall) || lengthOf(consul) !== lengthOf(rollcall)) {
@@ -100,7 +104,10 @@ function compareValues(path: string, consul: unknown, rollcall: unknown): string
   );
 }
 
-/** Returns lines such as `body.*.Port: 80 → missing` and `status: 400 "text" → 200 true`, with Consul's value first. */
+/**
+ * Returns lines such as `body.*.Port: 80 → missing` and `status: 400 "text" → 200 true`, with
+ * Consul's value first.
+ */
 export function listDifferences(consul: Comparable, rollcall: Comparable): string[] {
   if (consul.status !== rollcall.status) {
     const [first, second] = [consul, rollcall].map(({ status, body }) => `${status} ${show(body)}`);

@@ -1,6 +1,7 @@
 /**
- * Derives requests from the structs of the newest Go client: for each field, one in which it is filled and one in which it is
- * empty. go-client/structs.go prints testdata/go-structs.txt, and go-client.test.ts keeps it current.
+ * Derives requests from the structs of the newest Go client: for each field, one in which it is
+ * filled and one in which it is empty. go-client/structs.go prints testdata/go-structs.txt, and
+ * go-client.test.ts keeps it current.
  */
 import { readFileSync } from "node:fs";
 import type { Case } from "./cases.ts";
@@ -8,7 +9,10 @@ import { fixedId, NEVER } from "./records.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** The JSON of each struct with all fields filled, and that of its zero value. Config entries have the name of their kind. */
+/**
+ * The JSON of each struct with all fields filled, and that of its zero value. Config entries have
+ * the name of their kind.
+ */
 export const STRUCTS: ReadonlyMap<string, readonly [filled: Json, zero: Json]> = new Map(
   readFileSync(new URL("testdata/go-structs.txt", import.meta.url), "utf8")
     .trim()
@@ -49,8 +53,8 @@ const check = { Name: "x", TTL: NEVER };
 const run = (fields: object): object => ({ TTL: "", Interval: NEVER, ...fields });
 
 /**
- * The fields that a field needs beside it. A pattern matches `struct.path`, and its first group ends at the object that gets
- * the fields. All matching rows apply.
+ * The fields that a field needs beside it. A pattern matches `struct.path`, and its first group
+ * ends at the object that gets the fields. All matching rows apply.
  */
 const NEIGHBORS: readonly (readonly [pattern: RegExp, fields: object])[] = [
   [/^(CatalogRegistration.Service|TxnOp.Service.Service)\./, { ID: "x", Service: "x" }],
@@ -163,7 +167,10 @@ const isLeaf = (value: unknown): boolean =>
   !isObject(value) ||
   Object.entries(value).every(([key, part]) => /^[0x]$/.test(key) && isLeaf(part));
 
-/** Lists the fields of a struct, also the nested ones. A sidecar repeats those of a service, and Rollcall does not interpret `AI`. */
+/**
+ * Lists the fields of a struct, also the nested ones. A sidecar repeats those of a service, and
+ * Rollcall does not interpret `AI`.
+ */
 const fieldsOf = (value: Json, outer: readonly string[] = []): [string[], unknown][] =>
   Object.entries(value).flatMap(([key, part]): [string[], unknown][] => {
     const path = [...outer, key];

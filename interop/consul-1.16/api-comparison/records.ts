@@ -1,10 +1,13 @@
-/** The two configurations of the compared servers, and the records that both get before the comparison. */
+/**
+ * The two configurations of the compared servers, and the records that both get before the
+ * comparison.
+ */
 import { generateKeyPairSync, sign } from "node:crypto";
 import { RECORDED_ADDRESSES } from "../../harness/index.ts";
 
 /**
- * `METHOD path`, the body (a text as it is, all else as JSON), and a name for the ID in the response (default: `id`).
- * `$name` stands for that ID in later steps.
+ * `METHOD path`, the body (a text as it is, all else as JSON), and a name for the ID in the
+ * response (default: `id`). `$name` stands for that ID in later steps.
  */
 export type Step = string | readonly [request: string, body: unknown, name?: string];
 

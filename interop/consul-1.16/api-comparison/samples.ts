@@ -11,7 +11,9 @@ import {
 } from "./records.ts";
 
 export interface Sample {
-  /** What follows the path of the operation, separated by spaces. Parameters are added to the first. */
+  /**
+   * What follows the path of the operation, separated by spaces. Parameters are added to the first.
+   */
   readonly ends?: string;
   readonly body?: unknown;
   /** Other bodies, by a name. */

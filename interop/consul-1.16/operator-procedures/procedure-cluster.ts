@@ -95,7 +95,9 @@ export class ProcedureCluster implements AsyncDisposable {
     await agent.kill(signal);
   }
 
-  /** Runs the command `leave`. After a refusal that names the safe way, the server keeps running. */
+  /**
+   * Runs the command `leave`. After a refusal that names the safe way, the server keeps running.
+   */
   async leave(server: AgentProcess): Promise<void> {
     const error = await this.#runCommand(server, "leave");
     if (error === undefined) await this.stop(server);
@@ -109,6 +111,7 @@ export class ProcedureCluster implements AsyncDisposable {
 
   /**
    * Waits until `rollcall status` says that a server belongs to another cluster.
+   *
    * @returns false for Consul, which has no such report
    */
   async reportsOtherCluster({ name }: AgentProcess): Promise<boolean> {

@@ -1,4 +1,6 @@
-/** Procedures by which operators change the servers of a cluster. Both programs get the same steps. */
+/**
+ * Procedures by which operators change the servers of a cluster. Both programs get the same steps.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   createDirectory,
@@ -8,7 +10,9 @@ import {
 } from "../../harness/index.ts";
 import type { ProcedureCluster } from "./procedure-cluster.ts";
 
-/** The name, the number of servers that bootstrap the cluster, and the steps after the first writes. */
+/**
+ * The name, the number of servers that bootstrap the cluster, and the steps after the first writes.
+ */
 export type ProcedureRow = readonly [string, number, Steps];
 type Steps = (cluster: ProcedureCluster) => Promise<void>;
 type ServerStep = (cluster: ProcedureCluster, server: AgentProcess) => Promise<void>;

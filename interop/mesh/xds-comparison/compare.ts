@@ -22,7 +22,11 @@ function differingValues(path: string, consul: Json, rollcall: Json): readonly s
   return [`${path}: ${before} → ${after} ${allowsMore ? "allows more" : "denies more"}`];
 }
 
-/** Returns the differences that are not in the list. @param used gets the rows of the list that apply */
+/**
+ * Returns the differences that are not in the list.
+ *
+ * @param used gets the rows of the list that apply
+ */
 export function unlistedDifferences(
   mesh: RandomMesh,
   consul: Observation,

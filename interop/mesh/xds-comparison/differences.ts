@@ -1,4 +1,7 @@
-/** How the comparison recognizes each difference between the resources of Consul 1.16.4 and of Rollcall. */
+/**
+ * How the comparison recognizes each difference between the resources of Consul 1.16.4 and of
+ * Rollcall.
+ */
 import type { ENVOY } from "../../../src/cli/migrate/differences/envoy.ts";
 import * as inbound from "./remove-inbound.ts";
 import * as outbound from "./remove-outbound.ts";

@@ -1,6 +1,7 @@
 /**
- * The agents of one program for a group of meshes: the datacenter of the proxies, a second datacenter, and a peer. The other two keep
- * their random catalogs, and the first gets one mesh after the other.
+ * The agents of one program for a group of meshes: the datacenter of the proxies, a second
+ * datacenter, and a peer. The other two keep their random catalogs, and the first gets one mesh
+ * after the other.
  */
 import { once } from "node:events";
 import { Agent, request, type IncomingMessage } from "node:http";
@@ -21,7 +22,10 @@ import { DESTINATIONS, EXTERNAL, HTTP_SERVICES, PEER, SERVICES } from "./random-
 import { randomCatalog, type RandomMesh } from "./random-mesh.ts";
 import { XdsClient, type Json, type Resources } from "./xds-client.ts";
 
-/** What a program makes of a mesh. It has no certificates, and names in place of trust domains and of addresses that agents assign. */
+/**
+ * What a program makes of a mesh. It has no certificates, and names in place of trust domains and
+ * of addresses that agents assign.
+ */
 export interface Observation {
   /** The config entries that the servers have refused. */
   readonly refused: readonly string[];
@@ -54,8 +58,9 @@ async function send(agent: AgentProcess, line: string, json?: unknown): Promise<
 class Refusal extends Error {}
 
 /**
- * A Consul agent caches the central settings of a proxy under a hash of its upstreams, which is the same for `a` in a peer with `b`, and for
- * `a` with `b` in that peer. A proxy would then get the settings of an earlier mesh. The cache also separates tokens, even without ACLs.
+ * A Consul agent caches the central settings of a proxy under a hash of its upstreams, which is the
+ * same for `a` in a peer with `b`, and for `a` with `b` in that peer. A proxy would then get the
+ * settings of an earlier mesh. The cache also separates tokens, even without ACLs.
  */
 const tokenOf = ({ Proxy }: Json): string =>
   (Proxy?.Upstreams ?? [])
@@ -95,10 +100,12 @@ export class MeshGroup implements AsyncDisposable {
     const policy = `-hcl=acl { default_policy = "${allowsByDefault(group) ? "allow" : "deny"}" }`;
     const agents = await Promise.all([start("dc1", policy), start("dc2"), start(PEER)]);
     const [local, second, peer] = agents;
-    for (const node of randomCatalog(random, "dc2"))
+    for (const node of randomCatalog(random, "dc2")) {
       await send(second, "PUT catalog/register", node);
-    for (const node of randomCatalog(random, "peer"))
+    }
+    for (const node of randomCatalog(random, "peer")) {
       await send(peer, "PUT catalog/register", node);
+    }
     await send(local, `PUT agent/join/${second.address}?wan=1`);
     for (const Name of HTTP_SERVICES) {
       const Protocol = random.oneOf("http", "http", "grpc");
@@ -129,7 +136,10 @@ export class MeshGroup implements AsyncDisposable {
     return new MeshGroup(agents, names);
   }
 
-  /** Writes the mesh, and subscribes to the resources of its proxies. Disposing the result deletes the mesh. */
+  /**
+   * Writes the mesh, and subscribes to the resources of its proxies. Disposing the result deletes
+   * the mesh.
+   */
   async apply(mesh: RandomMesh, hasBootstraps: boolean): Promise<AppliedMesh> {
     const agent = this.#local;
     const refused: string[] = [];

@@ -1,6 +1,7 @@
 /**
- * Brings resources and bootstrap files into a form in which equal behavior is equal JSON. It removes only what Envoy ignores: an order
- * without a meaning, explicit defaults, deprecated spellings, and names that nothing refers to. Everything else is in differences.ts.
+ * Brings resources and bootstrap files into a form in which equal behavior is equal JSON. It
+ * removes only what Envoy ignores: an order without a meaning, explicit defaults, deprecated
+ * spellings, and names that nothing refers to. Everything else is in differences.ts.
  */
 import { decisionsOf } from "./rbac-decisions.ts";
 import { forEachObject, type Json, type Resources } from "./xds-client.ts";
@@ -27,8 +28,9 @@ function resolveReferences(part: Json, all: Resources): void {
     const routes = structuredClone(all.routes[part.rds.route_config_name]);
     part.route_config = routes && { validate_clusters: false, ...routes };
   }
-  if (part.config_discovery)
+  if (part.config_discovery) {
     part.typed_config = structuredClone(all.extensions[name]?.typed_config);
+  }
   const combined = part.combined_validation_context;
   const roots = (combined ?? part).validation_context_sds_secret_config;
   if (roots?.sds_config?.ads && !part.default_validation_context) {
@@ -205,7 +207,8 @@ export function normalizeBootstrap(given: Json): Json {
     delete file.admin.access_log_path;
   }
   if (dynamic) dynamic.ads_config.grpc_services = [dynamic.ads_config.grpc_services].flat();
-  if (stats?.stats_tags)
+  if (stats?.stats_tags) {
     stats.stats_tags = keyed(stats.stats_tags.map((one: Json) => [one.tag_name, one]));
+  }
   return applySteps(file);
 }

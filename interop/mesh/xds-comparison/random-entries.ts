@@ -17,7 +17,9 @@ export interface Entry {
   readonly [field: string]: unknown;
 }
 
-/** They have the protocol of the mesh. Entries lead only to later ones, so that there are no cycles. */
+/**
+ * They have the protocol of the mesh. Entries lead only to later ones, so that there are no cycles.
+ */
 export const HTTP_SERVICES = ["a", "b", "c"];
 const TCP_SERVICES = ["d", "e"];
 export const SERVICES = [...HTTP_SERVICES, ...TCP_SERVICES];
@@ -47,7 +49,11 @@ export class RandomEntries {
     this.#providers = random.chance(0.3) ? ["one", "two"] : [];
   }
 
-  /** Returns entries in the order of their writes. @param gateways the kinds of the gateways that are registered */
+  /**
+   * Returns entries in the order of their writes.
+   *
+   * @param gateways the kinds of the gateways that are registered
+   */
   entries(gateways: readonly string[]): readonly Entry[] {
     const random = this.#random;
     const isGlobal = random.chance(0.4);
@@ -263,7 +269,10 @@ export class RandomEntries {
     return { Kind: "service-splitter", Name, Splits };
   }
 
-  /** Returns conditions for routes and permissions. rbac-decisions.ts has requests that match them, and others. */
+  /**
+   * Returns conditions for routes and permissions. rbac-decisions.ts has requests that match them,
+   * and others.
+   */
   #conditions(path: object): object {
     const random = this.#random;
     const header = (): object => ({
@@ -450,7 +459,9 @@ export class RandomEntries {
     };
   }
 
-  /** The paths of different routes have different lengths: Consul orders equal matches at random. */
+  /**
+   * The paths of different routes have different lengths: Consul orders equal matches at random.
+   */
   #apiGateway(): readonly Entry[] {
     const random = this.#random;
     const tls = (): object | undefined =>

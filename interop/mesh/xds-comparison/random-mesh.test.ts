@@ -29,7 +29,9 @@ const OMITTED = [
 /** Consul 1.16 has no snake case for these, besides those of choices.ts. */
 const WITHOUT_ALIAS = /^(IngressServiceConfig\.Max\w+|ConnectProxyConfig\.EnvoyExtensions)$/;
 
-/** Returns the fields of Consul 1.16 in a record and in those inside it, without the omitted ones. */
+/**
+ * Returns the fields of Consul 1.16 in a record and in those inside it, without the omitted ones.
+ */
 function fieldsOf(schema: FieldSchema): readonly (readonly [string, string, FieldSchema])[] {
   return Object.entries<FieldSchema>(schema.properties ?? {})
     .map(([name, field]) => [`${schema["x-struct"]}.${name}`, name, field] as const)

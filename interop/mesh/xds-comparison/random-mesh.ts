@@ -1,4 +1,7 @@
-/** A random service mesh: config entries, instances in the catalog, and the proxies whose resources are compared. */
+/**
+ * A random service mesh: config entries, instances in the catalog, and the proxies whose resources
+ * are compared.
+ */
 import { Choices, inSnakeCase } from "./choices.ts";
 import { EXTERNAL, PEER, RandomEntries, SERVICES, type Entry } from "./random-entries.ts";
 import {
@@ -30,11 +33,18 @@ export interface RandomMesh {
   readonly query: { readonly Name: string };
 }
 
-/** The number of meshes that share their agents, their default policy, the second datacenter and the peer. */
+/**
+ * The number of meshes that share their agents, their default policy, the second datacenter and the
+ * peer.
+ */
 export const MESHES_PER_GROUP = 50;
 const GATEWAYS = ["mesh-gateway", "terminating-gateway", "ingress-gateway", "api-gateway"];
 
-/** Returns an instance on a node of its own. @param at selects its addresses */
+/**
+ * Returns an instance on a node of its own.
+ *
+ * @param at selects its addresses
+ */
 function instance(random: Choices, at: number, Service: object, hostName?: string) {
   const Address = hostName ?? random.maybe(0.7, `10.1.0.${at}`);
   const isGateway = "Kind" in Service && Service.Kind === "mesh-gateway";
@@ -125,7 +135,10 @@ function upstreams(random: Choices, query: string): readonly object[] {
   }));
 }
 
-/** Returns a service and its sidecar. The agent gives the checks of several services their ports in any order, so only the first has one. */
+/**
+ * Returns a service and its sidecar. The agent gives the checks of several services their ports in
+ * any order, so only the first has one.
+ */
 function withSidecar(random: Choices, Name: string, at: number, query: string): Registration[] {
   const Address = `127.0.9.${1 + at}`;
   const check = random.oneOf<object>(
@@ -188,7 +201,10 @@ const gateway = (random: Choices, Kind: string, at: number): Registration => ({
 /** Consul has no aliases for the entries of API gateways. */
 export const hasAliases = (kind: string): boolean => !/^api-|-route$|-certificate$/.test(kind);
 
-/** Consul panics if it merges the headers of nested splits, and only the overriding ones have `Add` or `Set`. */
+/**
+ * Consul panics if it merges the headers of nested splits, and only the overriding ones have `Add`
+ * or `Set`.
+ */
 function crashesConsul({ Name, Splits = [] }: Json, all: readonly Json[]): boolean {
   const innerOf = ({ Service, ServiceSubset }: Json): readonly Json[] =>
     all.flatMap((one) =>
@@ -221,7 +237,8 @@ export function randomMesh(seed: number): RandomMesh {
   const sidecars = [random.oneOf("a", "b"), random.oneOf("c", "d")];
   const withSidecars = sidecars.flatMap((name, at) => withSidecar(random, name, at, query.Name));
   const defaults = entries.find(({ entry }) => entry.Kind === "proxy-defaults")?.entry;
-  // Consul adds an upstream to a transparent proxy with a mode for mesh gateways. Its catalog then refuses a gateway.
+  // Consul adds an upstream to a transparent proxy with a mode for mesh gateways. Its catalog then
+  // refuses a gateway.
   const reachesCatalog = ({ Proxy }: Json): boolean =>
     defaults?.["Mode"] !== "transparent" || !(defaults["MeshGateway"] ?? Proxy.MeshGateway);
   return {

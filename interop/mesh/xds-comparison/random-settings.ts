@@ -1,4 +1,7 @@
-/** Random settings that both registrations and config entries have: the free-form `Config`, custom messages of Envoy, and extensions. */
+/**
+ * Random settings that both registrations and config entries have: the free-form `Config`, custom
+ * messages of Envoy, and extensions.
+ */
 import type { Choices } from "./choices.ts";
 
 const message = (type: string, fields: object): object => ({
@@ -52,7 +55,9 @@ export function customListener(name: string, port: number, isHttp = false): stri
   });
 }
 
-/** Returns keys of `Proxy.Config` for all kinds of proxies. Consul also reads numbers from texts. */
+/**
+ * Returns keys of `Proxy.Config` for all kinds of proxies. Consul also reads numbers from texts.
+ */
 export const proxyConfig = (random: Choices): object => ({
   ...random.fields(0.15, {
     bind_address: "127.0.9.9",
@@ -152,7 +157,10 @@ export const meshGateway = (random: Choices): object => ({
   Mode: random.oneOf("none", "local", "remote"),
 });
 
-/** Returns the fields that `proxy-defaults`, `service-defaults` and the registration of a sidecar share. */
+/**
+ * Returns the fields that `proxy-defaults`, `service-defaults` and the registration of a sidecar
+ * share.
+ */
 export const sidecarSettings = (random: Choices): Record<string, unknown> => ({
   ...random.fields(0.2, {
     Mode: random.oneOf("transparent", "transparent", "direct"),
@@ -210,7 +218,10 @@ function extension(random: Choices): object {
   };
 }
 
-/** Consul refuses lists with one item here. It fails without a `GrpcService` if the service speaks TCP. */
+/**
+ * Consul refuses lists with one item here. It fails without a `GrpcService` if the service speaks
+ * TCP.
+ */
 function authorization(random: Choices): object {
   const Target = { URI: "127.0.0.1:9191", Timeout: "250ms" };
   const headers = ["a", "b"].map((Key) => ({ Key, Value: "1" }));

@@ -1,4 +1,7 @@
-/** Evaluates Envoy's RBAC rules for a fixed set of clients and requests, so that different rules with the same decisions are equal. */
+/**
+ * Evaluates Envoy's RBAC rules for a fixed set of clients and requests, so that different rules
+ * with the same decisions are equal.
+ */
 import type { Json } from "./xds-client.ts";
 
 const idOf = (cluster: string, service: string, datacenter = cluster): string =>
@@ -119,7 +122,10 @@ export interface RbacContext {
   readonly providers: readonly string[];
 }
 
-/** Returns a text for each client and token, with `+` for each request that passes and `-` for each other. */
+/**
+ * Returns a text for each client and token, with `+` for each request that passes and `-` for each
+ * other.
+ */
 export function decisionsOf(rules: Json, context: RbacContext): Json {
   const { isHttp, trustsPeer, forwarding, providers } = context;
   const decide = ([id, given]: (typeof CLIENTS)[string], tokens: object): string => {

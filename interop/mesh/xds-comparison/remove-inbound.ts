@@ -1,4 +1,7 @@
-/** For the rows of differences.ts about inbound traffic, extensions and failures: each function makes both sides equal in the respect of its row. */
+/**
+ * For the rows of differences.ts about inbound traffic, extensions and failures: each function
+ * makes both sides equal in the respect of its row.
+ */
 import { isDeepStrictEqual } from "node:util";
 import {
   clustersIn,
@@ -105,15 +108,19 @@ const hasCustomListener = (pair: Pair): boolean =>
     "envoy_public_listener_json",
   );
 
-/** Consul verifies no tokens at terminating gateways and custom listeners. Requests without a token must get the same decisions. */
+/**
+ * Consul verifies no tokens at terminating gateways and custom listeners. Requests without a token
+ * must get the same decisions.
+ */
 export function verifiedTokens(pair: Pair): void {
   if (!hasCustomListener(pair) && pair.id !== "terminating-gateway") return;
   forBoth(pair, ({ http_filters: theirs }, { http_filters: ours }) => {
     if (theirs === undefined || theirs.jwt_authn || !ours?.jwt_authn) return;
     deleteFilters(ours, (type) => type === "jwt_authn");
     for (const { rbac } of [theirs, ours]) {
-      for (const [, byToken] of entriesOf(rbac?.decisions))
+      for (const [, byToken] of entriesOf(rbac?.decisions)) {
         deleteWhere(byToken, (token) => token !== "no token");
+      }
     }
   });
 }
@@ -122,7 +129,10 @@ const isAuthorizer = (type: string): boolean => type.startsWith("ext_authz");
 const countAuthorizers = (filters: Json): number =>
   Object.keys(filters ?? {}).filter(isAuthorizer).length;
 
-/** Consul selects the kind of the filter by the exact text of `protocol`. It omits an optional one that does not fit each chain. */
+/**
+ * Consul selects the kind of the filter by the exact text of `protocol`. It omits an optional one
+ * that does not fit each chain.
+ */
 function authorizersOfOtherProtocols(pair: Pair): void {
   const { consul, rollcall } = pair;
   const [name = ""] = Object.keys(consul.listeners).filter((one) => one.startsWith("public_"));
@@ -193,12 +203,14 @@ export function exposedPaths(pair: Pair): void {
       deleteFilters(one.http_filters, (type) => type.startsWith("lua")),
     );
   }
-  // The paths to the port of the service, or to one port of its socket, can have different protocols.
+  // The paths to the port of the service, or to one port of its socket, can have different
+  // protocols.
   const isOwnPort = (name = ""): boolean => name.startsWith("exposed_cluster_8080");
   if (
     ![...clustersIn(rollcall.listeners)].some((name) => isOwnPort(name) && !consul.clusters[name])
-  )
+  ) {
     return;
+  }
   for (const { listeners, clusters } of [consul, rollcall]) {
     deleteWhere(clusters, isOwnPort);
     forEachObject(listeners, (one) => {
@@ -220,16 +232,18 @@ export function terminatingNames(pair: Pair): void {
       delete rollcall.custom_validator_config;
     }
     if (consul.decisions && findEntry(pair, "exported-services", "default")) {
-      for (const one of [consul, rollcall])
+      for (const one of [consul, rollcall]) {
         deleteWhere(one.decisions, (name) => /^. of the peer$/.test(name));
+      }
     }
     const [theirs, ours] = [consul.filter_chains, rollcall.filter_chains];
     if (theirs === undefined) return;
     for (const chains of [theirs, ours]) delete chains["port=any"];
     deleteWhere(ours, (key) => key.includes(".external."));
     const external = "port=any server_names=outside.example";
-    if (ours[external])
+    if (ours[external]) {
       ours[`port=any server_names=${[...clustersIn(ours[external])][0]}`] = ours[external];
+    }
     delete ours[external];
   });
 }

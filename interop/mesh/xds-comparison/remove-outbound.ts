@@ -1,4 +1,7 @@
-/** For the rows of differences.ts about upstreams and routes: each function makes both sides equal in the respect of its row. */
+/**
+ * For the rows of differences.ts about upstreams and routes: each function makes both sides equal
+ * in the respect of its row.
+ */
 import { DESTINATIONS } from "./random-entries.ts";
 import {
   clustersIn,
@@ -63,7 +66,10 @@ function hostsOfDefaultSubsets(pair: Pair): void {
   }
 }
 
-/** With a redirect, Consul dials the instances of the target directly, with the timeout of the redirecting upstream. */
+/**
+ * With a redirect, Consul dials the instances of the target directly, with the timeout of the
+ * redirecting upstream.
+ */
 const isInRedirect = ({ mesh }: Pair, service: string): boolean =>
   mesh.entries.some(
     ({ entry }: Json) => entry.Redirect && [entry.Name, entry.Redirect.Service].includes(service),
@@ -84,7 +90,8 @@ export function dialedAddresses(pair: Pair): void {
     .concat(withListener);
   for (const [name, cluster, own] of clustersOfBoth(pair)) {
     if (!name.startsWith("passthrough~")) continue;
-    // With subsets or a listener, the upstream can have a timeout of its own. Consul reaches the own service only through others.
+    // With subsets or a listener, the upstream can have a timeout of its own. Consul reaches the
+    // own service only through others.
     if (
       serviceOf(name) === pair.id.charAt(0) ||
       isInRedirect(pair, serviceOf(name)) ||
@@ -92,8 +99,9 @@ export function dialedAddresses(pair: Pair): void {
       Object.keys(rollcall.listeners).some(
         (one) => one.startsWith(serviceOf(name)) && /^\w\W/.test(one),
       )
-    )
+    ) {
       for (const one of [cluster, own]) delete one.connect_timeout;
+    }
   }
   const isDirect = (chain: Json): boolean => filterOf(chain)?.cluster?.startsWith("passthrough~");
   const hasChain = (chain: Json): boolean =>
@@ -171,8 +179,9 @@ function localGatewaysOfTargets(pair: Pair): void {
     if (findEntry(pair, "service-defaults", service)?.MeshGateway?.Mode !== "local") continue;
     const isLocal = (one: Json): boolean =>
       Object.keys(endpointsOf(one)).every((address) => gateways.includes(address.split(":")[0]));
-    if (isLocal(own) && (isEmpty(endpointsOf(cluster)) || !isLocal(cluster)))
+    if (isLocal(own) && (isEmpty(endpointsOf(cluster)) || !isLocal(cluster))) {
       own.load_assignment = cluster.load_assignment;
+    }
   }
 }
 
@@ -180,8 +189,11 @@ export function ignoredSettings(pair: Pair): void {
   localGatewaysOfTargets(pair);
   const ofUpstreams = JSON.stringify(proxyOf(pair).Upstreams ?? proxyOf(pair).upstreams ?? []);
   for (const [, cluster, own] of clustersOfBoth(pair)) {
-    if (!findEntry(pair, "service-defaults", pair.id.replace("-sidecar-proxy", ""))?.UpstreamConfig)
+    if (
+      !findEntry(pair, "service-defaults", pair.id.replace("-sidecar-proxy", ""))?.UpstreamConfig
+    ) {
       break;
+    }
     if (ofUpstreams.includes('"passive_health_check"')) {
       deleteExtra(own.outlier_detection, cluster.outlier_detection, () => true);
     }
@@ -194,7 +206,8 @@ export function ignoredSettings(pair: Pair): void {
       );
     }
   }
-  // Consul writes a fixed route into the listener if only the key `Protocol` of the upstream selects HTTP.
+  // Consul writes a fixed route into the listener if only the key `Protocol` of the upstream
+  // selects HTTP.
   if (ofUpstreams.includes('"Protocol"')) {
     forBoth(pair, (consul, rollcall) => {
       if (consul.rds || !rollcall.rds) return;
@@ -210,7 +223,10 @@ export function ignoredSettings(pair: Pair): void {
   }
 }
 
-/** Returns a route for each weighted cluster. `share` is the percentage of the requests for it and for those before it. */
+/**
+ * Returns a route for each weighted cluster. `share` is the percentage of the requests for it and
+ * for those before it.
+ */
 function withoutWeights({ route, ...rest }: Json): readonly Json[] {
   const { weighted_clusters, prefix_rewrite: _, ...action } = route;
   if (weighted_clusters === undefined) return [{ route, ...rest, share: 100 }];
@@ -258,12 +274,13 @@ export function apiRules(pair: Pair): void {
         theirs.request_headers_to_remove?.sort();
       }
       const service = /(\w)\.default\./.exec(theirs.route?.cluster ?? "")?.[1] ?? "";
-      if (findEntry(pair, "service-resolver", service) && own.route)
+      if (findEntry(pair, "service-resolver", service) && own.route) {
         theirs.route = {
           ...theirs.route,
           cluster: own.route.cluster,
           hash_policy: own.route.hash_policy,
         };
+      }
     }
   });
 }
@@ -289,14 +306,16 @@ export function sharedClusters(pair: Pair): void {
         JSON.stringify(entry).includes(`"Service":"${serviceOf(name)}"`),
     );
   for (const [name, cluster, own] of clustersOfBoth(pair)) {
-    if (/^(custom|central)-/.test(name) && isEmpty(endpointsOf(cluster)))
+    if (/^(custom|central)-/.test(name) && isEmpty(endpointsOf(cluster))) {
       own.load_assignment = cluster.load_assignment;
+    }
     if (!isShared(name)) continue;
     // An upstream in a peer has no load balancer, and a resolver that redirects to it can have one.
     const isOfResolver = (field: string): boolean =>
       name.includes(".external.") && /^(lb_policy|ring_hash_|least_request_)/.test(field);
-    for (const one of [cluster, own])
+    for (const one of [cluster, own]) {
       deleteWhere(one, (field) => OF_UPSTREAMS.includes(field) || isOfResolver(field));
+    }
   }
   const peersOf = ({ clusters }: Json): string =>
     entriesOf(clusters)
@@ -341,15 +360,17 @@ export function emptyParts(pair: Pair): void {
     );
     forBoth(pair, ({ filter_chains: theirs }, { filter_chains: ours }) => {
       if (theirs === undefined) return;
-      if (id === "mesh-gateway")
+      if (id === "mesh-gateway") {
         deleteExtra(
           ours,
           theirs,
           (key) =>
             key.includes(".external.") && (isMissing(key) || !hasProxies(pair, serviceOf(key))),
         );
-      if (id === "terminating-gateway")
+      }
+      if (id === "terminating-gateway") {
         deleteExtra(ours, theirs, (_, one) => leadsNowhere(one, rollcall));
+      }
       deleteExtra(
         theirs,
         ours,

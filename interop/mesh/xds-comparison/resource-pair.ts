@@ -1,4 +1,7 @@
-/** The resources that both programs give one proxy, and the functions with which the rows of differences.ts read and change them. */
+/**
+ * The resources that both programs give one proxy, and the functions with which the rows of
+ * differences.ts read and change them.
+ */
 import type { RandomMesh } from "./random-mesh.ts";
 import { forEachObject, type Json } from "./xds-client.ts";
 
@@ -81,7 +84,10 @@ export function reachedBy(listeners: Json, clusters: Json): Set<string> {
   return names;
 }
 
-/** Runs a change of the listeners. Deletes the clusters that only one side has, and that only the deleted parts have reached. */
+/**
+ * Runs a change of the listeners. Deletes the clusters that only one side has, and that only the
+ * deleted parts have reached.
+ */
 export function withClusters({ consul, rollcall }: Pair, change: () => void): void {
   const reached = () =>
     [consul, rollcall].map(({ listeners, clusters }) => reachedBy(listeners, clusters));

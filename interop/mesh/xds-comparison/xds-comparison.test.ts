@@ -1,7 +1,8 @@
 /**
- * Gives Consul 1.16.4 and Rollcall the same random meshes, and compares the resources of their proxies and their bootstrap files.
- * `FULL_SIZE=1` compares 1,000 meshes, and `SHARD=1/4` a quarter of them. With `RECORD=1` the test writes what Consul has sent to its
- * recording, which is needed after each change of the generators.
+ * Gives Consul 1.16.4 and Rollcall the same random meshes, and compares the resources of their
+ * proxies and their bootstrap files. `FULL_SIZE=1` compares 1,000 meshes, and `SHARD=1/4` a quarter
+ * of them. With `RECORD=1` the test writes what Consul has sent to its recording, which is needed
+ * after each change of the generators.
  */
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -14,16 +15,25 @@ import { MeshGroup, type AppliedMesh, type Observation } from "./mesh-group.ts";
 import { MESHES_PER_GROUP, randomMesh, type RandomMesh } from "./random-mesh.ts";
 
 const RECORDING = new URL("../../testdata/xds-1.16.json.br", import.meta.url);
-/** A rule of an API gateway and a split of its service add the same header (docs/migrate/envoy-differences.md). */
+/**
+ * A rule of an API gateway and a split of its service add the same header
+ * (docs/migrate/envoy-differences.md).
+ */
 const DIFFERENT_SEED = 297;
-/** The seeds of two groups: the first allows connections by default. Together they need each row of differences.ts. */
+/**
+ * The seeds of two groups: the first allows connections by default. Together they need each row of
+ * differences.ts.
+ */
 const RECORDED = [
   [0, 1, 3, 4, 5, 7, 10, 16, 17, 20, 31],
   [50, 51, 54, 57, 61, 63, 69, 70],
 ];
 /** Each bootstrap file needs a process. */
 const BOOTSTRAPS_PER_GROUP = 5;
-/** Consul collects changes for 200 ms. Until it has been silent for longer, its resources can be incomplete. */
+/**
+ * Consul collects changes for 200 ms. Until it has been silent for longer, its resources can be
+ * incomplete.
+ */
 const CONSUL_QUIET_MS = 500;
 
 type Recording = Record<number, { readonly input: string; readonly observation: Observation }>;
@@ -84,8 +94,9 @@ test(
         if (!IS_FULL_SIZE) recording[seed] = { input: digestOf(mesh), observation };
       }
     }
-    if (process.env["RECORD"] === "1")
+    if (process.env["RECORD"] === "1") {
       writeFileSync(RECORDING, brotliCompressSync(JSON.stringify(recording)));
+    }
   },
 );
 

@@ -1,6 +1,8 @@
 /**
- * Each query parameter and request header of Consul 1.16.4, for each operation, is in one of three classes. It is refused, it is
- * harmless for a reason, or it has an effect: two requests that differ only in it get different results.
+ * Each query parameter and request header of Consul 1.16.4, for each operation, is in one of three
+ * classes. It is refused, it is harmless for a reason, or it has an effect: two requests that
+ * differ only in it get different results.
+ *
  * @module-tag slow
  */
 import { readFileSync } from "node:fs";
@@ -61,7 +63,9 @@ const CACHED =
 const FILTERED =
   "agent/(checks|services|members)|catalog/(nodes|services|service/|connect/|node/|node-services)|/v1/health|/config/|intentions |ui/(nodes|services)";
 
-/** The first rule that matches applies. Consul, too, gives the same result with and without these. */
+/**
+ * The first rule that matches applies. Consul, too, gives the same result with and without these.
+ */
 const HARMLESS: readonly (readonly [rule: RegExp, reason: string])[] = [
   [rule("(PUT|DELETE) /v1/kv|session/renew", `keys ${READ}`), "a write has no options of reads"],
   [rule("PUT /v1/snapshot", "stale"), "only the leader restores"],
@@ -99,7 +103,10 @@ function classOf(pair: Pair): Class {
 /** A request without a parameter, and what changes with it. */
 interface Probe {
   readonly value: string;
-  /** `+`: the pattern matches only with the parameter. `-`: only without it, and the request with it succeeds. */
+  /**
+   * `+`: the pattern matches only with the parameter. `-`: only without it, and the request with it
+   * succeeds.
+   */
   readonly sign: "+" | "-";
   readonly pattern: RegExp;
   readonly base?: Variation;
@@ -139,7 +146,10 @@ const withoutLeader = (value: string, query: string): Probe => ({
   base: { query },
 });
 
-/** The parameters that many operations have, by the state of the cluster in which they have their effect. */
+/**
+ * The parameters that many operations have, by the state of the cluster in which they have their
+ * effect.
+ */
 const COMMON = {
   healthy: {
     dc: anonymous("nowhere", /No path to datacenter/),
@@ -189,7 +199,10 @@ const OWN = testdata("parameter-effects.txt").map((line) => {
   return { operation, name, probe };
 });
 
-/** Their effects need gossip, a log, distances or datacenters, which have their own tests. Here fakes record their arguments. */
+/**
+ * Their effects need gossip, a log, distances or datacenters, which have their own tests. Here
+ * fakes record their arguments.
+ */
 const PASSED_ON = lines(`
   PUT /v1/agent/force-leave/ prune "prune":true
   PUT /v1/agent/force-leave/ wan "pools":"wan"

@@ -1,4 +1,7 @@
-/** Three servers with one record of every kind, and a valid request for each operation of the HTTP API. */
+/**
+ * Three servers with one record of every kind, and a valid request for each operation of the HTTP
+ * API.
+ */
 import { ROUTES } from "../../http/routes/routes.ts";
 import { startAgentCluster, type AgentCluster, type ClusterAgent } from "../testkit.ts";
 
@@ -35,7 +38,10 @@ const INTENTION = { SourceName: "web", DestinationName: "db", Action: "deny" };
 const QUERY = { Name: "q", Service: { Service: "web" } };
 const COORD = { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 0.001 };
 
-/** The end of the path and the body, by a pattern of operations. The first match applies. `$name` is the ID of a record. */
+/**
+ * The end of the path and the body, by a pattern of operations. The first match applies. `$name` is
+ * the ID of a record.
+ */
 const REQUESTS: readonly (readonly [operation: RegExp, suffix: string, body?: unknown])[] = [
   [/^PUT .*auth-method$/, "", JWT_METHOD],
   [/auth-method\/$/, "m", JWT_METHOD],
@@ -103,9 +109,16 @@ export interface Variation {
 export interface ParameterFixture extends AsyncDisposable {
   readonly cluster: AgentCluster;
   readonly leader: ClusterAgent;
-  /** Sends a request to the first leader. Returns `<status> after <virtual seconds>s`, a line for each header, and the body. */
+  /**
+   * Sends a request to the first leader. Returns `<status> after <virtual seconds>s`, a line for
+   * each header, and the body.
+   */
   send(operation: OperationName, variation?: Variation): Promise<string>;
-  /** Sends a request with the management token, and advances the clock until its response. @returns the body */
+  /**
+   * Sends a request with the management token, and advances the clock until its response.
+   *
+   * @returns the body
+   */
   run(request: string, body?: unknown): Promise<string>;
 }
 
@@ -153,7 +166,10 @@ export async function startParameterFixture(): Promise<ParameterFixture> {
   return fixture;
 }
 
-/** Only `n1` has coordinates, so it is the nearest node, and otherwise the last one. Only `n0` is failing. */
+/**
+ * Only `n1` has coordinates, so it is the nearest node, and otherwise the last one. Only `n0` is
+ * failing.
+ */
 const instances = ["n0", "n1"].flatMap((Node) =>
   [
     { Service: "web", Tags: [`tag-${Node}`] },

@@ -1,5 +1,6 @@
 /**
  * Client agents with `auto_config`, and a server that authorizes them, in virtual time.
+ *
  * @module-tag slow
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -79,7 +80,9 @@ async function stop(agent: TestAgent): Promise<void> {
   await world.clock.until(agent[Symbol.asyncDispose]() as Promise<void>);
 }
 
-/** Waits until the servers have registered the client, which needs its token and its certificate. */
+/**
+ * Waits until the servers have registered the client, which needs its token and its certificate.
+ */
 async function expectRegistered(server: TestAgent): Promise<void> {
   await world.clock.run(40_000);
   const request = { path: "/v1/catalog/node/n2", ...AS_MANAGER };

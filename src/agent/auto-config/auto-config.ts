@@ -1,9 +1,9 @@
 /**
- * Auto-config: a client agent proves its identity to the servers with a JSON Web Token, and gets its certificate, its token, the
- * gossip key and further settings (Consul docs: `auto_config`).
+ * Auto-config: a client agent proves its identity to the servers with a JSON Web Token, and gets
+ * its certificate, its token, the gossip key and further settings (Consul docs: `auto_config`).
  *
- * The token is used once. The agent stores the reply, and renews its certificate with the token that it received. Only if the
- * certificate has expired, it requests everything again.
+ * The token is used once. The agent stores the reply, and renews its certificate with the token
+ * that it received. Only if the certificate has expired, it requests everything again.
  */
 import type { LoadedConfig, ReceivedSettings, RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -36,7 +36,10 @@ export interface AutoConfig {
   readonly loaded: LoadedConfig;
 }
 
-/** Resolves when a server has sent the configuration, at once if it is stored. Renews the certificate until disposal. */
+/**
+ * Resolves when a server has sent the configuration, at once if it is stored. Renews the
+ * certificate until disposal.
+ */
 export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoConfig> {
   const { clock, random, disk } = given.platform;
   const logger = given.logger.named("auto_config");
@@ -68,7 +71,8 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
       if (isChange) onChange();
       return certificateOf(next);
     },
-    // A renewal uses the certificate itself: a refused one can only be replaced after it has expired.
+    // A renewal uses the certificate itself: a refused one can only be replaced after it has
+    // expired.
     isRefused: () => false,
     use: (issued) => tls.useAutoCertificate(issued),
     onWaiting,

@@ -82,8 +82,9 @@ test.each([
     startAgent(world, CLIENT, hcl(""), `-retry-join=${SERVER}`),
     120_000,
   );
-  for (const agent of [first, server])
+  for (const agent of [first, server]) {
     await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+  }
   clock.jumpWall(hours * 3_600_000);
   const argv = ["-data-dir=/data", `-bind=${CLIENT}`, `-retry-join=${SERVER}`];
   let client: TestAgent | undefined;

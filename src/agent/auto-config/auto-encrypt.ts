@@ -1,6 +1,6 @@
 /**
- * Auto-encrypt: a client agent without certificate files gets its certificate from the servers, and with it their authorities
- * (Consul docs: `auto_encrypt`).
+ * Auto-encrypt: a client agent without certificate files gets its certificate from the servers, and
+ * with it their authorities (Consul docs: `auto_encrypt`).
  */
 import type { SignedResponse } from "../../model/index.ts";
 import type { AutoCertificate } from "../../tls/index.ts";
@@ -9,7 +9,10 @@ import { checkCertificate, createAgentRequest, warnOfInvalidNames } from "./cert
 import { CertificateRenewal } from "./certificate-renewal.ts";
 import { storedCertificate } from "./stored-certificate.ts";
 
-/** Resolves when a server has issued the certificate, at once if a valid one is stored. Renews it until disposal. */
+/**
+ * Resolves when a server has issued the certificate, at once if a valid one is stored. Renews it
+ * until disposal.
+ */
 export async function startAutoEncrypt(given: NewClientOptions): Promise<CertificateRenewal> {
   const { clock, random } = given.platform;
   const logger = given.logger.named("auto_config");
@@ -55,7 +58,8 @@ function requestCertificate(
     VerifyServerHostname,
   }: SignedResponse) => {
     checkCertificate(IssuedCert.CertPEM, privateKey);
-    // Servers without ca_file send none. As in Consul, their certificates must then be of the service mesh.
+    // Servers without ca_file send none. As in Consul, their certificates must then be of the
+    // service mesh.
     const authorities = ManualCARoots?.length
       ? ManualCARoots
       : (ConnectCARoots.Roots ?? []).map(({ RootCert }) => RootCert);

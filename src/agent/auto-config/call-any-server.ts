@@ -14,7 +14,10 @@ export interface NewClientOptions {
   readonly memory: MemoryBudget;
   readonly config: () => RuntimeConfig;
   readonly tls: TlsConfigurator;
-  /** Returns the RPC addresses of the servers in the gossip pool; none before this agent has joined it. */
+  /**
+   * Returns the RPC addresses of the servers in the gossip pool; none before this agent has joined
+   * it.
+   */
   readonly knownServers: () => readonly string[];
   /** Called once if no server responds at first. */
   readonly onWaiting: () => void;
@@ -25,11 +28,17 @@ interface AnyServerCall<M extends NewClientMethod, T> {
   readonly args: RemoteMethods[M]["args"];
   /** Whether this agent has no valid certificate. */
   readonly isExpired: boolean;
-  /** Converts the reply. @throws {RollcallError} for one that is unusable: the next server is asked */
+  /**
+   * Converts the reply.
+   *
+   * @throws {RollcallError} for one that is unusable: the next server is asked
+   */
   readonly accept: (reply: RemoteMethods[M]["reply"]) => T;
 }
 
-/** Returns the first usable reply; undefined if there is none. The errors of the servers are logged. */
+/**
+ * Returns the first usable reply; undefined if there is none. The errors of the servers are logged.
+ */
 export async function callAnyServer<M extends NewClientMethod, T>(
   { platform, logger, memory, config, tls, knownServers }: NewClientOptions,
   { method, args, isExpired, accept }: AnyServerCall<M, T>,
@@ -65,7 +74,10 @@ const shuffle = (addresses: readonly string[], random: Random): readonly string[
 
 type Settings = Pick<RuntimeConfig, "gossip" | "ports" | "autoConfig">;
 
-/** Returns the RPC addresses in `auto_config.server_addresses`, or else of `retry_join` and `start_join`. Host names are resolved. */
+/**
+ * Returns the RPC addresses in `auto_config.server_addresses`, or else of `retry_join` and
+ * `start_join`. Host names are resolved.
+ */
 async function configuredServerAddresses(
   { gossip, ports, autoConfig }: Settings,
   { platform, logger }: { readonly platform: DiscoveryPlatform; readonly logger: Logger },

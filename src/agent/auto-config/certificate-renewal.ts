@@ -1,6 +1,7 @@
 /**
- * The certificate of a client agent that the servers issue: requests it at the start and renews it before it expires. After
- * failures it asks all servers again until one responds, also when the certificate has expired in the meantime.
+ * The certificate of a client agent that the servers issue: requests it at the start and renews it
+ * before it expires. After failures it asks all servers again until one responds, also when the
+ * certificate has expired in the meantime.
  */
 import { X509Certificate } from "node:crypto";
 import {
@@ -14,21 +15,28 @@ import {
 } from "../../platform/index.ts";
 import { parseValidity, type AutoCertificate } from "../../tls/index.ts";
 
-/** Longest waiting time between two rounds. Consul continues to double it, so that agents return late after an outage. */
+/**
+ * Longest waiting time between two rounds. Consul continues to double it, so that agents return
+ * late after an outage.
+ */
 const RETRY_MAX_MS = 60_000;
-/** Retries take up to this part longer, so that agents that lost their servers together do not return together. */
+/**
+ * Retries take up to this part longer, so that agents that lost their servers together do not
+ * return together.
+ */
 const RETRY_JITTER = 0.25;
 /** A certificate is renewed after a random part of its life. */
 const RENEW_MIN = 0.6;
 const RENEW_MAX = 0.9;
 /**
- * Timers stop while a machine sleeps, so the age is checked often. After a change of the root, each agent renews at its next
- * check: these are at different times.
+ * Timers stop while a machine sleeps, so the age is checked often. After a change of the root, each
+ * agent renews at its next check: these are at different times.
  */
 const CHECK_INTERVAL_MS = 30_000;
 
 /**
  * Requests a certificate from all servers in turn.
+ *
  * @param isExpired whether this agent has no valid certificate
  * @returns undefined if no server issued one; the reasons are logged
  */
@@ -42,7 +50,10 @@ export interface CertificateRenewalOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly request: RequestCertificate;
-  /** Whether servers seem to refuse the certificate, for example because the clock of its issuer was wrong. */
+  /**
+   * Whether servers seem to refuse the certificate, for example because the clock of its issuer was
+   * wrong.
+   */
   readonly isRefused: () => boolean;
   /** Uses a certificate for new connections. */
   readonly use: (issued: AutoCertificate) => void;
@@ -66,7 +77,9 @@ export class CertificateRenewal implements Disposable {
 
   /**
    * Resolves when a server has issued the first certificate.
-   * @param stored a certificate from the last start, which is used instead. If it has expired, it is renewed at once
+   *
+   * @param stored a certificate from the last start, which is used instead. If it has expired, it
+   *   is renewed at once
    */
   async start(stored?: AutoCertificate): Promise<void> {
     if (stored === undefined) await this.#issue();
@@ -77,7 +90,9 @@ export class CertificateRenewal implements Disposable {
   }
 
   /**
-   * Renews the certificate soon if another root has signed it: the servers accept the previous root only for some time.
+   * Renews the certificate soon if another root has signed it: the servers accept the previous root
+   * only for some time.
+   *
    * @param rootId of the active root
    */
   rootChanged(rootId: string): void {
@@ -93,8 +108,9 @@ export class CertificateRenewal implements Disposable {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       if (this.#age?.isExpired !== true) await pause(clock, CHECK_INTERVAL_MS, signal);
-      if (signal.aborted || !(this.#isRootReplaced || this.#age?.mustRenew || isRefused()))
+      if (signal.aborted || !(this.#isRootReplaced || this.#age?.mustRenew || isRefused())) {
         continue;
+      }
       await this.#issue();
       if (!signal.aborted) {
         logger.info("TLS certificate renewed", { expires: this.#age?.expires });
@@ -145,7 +161,10 @@ export function retryDelayMs(failures: number, random: Random): number {
   return delayMs * (1 + random.float() * RETRY_JITTER);
 }
 
-/** The age of a certificate, counted from its receipt: its own times are those of the servers' clocks. */
+/**
+ * The age of a certificate, counted from its receipt: its own times are those of the servers'
+ * clocks.
+ */
 class CertificateAge {
   readonly #clock: Clock;
   readonly #receivedAt: Instant;
@@ -176,7 +195,10 @@ class CertificateAge {
     return this.#ageMs >= this.#lifeMs;
   }
 
-  /** By the clock that advanced more: one stops while the machine sleeps, and the other can be set back. */
+  /**
+   * By the clock that advanced more: one stops while the machine sleeps, and the other can be set
+   * back.
+   */
   get #ageMs(): number {
     const elapsedMs = this.#clock.now() - this.#receivedAt;
     const elapsedWallMs = this.#clock.wallMs() - this.#receivedAtWallMs;

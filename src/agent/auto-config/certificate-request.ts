@@ -1,4 +1,7 @@
-/** The certificate request of a client agent, with the names that Consul's agents request, and the check of the certificate. */
+/**
+ * The certificate request of a client agent, with the names that Consul's agents request, and the
+ * check of the certificate.
+ */
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { createCertificateRequest, spiffeUri } from "../../connect/csr/index.ts";

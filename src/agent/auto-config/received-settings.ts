@@ -1,4 +1,7 @@
-/** Converts the configuration that servers send to client agents into the keys of configuration files. */
+/**
+ * Converts the configuration that servers send to client agents into the keys of configuration
+ * files.
+ */
 import type { ReceivedSettings } from "../../config/index.ts";
 import type { ReceivedConfig } from "../../model/index.ts";
 

@@ -1,4 +1,7 @@
-/** The file that keeps the certificate of `auto_encrypt` and its key, so that an agent with `cache.persist` can start without servers. */
+/**
+ * The file that keeps the certificate of `auto_encrypt` and its key, so that an agent with
+ * `cache.persist` can start without servers.
+ */
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
@@ -11,7 +14,10 @@ import { checkCertificate } from "./certificate-request.ts";
 export function storedCertificate({ platform, logger, config, tls }: NewClientOptions) {
   const { dataDir, datacenter, nodeName, tls: settings } = config();
   const path = join(dataDir, "auto-encrypt.json");
-  /** After a change, the agent needs another certificate, or must no longer trust the stored authorities. */
+  /**
+   * After a change, the agent needs another certificate, or must no longer trust the stored
+   * authorities.
+   */
   const requestOf = (): string =>
     JSON.stringify([datacenter, nodeName, settings.autoCertificate, tls.loaded.rpc.context.ca]);
   const warn = (message: string, error: unknown): undefined => {

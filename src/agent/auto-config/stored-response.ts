@@ -1,6 +1,6 @@
 /**
- * The file in the data directory that keeps the configuration from the servers, so that the agent can start while they are
- * down. Its format is that of Consul. It contains secrets.
+ * The file in the data directory that keeps the configuration from the servers, so that the agent
+ * can start while they are down. Its format is that of Consul. It contains secrets.
  */
 import { join } from "node:path";
 import type { RuntimeConfig } from "../../config/index.ts";
@@ -29,7 +29,9 @@ export class StoredResponse {
     this.#path = devMode || dataDir === "" ? undefined : join(dataDir, "auto-config.json");
   }
 
-  /** Returns undefined if there is no usable file: the agent then requests its configuration again. */
+  /**
+   * Returns undefined if there is no usable file: the agent then requests its configuration again.
+   */
   async read(): Promise<AutoConfigResponse | undefined> {
     const path = this.#path;
     const bytes = path === undefined ? undefined : await this.#disk.read(path);
@@ -56,6 +58,9 @@ export class StoredResponse {
   }
 }
 
-/** Consul 1.8 and 1.16 have different names for this field, and neither starts with a name that it does not know. */
+/**
+ * Consul 1.8 and 1.16 have different names for this field, and neither starts with a name that it
+ * does not know.
+ */
 const withoutRenamed = (name: string, value: unknown): unknown =>
   name === "PreferServerCipherSuites" && value === false ? undefined : value;

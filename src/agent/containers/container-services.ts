@@ -1,7 +1,8 @@
 /**
  * The services that the labels of a container define. The labels are those of Registrator
- * (https://gliderlabs.github.io/registrator, "Container Overrides"): `SERVICE_NAME`, `SERVICE_TAGS`, `SERVICE_CHECK_HTTP`, …
- * With a port between (`SERVICE_8080_NAME`), a label concerns only that port of the container.
+ * (https://gliderlabs.github.io/registrator, "Container Overrides"): `SERVICE_NAME`,
+ * `SERVICE_TAGS`, `SERVICE_CHECK_HTTP`, … With a port between (`SERVICE_8080_NAME`), a label
+ * concerns only that port of the container.
  */
 import { SECOND, formatDuration, parseDuration } from "../../go/index.ts";
 import { CheckDefinition, ServiceDefinition, zeroValue } from "../../model/index.ts";
@@ -34,7 +35,9 @@ interface ContainerPort {
 export interface ContainerState {
   /** `running`, or another word such as `paused`, `restarting` or `exited`. */
   readonly Status: string;
-  /** `starting`, `healthy` or `unhealthy`. Without a health check, it is missing, empty or `none`. */
+  /**
+   * `starting`, `healthy` or `unhealthy`. Without a health check, it is missing, empty or `none`.
+   */
   readonly Health?: { readonly Status?: string } | null;
 }
 
@@ -44,12 +47,17 @@ export interface ContainerServices {
   readonly problems: readonly string[];
 }
 
-/** Marks the services that this agent registered for containers. `external-source` has a meaning for Consul's UI. */
+/**
+ * Marks the services that this agent registered for containers. `external-source` has a meaning for
+ * Consul's UI.
+ */
 export const CONTAINER_META = { source: "external-source", id: "container-id" } as const;
 const SOURCE = "docker";
 
 const DEFAULT_CHECK_INTERVAL_NS = 10 * SECOND;
-/** Time after which a container's own health counts as unknown if the Engine has not reported it. */
+/**
+ * Time after which a container's own health counts as unknown if the Engine has not reported it.
+ */
 const HEALTH_TTL_NS = 90 * SECOND;
 const ANY_ADDRESSES = new Set(["", "0.0.0.0", "::"]);
 /** Labels with a meaning of their own. All others become metadata. */
@@ -62,7 +70,10 @@ export const isContainerService = (meta: Readonly<Record<string, string>> | null
 /** Returns the ID of the check with the container's own health. */
 export const healthCheckIdOf = (serviceId: string): string => `container:${serviceId}`;
 
-/** Returns the service with a check that has the health of its container; unchanged if the container has no health check. */
+/**
+ * Returns the service with a check that has the health of its container; unchanged if the container
+ * has no health check.
+ */
 export function withContainerHealth(
   service: ServiceDefinition,
   { Health }: ContainerState,
@@ -81,6 +92,7 @@ export function withContainerHealth(
 
 /**
  * Returns one service for each named port of a container; none if its labels name no service.
+ *
  * @param all the containers of the engine, because a container can use the network of another one
  */
 export function servicesOfContainer(
@@ -141,7 +153,10 @@ interface Endpoint {
   readonly id: string;
 }
 
-/** Returns the address of the container: "" if it uses the network of the node, and undefined if it has none. */
+/**
+ * Returns the address of the container: "" if it uses the network of the node, and undefined if it
+ * has none.
+ */
 function ownAddressOf(container: Container, all: readonly Container[]): string | undefined {
   const mode = container.HostConfig?.NetworkMode ?? "";
   if (mode === "host") return "";
@@ -175,12 +190,16 @@ function endpointsOf(
   if (endpoints.size > 0 || !Number.isInteger(own) || own < 1 || own > 65535) {
     return [...endpoints.values()];
   }
-  // Without an address, the service would get that of the node, where another program can have this port.
+  // Without an address, the service would get that of the node, where another program can have this
+  // port.
   if (ownAddress === undefined) return [];
   return [{ id: String(own), port: own, address: ownAddress, publicPort: own }];
 }
 
-/** Returns the labels that apply to a port, without their prefixes. Those of the port replace those of the container. */
+/**
+ * Returns the labels that apply to a port, without their prefixes. Those of the port replace those
+ * of the container.
+ */
 function labelsOfPort(labels: ReadonlyMap<string, string>, port: number): Map<string, string> {
   const prefix = `${port}_`;
   const shared = [...labels].filter(([label]) => !/^\d+_/.test(label));
@@ -205,7 +224,10 @@ const metaOf = (settings: ReadonlyMap<string, string>): Record<string, string> =
       .map(([label, value]) => [label.toLowerCase(), value]),
   );
 
-/** Returns the check that the labels describe. The address is the service's own, so that labels cannot reach others. */
+/**
+ * Returns the check that the labels describe. The address is the service's own, so that labels
+ * cannot reach others.
+ */
 function checkOf(
   { address, publicPort }: Endpoint,
   settings: ReadonlyMap<string, string>,
@@ -230,8 +252,9 @@ function checkOf(
     CHECK_TTL: () => ({ TTL: duration("CHECK_TTL", 0), Interval: 0, Timeout: 0 }),
   };
   for (const script of ["CHECK_SCRIPT", "CHECK_CMD"]) {
-    if (settings.has(script))
+    if (settings.has(script)) {
       problems.push(`SERVICE_${script}: scripts are not supported; use SERVICE_CHECK_HTTP or _TCP`);
+    }
   }
   const kind = Object.keys(kinds).find((label) => settings.has(label));
   if (kind === undefined) return undefined;

@@ -1,6 +1,7 @@
 /**
  * The watch against a stand-in of the Docker Engine API. interop/platforms/docker-registrar.test.ts
  * has the real engines.
+ *
  * @module-tag slow
  */
 import { createServer, type ServerResponse } from "node:http";

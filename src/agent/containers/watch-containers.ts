@@ -1,13 +1,17 @@
 /**
- * Registers the containers of the local Docker or Podman engine as services, and deregisters those that have ended.
+ * Registers the containers of the local Docker or Podman engine as services, and deregisters those
+ * that have ended.
  *
- * Each event of the engine causes a comparison of all running containers with the registered services, so a lost event or a
- * restart of either program has no consequence. Registrations are stored like those of the API: after a restart of this agent
- * the first comparison removes the services of containers that have ended meanwhile.
+ * Each event of the engine causes a comparison of all running containers with the registered
+ * services, so a lost event or a restart of either program has no consequence. Registrations are
+ * stored like those of the API: after a restart of this agent the first comparison removes the
+ * services of containers that have ended meanwhile.
  *
- * The list of the engine is not enough to know whether a container can serve. It includes containers that are paused or wait for
- * a restart, has their health only in a text for people, and in Docker 20.10 still shows a container as running after the event
- * of its end. So each comparison inspects the containers that have services. The engine answers that after it has stored the change.
+ * The list of the engine is not enough to know whether a container can serve. It includes
+ * containers that are paused or wait for a restart, has their health only in a text for people, and
+ * in Docker 20.10 still shows a container as running after the event of its end. So each comparison
+ * inspects the containers that have services. The engine answers that after it has stored the
+ * change.
  */
 import { messageOf } from "../../errors/index.ts";
 import { daemonAddress, DEFAULT_DOCKER_HOST } from "../../checks/index.ts";
@@ -30,7 +34,10 @@ export interface ContainerWatchOptions {
   readonly platform: Platform;
   readonly logger: Logger;
   readonly nodeName: string;
-  /** `unix:///path` or `tcp://host:port`; "": the environment variable DOCKER_HOST, or Docker's socket. */
+  /**
+   * `unix:///path` or `tcp://host:port`; "": the environment variable DOCKER_HOST, or Docker's
+   * socket.
+   */
   readonly host: string;
   /** Returns the present token for the services. */
   readonly token: () => string;
@@ -44,10 +51,16 @@ const RETRY_MS = 5000;
 const LIST_TIMEOUT_MS = 10_000;
 /** A container that hangs blocks its inspection, which delays the next batch by this time. */
 const INSPECT_TIMEOUT_MS = 3000;
-/** Number of concurrent inspections. One after the other, 30 that hang would let the health checks of all containers expire. */
+/**
+ * Number of concurrent inspections. One after the other, 30 that hang would let the health checks
+ * of all containers expire.
+ */
 const INSPECT_BATCH_SIZE = 32;
 const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
-/** Events of this time before the first comparison are sent again, so that none is lost between the two. */
+/**
+ * Events of this time before the first comparison are sent again, so that none is lost between the
+ * two.
+ */
 const OVERLAP_S = 2;
 const EVENTS = {
   type: ["container"],
@@ -112,7 +125,11 @@ class ContainerWatch {
     }
   }
 
-  /** Registers and deregisters what has changed. @returns whether the engine has reported the state of each container */
+  /**
+   * Registers and deregisters what has changed.
+   *
+   * @returns whether the engine has reported the state of each container
+   */
   async #compare(signal: AbortSignal): Promise<boolean> {
     const { nodeName, services, state, logger } = this.#options;
     const containers = await this.#read<Container[]>("/containers/json", LIST_TIMEOUT_MS, signal);
@@ -170,8 +187,9 @@ class ContainerWatch {
   /** Registers the service unless the agent has it, and reports the health of its container. */
   async #update(service: ServiceDefinition, current: ContainerState): Promise<void> {
     const { services, state, logger, token } = this.#options;
-    // Labels, which a container also inherits from its image, can name any ID. The container would get the traffic of that
-    // service, and remove the service at its end. So a container can replace only the service of a container.
+    // Labels, which a container also inherits from its image, can name any ID. The container would
+    // get the traffic of that service, and remove the service at its end. So a container can
+    // replace only the service of a container.
     const existing = state.services.get(service.ID)?.service;
     if (existing !== undefined && !isContainerService(existing.Meta)) {
       throw new Error(
@@ -191,7 +209,10 @@ class ContainerWatch {
     await services.updateTtl(health.CheckID, status, `The container is ${current.Health?.Status}`);
   }
 
-  /** Reads the agent's state, because the API and `deregister_critical_service_after` also change the services of containers. */
+  /**
+   * Reads the agent's state, because the API and `deregister_critical_service_after` also change
+   * the services of containers.
+   */
   #isRegistered(definition: ServiceDefinition): boolean {
     const { state } = this.#options;
     const { service, checks } = prepareService(definition);

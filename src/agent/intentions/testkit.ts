@@ -8,7 +8,10 @@ type Send = (request: {
 
 const UUID = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-(?!0{12})[0-9a-f]{12}/g;
 
-/** Returns the transcript with the responses of an agent. `ID1` stands for the first ID that it has assigned. */
+/**
+ * Returns the transcript with the responses of an agent. `ID1` stands for the first ID that it has
+ * assigned.
+ */
 export async function replayTranscript(transcript: string, send: Send): Promise<string> {
   const ids: string[] = [];
   const numberOf = (id: string): number => ids.indexOf(id) + 1 || ids.push(id);

@@ -1,8 +1,9 @@
 /**
  * The nodes in the catalog that alias checks with `AliasNode` watch.
  *
- * Thousands of aliases can watch a node with thousands of checks, each of which changes often. Aliases with the same token
- * therefore share each query and the selection of the checks that decide.
+ * Thousands of aliases can watch a node with thousands of checks, each of which changes often.
+ * Aliases with the same token therefore share each query and the selection of the checks that
+ * decide.
  */
 import { decisiveChecks, type AliasedChecks } from "../../checks/index.ts";
 import { getOrCreate, groupBy } from "../../collections/index.ts";
@@ -38,9 +39,11 @@ export class AliasedNodes {
   }
 
   /**
-   * Resolves when the checks of the node have changed after `lastIndex`, and at the latest after a minute.
+   * Resolves when the checks of the node have changed after `lastIndex`, and at the latest after a
+   * minute.
    *
-   * Keeps no reply in memory while it waits for another one: each of thousands of aliases could have its own, with megabytes.
+   * Keeps no reply in memory while it waits for another one: each of thousands of aliases could
+   * have its own, with megabytes.
    */
   async read(target: Target, lastIndex: number, signal: AbortSignal): Promise<AliasedNode> {
     const { serviceId } = target;
@@ -106,7 +109,9 @@ interface SharedRead<T> {
   waitingCount: number;
 }
 
-/** The reads in flight. Callers with the same key share one, which is aborted with the last of them. */
+/**
+ * The reads in flight. Callers with the same key share one, which is aborted with the last of them.
+ */
 class SharedReads<T> {
   readonly #reads = new Map<string, SharedRead<T>>();
 

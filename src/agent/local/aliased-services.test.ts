@@ -18,8 +18,9 @@ function aliasedWeb() {
     ["of web", "web"],
     ["of the node", ""],
     ["of db", "db"],
-  ] as const)
+  ] as const) {
     state.putCheck({ ...ZERO_CHECK, CheckID, ServiceID, Status: "passing" }, OPTIONS);
+  }
   return { clock, state, aliased: new AliasedServices(state, clock) };
 }
 
@@ -65,7 +66,11 @@ test("notifies an alias until it is removed itself, and then keeps no timer", as
   expect(clock.timerCount).toBe(0);
 });
 
-/** Starts an agent with an alias of web. @param readable resolves to the resources that the token of the alias may read */
+/**
+ * Starts an agent with an alias of web.
+ *
+ * @param readable resolves to the resources that the token of the alias may read
+ */
 async function agentWithAlias(origin: "api" | "config", readable: () => Promise<string>) {
   const resolve = async () => {
     const resources = await readable();

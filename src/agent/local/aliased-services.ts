@@ -1,8 +1,9 @@
 /**
  * The services of this agent that alias checks watch.
  *
- * Thousands of aliases can watch a service with thousands of checks, and can belong to this service themselves. They therefore
- * share the selection of the checks that decide, and are notified once after many changes.
+ * Thousands of aliases can watch a service with thousands of checks, and can belong to this service
+ * themselves. They therefore share the selection of the checks that decide, and are notified once
+ * after many changes.
  */
 import { decisiveChecks } from "../../checks/index.ts";
 import type { HealthCheck } from "../../model/index.ts";
@@ -31,7 +32,10 @@ export class AliasedServices {
     state.onCheckChange("", () => (this.#nodeChecks = undefined));
   }
 
-  /** Returns the checks that decide the status of the service's aliases, as of the last notification. */
+  /**
+   * Returns the checks that decide the status of the service's aliases, as of the last
+   * notification.
+   */
   decisiveChecks(serviceId: string): readonly HealthCheck[] {
     const service = this.#services.get(serviceId);
     if (service?.checks !== undefined) return service.checks;
@@ -43,7 +47,10 @@ export class AliasedServices {
     return checks;
   }
 
-  /** Calls `listener` after changes of this service, its checks, or the checks of the node, until disposed. */
+  /**
+   * Calls `listener` after changes of this service, its checks, or the checks of the node, until
+   * disposed.
+   */
   onChange(serviceId: string, listener: () => void): Disposable {
     const service = this.#services.get(serviceId) ?? this.#watch(serviceId);
     service.listeners.add(listener);

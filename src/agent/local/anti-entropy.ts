@@ -1,13 +1,16 @@
 /**
- * Anti-entropy: keeps the catalog in sync with the agent's local state (Consul docs: "Anti-Entropy").
+ * Anti-entropy: keeps the catalog in sync with the agent's local state (Consul docs:
+ * "Anti-Entropy").
  *
- * Changes are written at once. A full sync about every minute compares both sides, in case either missed a change.
- * One sync runs at a time, and never throws.
+ * Changes are written at once. A full sync about every minute compares both sides, in case either
+ * missed a change. One sync runs at a time, and never throws.
  *
- * A record that the servers refuse does not prevent the others, whatever the error: it is unmarked, and the next full sync
- * marks it again. Only an outage ends a sync early. All records that it has not written stay marked.
+ * A record that the servers refuse does not prevent the others, whatever the error: it is unmarked,
+ * and the next full sync marks it again. Only an outage ends a sync early. All records that it has
+ * not written stay marked.
  *
- * While the node belongs to another live agent, each sync fails before its first write (../pools/name-conflict.ts).
+ * While the node belongs to another live agent, each sync fails before its first write
+ * (../pools/name-conflict.ts).
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { sameRecord, type HealthCheck, type NodeService } from "../../model/index.ts";
@@ -65,16 +68,22 @@ export class AntiEntropy implements Disposable {
     service: new Map(),
     check: new Map(),
   };
-  /** IDs of services that a full storage has refused during this sync, or with a check that it or ACLs have refused. */
+  /**
+   * IDs of services that a full storage has refused during this sync, or with a check that it or
+   * ACLs have refused.
+   */
   readonly #blockedServices = new Set<string>();
   #isNodeRefused = false;
   /** Number of records that the servers refused during the current sync. */
   #refusalCount = 0;
-  /** Whether one of them was refused for another reason than its permissions: it may be accepted soon. */
+  /**
+   * Whether one of them was refused for another reason than its permissions: it may be accepted
+   * soon.
+   */
   #mustRetry = false;
   /**
-   * Whether a comparison succeeded since the start. Until then, tags of the catalog may be missing locally
-   * (`EnableTagOverride`).
+   * Whether a comparison succeeded since the start. Until then, tags of the catalog may be missing
+   * locally (`EnableTagOverride`).
    */
   #hasCompared = false;
   /** The error that has ended a sync or a comparison, until a full sync has neither. */
@@ -109,15 +118,19 @@ export class AntiEntropy implements Disposable {
     return { [Symbol.dispose]: () => void (this.#isPaused = false) };
   }
 
-  /** Writes all marked changes to the catalog. Changes made while a sync runs are left to the next one. */
+  /**
+   * Writes all marked changes to the catalog. Changes made while a sync runs are left to the next
+   * one.
+   */
   async syncChanges(): Promise<void> {
     if (this.#isPaused) return;
     // Assigned synchronously, so that no later sync runs at the same time.
     this.#queued ??= this.#running = this.#running.then(async () => {
       this.#queued = undefined;
       const succeeded = await this.#runSync(async () => {
-        if (!this.#hasCompared || this.#options.nameConflict.isContested)
+        if (!this.#hasCompared || this.#options.nameConflict.isContested) {
           await this.#tryToCompare();
+        }
         await this.#pushChanges();
       });
       if (!succeeded) this.#schedule.syncFailed();
@@ -127,8 +140,8 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * Schedules the write of a changed output, after 0.5 to 1.5 update intervals. An output can change with every run
-   * of a check, and each write is a Raft log entry.
+   * Schedules the write of a changed output, after 0.5 to 1.5 update intervals. An output can
+   * change with every run of a check, and each write is a Raft log entry.
    */
   outputChanged(checkId: string): void {
     const { platform, config } = this.#options;
@@ -159,7 +172,10 @@ export class AntiEntropy implements Disposable {
     return refusedServices.size + refusedChecks.size + service.size + check.size + nodeCount;
   }
 
-  /** An error because of which the catalog may differ from the local services and checks, as of the last sync; otherwise undefined. */
+  /**
+   * An error because of which the catalog may differ from the local services and checks, as of the
+   * last sync; otherwise undefined.
+   */
   get failure(): unknown {
     return this.#failure;
   }
@@ -170,8 +186,8 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * Stops all writes, and resolves when the running sync has ended. Otherwise a leaving node could register itself
-   * again after the leader has deregistered it.
+   * Stops all writes, and resolves when the running sync has ended. Otherwise a leaving node could
+   * register itself again after the leader has deregistered it.
    */
   async end(): Promise<void> {
     this[Symbol.dispose]();
@@ -222,7 +238,10 @@ export class AntiEntropy implements Disposable {
     }
   }
 
-  /** Compares both sides. Returns false if the servers refuse to return the catalog: changes are written all the same. */
+  /**
+   * Compares both sides. Returns false if the servers refuse to return the catalog: changes are
+   * written all the same.
+   */
   async #tryToCompare(): Promise<boolean> {
     try {
       await this.#compareWithCatalog();
@@ -242,7 +261,8 @@ export class AntiEntropy implements Disposable {
   async #compareWithCatalog(): Promise<void> {
     const { delegate, state, node, platform, nameConflict } = this.#options;
     const { name } = node();
-    // A restarted server, possibly this one, may not have applied its log yet: the first read goes to the leader.
+    // A restarted server, possibly this one, may not have applied its log yet: the first read goes
+    // to the leader.
     const Consistency = this.#hasCompared && !nameConflict.isContested ? "stale" : "default";
     const Token = this.#options.config().tokens.agent;
     const query = { ...DEFAULT_QUERY, Consistency, Node: name, Token } as const;
@@ -276,8 +296,8 @@ export class AntiEntropy implements Disposable {
       );
     }
     const info = node();
-    // The node is registered first, with the agent's token. If it were not, the first registration of a service would include the
-    // node, and that service's token would need access to the node.
+    // The node is registered first, with the agent's token. If it were not, the first registration
+    // of a service would include the node, and that service's token would need access to the node.
     const hasOwnToken = this.#options.config().tokens.agent !== "";
     if (hasOwnToken && !this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
     const { removedServices, removedChecks, unsyncedServices, unsyncedChecks } = state;
@@ -311,8 +331,9 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * Syncs all these IDs concurrently: a burst costs one round trip, not one each. Those added meanwhile are left to the next
-   * sync: otherwise a client that changes one record again and again would delay all others.
+   * Syncs all these IDs concurrently: a burst costs one round trip, not one each. Those added
+   * meanwhile are left to the next sync: otherwise a client that changes one record again and again
+   * would delay all others.
    *
    * @param syncOne unmarks the ID, or rejects after an outage
    * @throws the outage, after all started calls have ended, so that syncs do not overlap
@@ -342,9 +363,11 @@ export class AntiEntropy implements Disposable {
     const { agent, default: defaultToken, configFileServiceRegistration } = config().tokens;
     let refusal: unknown;
     let token = "";
-    // The token of the caller comes first, because the history names the token of this write as the author.
+    // The token of the caller comes first, because the history names the token of this write as the
+    // author.
     const callerToken = state.callerTokens[kind].get(id);
-    // The registration's own token may have been deleted since. The agent's token may write the node, and so everything on it.
+    // The registration's own token may have been deleted since. The agent's token may write the
+    // node, and so everything on it.
     const tokens = [
       ...(callerToken === undefined ? [] : [callerToken]),
       removal.token || defaultToken,
@@ -393,7 +416,10 @@ export class AntiEntropy implements Disposable {
     );
   }
 
-  /** Registers a service together with its new checks, so that the catalog never has the service without them. */
+  /**
+   * Registers a service together with its new checks, so that the catalog never has the service
+   * without them.
+   */
   async #registerService(info: NodeInfo, id: string): Promise<void> {
     const { state } = this.#options;
     // Unmarked before the call, so that a change during the call marks it again.
@@ -402,8 +428,9 @@ export class AntiEntropy implements Disposable {
     if (entry === undefined) return;
     const token = tokenOf(this.#options, entry);
     // Without the check that has another token, the instance would be healthy in the catalog.
-    if (unreportedFailuresOf(state, id).some((one) => tokenOf(this.#options, one) !== token))
+    if (unreportedFailuresOf(state, id).some((one) => tokenOf(this.#options, one) !== token)) {
       return;
+    }
     const changed = state.checksOfService(id).filter((check) => {
       return (
         state.unsyncedChecks.has(check.check.CheckID) && tokenOf(this.#options, check) === token
@@ -451,19 +478,24 @@ export class AntiEntropy implements Disposable {
     const changed = state.unsyncedServices.has(ServiceID)
       ? state.services.get(ServiceID)
       : undefined;
-    // The service has changed during this sync. The next one writes both together if they have the same token.
+    // The service has changed during this sync. The next one writes both together if they have the
+    // same token.
     if (changed !== undefined && tokenOf(this.#options, changed) === token) return;
     const register = (as: string): Promise<unknown> =>
       this.#registerChecks(info, { service: null, checks: [entry], token: as });
     let refusal = await register(token);
     // The agent's token may write the checks of its node.
     const isTokenGone = isForbidden(refusal) && messageOf(refusal).includes("ACL not found");
-    if (isTokenGone && ServiceID === "")
+    if (isTokenGone && ServiceID === "") {
       refusal = await register(this.#options.config().tokens.agent);
+    }
     this.#report(refusal, "Synced check", "Check registration", { check: id }, token);
   }
 
-  /** Unmarks the checks, and marks them again after an outage. Returns why the servers refused the registration. */
+  /**
+   * Unmarks the checks, and marks them again after an outage. Returns why the servers refused the
+   * registration.
+   */
   async #registerChecks(
     info: NodeInfo,
     registration: Registration & { readonly checks: readonly CheckEntry[] },
@@ -490,7 +522,10 @@ export class AntiEntropy implements Disposable {
     }
   }
 
-  /** @throws also if the servers refuse the node for another reason than its permissions or a full storage: every registration needs it */
+  /**
+   * @throws also if the servers refuse the node for another reason than its permissions or a full
+   *   storage: every registration needs it
+   */
   async #registerNode(info: NodeInfo): Promise<void> {
     const token = this.#options.config().tokens.agent;
     const refusal = await this.#register(info, { service: null, checks: null, token });
@@ -532,8 +567,9 @@ export class AntiEntropy implements Disposable {
     });
     const refusal = await refusalOf(call);
     // A change of the node must not keep the statuses of checks out of a full storage.
-    if (isStorageFull(refusal) && !skipsNode && checks !== null)
+    if (isStorageFull(refusal) && !skipsNode && checks !== null) {
       return this.#register(info, registration, true);
+    }
     if (refusal === undefined && !skipsNode) this.#nodeSynced(info);
     return refusal;
   }

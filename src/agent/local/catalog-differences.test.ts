@@ -1,4 +1,7 @@
-/** Another client changes the catalog. One full sync must repair each kind of difference, and the next one must write nothing. */
+/**
+ * Another client changes the catalog. One full sync must repair each kind of difference, and the
+ * next one must write nothing.
+ */
 import { expect, test } from "vitest";
 import { MINUTE } from "../../go/index.ts";
 import type { Command, HealthCheck, NodeService, RegisterRequest } from "../../model/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Compares the agent's local state with the catalog, and marks every record that differs. Anti-entropy then writes the
- * marked records.
+ * Compares the agent's local state with the catalog, and marks every record that differs.
+ * Anti-entropy then writes the marked records.
  */
 import {
   CONSUL_SERVICE,
@@ -26,7 +26,10 @@ import type { CheckEntry, LocalState, Removal, ServiceEntry } from "./local-stat
 /** Removals by ID. */
 export type Removals = Map<string, Removal>;
 
-/** @param refused removals that the servers refused earlier: they are marked again, with their tokens */
+/**
+ * @param refused removals that the servers refused earlier: they are marked again, with their
+ *   tokens
+ */
 export async function markServices(
   scheduler: Scheduler,
   state: LocalState,
@@ -68,8 +71,9 @@ export async function markChecks(
     const { CheckID: id, ServiceID: serviceId } = remote;
     present.add(id);
     const local = state.checks.get(id);
-    if (local !== undefined)
+    if (local !== undefined) {
       mark(state.unsyncedChecks, id, !sameCheck(remote, local) || state.refusedChecks.has(id));
+    }
     const isConflict = state.refusedChecks.has(id) && local?.check.ServiceID !== serviceId;
     if ((local === undefined || isConflict) && id !== SERF_HEALTH) {
       markRemoved(state.removedChecks, id, refused.get(id) ?? { token: "", serviceId });
@@ -78,7 +82,10 @@ export async function markChecks(
   for (const id of state.checks.keys()) if (!present.has(id)) state.unsyncedChecks.add(id);
 }
 
-/** Marks the local services and their checks that the catalog has deleted with these, because it ignores the case of IDs. */
+/**
+ * Marks the local services and their checks that the catalog has deleted with these, because it
+ * ignores the case of IDs.
+ */
 export function markOtherSpellings(state: LocalState, deregistered: Iterable<string>): void {
   for (const id of new Set([...deregistered].map((one) => foldCase(one)))) {
     for (const { service } of state.servicesWithSameId(id)) {
@@ -92,6 +99,7 @@ export function markOtherSpellings(state: LocalState, deregistered: Iterable<str
 
 /**
  * Marks the local checks that replace removed ones in the catalog, which ignores the case of IDs.
+ *
  * @returns the removals that must precede them, because the record belongs to another service
  */
 export function markSuccessors(
@@ -110,7 +118,10 @@ export function markSuccessors(
   });
 }
 
-/** Omits the removals that would delete a newer check, or leave a service without any of its checks: it would count as passing. */
+/**
+ * Omits the removals that would delete a newer check, or leave a service without any of its checks:
+ * it would count as passing.
+ */
 export function safeRemovalsOf(
   state: LocalState,
   removedIds: readonly string[],
@@ -130,7 +141,10 @@ export function safeRemovalsOf(
   return removedIds.filter((id) => !mustWait(id) && successors.get(foldCase(id)) === undefined);
 }
 
-/** Returns the latest local check for each folded ID. An ID can have thousands of spellings, so each is searched once. */
+/**
+ * Returns the latest local check for each folded ID. An ID can have thousands of spellings, so each
+ * is searched once.
+ */
 function successorsOf(
   state: LocalState,
   ids: readonly string[],
@@ -144,7 +158,10 @@ function mark(unsynced: Set<string>, id: string, isUnsynced: boolean): void {
   else unsynced.delete(id);
 }
 
-/** Marks a record of the catalog that does not exist locally. A removal that is already marked keeps its token. */
+/**
+ * Marks a record of the catalog that does not exist locally. A removal that is already marked keeps
+ * its token.
+ */
 function markRemoved(removed: Removals, id: string, removal: Removal): void {
   // A deregistration with an empty ID would remove the whole node.
   if (id !== "" && !removed.has(id)) removed.set(id, removal);
@@ -169,7 +186,10 @@ export function sameNode(remote: Node, info: NodeInfo): boolean {
   return isSameNode(remote, withStoredExtensions(Node, expected, remote));
 }
 
-/** Missing tags can be null or [], in a definition and, with servers of Consul 1.8, also in the catalog. */
+/**
+ * Missing tags can be null or [], in a definition and, with servers of Consul 1.8, also in the
+ * catalog.
+ */
 export function sameService(remote: NodeService, service: NodeService): boolean {
   // The state store adds the virtual IPs.
   const virtual = Object.entries(remote.TaggedAddresses ?? {}).filter(

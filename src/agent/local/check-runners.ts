@@ -18,9 +18,14 @@ import { AliasedNodes } from "./aliased-nodes.ts";
 import { AliasedServices } from "./aliased-services.ts";
 import type { RegistrationContext } from "./registration-context.ts";
 
-/** How long a new status of an alias waits for the permission to quote the output. `check_update_interval` delays an output that follows its status. */
+/**
+ * How long a new status of an alias waits for the permission to quote the output.
+ * `check_update_interval` delays an output that follows its status.
+ */
 const AUTHORIZATION_WAIT_MS = 500;
-/** An agent that starts this soon after its machine assumes that the services have restarted too. */
+/**
+ * An agent that starts this soon after its machine assumes that the services have restarted too.
+ */
 const BOOT_S = 120;
 
 export interface CheckRunnersOptions extends RegistrationContext {
@@ -106,14 +111,16 @@ export class CheckRunners implements Disposable {
   }
 
   /**
-   * Gives the checks that have no result yet their status from before the restart of the agent, and starts them again. Otherwise the first
-   * sync would report them as critical, and remove healthy instances. Only the first call has an effect.
+   * Gives the checks that have no result yet their status from before the restart of the agent, and
+   * starts them again. Otherwise the first sync would report them as critical, and remove healthy
+   * instances. Only the first call has an effect.
    *
    * After a reboot or a failure of the node, a healthy status says nothing about the service any
    * more. Such a check keeps its initial status until its first result.
    *
-   * A TTL check has its status from the data directory, which also knows its expiry. The results of an alias do not count, because they
-   * can stem from checks without a result, or from the time before the agent knew a server.
+   * A TTL check has its status from the data directory, which also knows its expiry. The results of
+   * an alias do not count, because they can stem from checks without a result, or from the time
+   * before the agent knew a server.
    */
   resume(catalogChecks: readonly HealthCheck[]): void {
     const { state } = this.#options;
@@ -137,7 +144,8 @@ export class CheckRunners implements Disposable {
 
   /**
    * Returns whether the node has failed since the last write of any of this agent's checks. The
-   * leader may have marked the node as alive again already, so the index of that change counts too.
+   * leader may have marked the node as alive again already, so the index of that change counts
+   * too.
    */
   #hasNodeFailed(catalogChecks: readonly HealthCheck[]): boolean {
     const health = catalogChecks.find(({ CheckID }) => CheckID === SERF_HEALTH);
@@ -169,8 +177,8 @@ export class CheckRunners implements Disposable {
   }
 
   /**
-   * An alias of the configuration shows the output of all checks. Others show what their token may read. The status does not wait
-   * for the token, because resolving it can need a server.
+   * An alias of the configuration shows the output of all checks. Others show what their token may
+   * read. The status does not wait for the token, because resolving it can need a server.
    */
   #localChecks(checkId: string, { Token, AliasService }: CheckDefinition): LocalChecks {
     const { state, permissions, config, node, platform } = this.#options;

@@ -1,10 +1,10 @@
 /**
- * Stores the registrations of the API in the data directory, so that they survive a restart. The files follow the
- * local state; their format is in `registration-codec.ts`.
+ * Stores the registrations of the API in the data directory, so that they survive a restart. The
+ * files follow the local state; their format is in `registration-codec.ts`.
  *
- * Checks are written before their service and removed after it: after a crash, a service without its checks would
- * count as healthy. The list of the checks is written between the two, so it never names a check without a file.
- * Invalid files are moved to `broken/` beside them.
+ * Checks are written before their service and removed after it: after a crash, a service without
+ * its checks would count as healthy. The list of the checks is written between the two, so it never
+ * names a check without a file. Invalid files are moved to `broken/` beside them.
  */
 import { dirname, join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
@@ -63,7 +63,10 @@ export async function openRegistrationStore(
   return files;
 }
 
-/** Returns the services that the API registered before the last stop. Changes no files, and skips invalid ones. */
+/**
+ * Returns the services that the API registered before the last stop. Changes no files, and skips
+ * invalid ones.
+ */
 export async function readStoredServices(
   disk: Disk,
   dataDir: string,
@@ -83,7 +86,9 @@ export async function readStoredServices(
   return services;
 }
 
-/** Queue keys: the files of a service and its checks share one. The key of a TTL state is its path. */
+/**
+ * Queue keys: the files of a service and its checks share one. The key of a TTL state is its path.
+ */
 const SERVICE = "service ";
 const NODE = "node ";
 const serviceKey = (id: string): string => SERVICE + id;
@@ -91,7 +96,9 @@ const nodeKey = (checkId: string): string => NODE + checkId;
 const keyOfList = ({ serviceId, checkIds }: CheckList): string =>
   serviceId === "" ? nodeKey(checkIds[0] ?? "") : serviceKey(serviceId);
 
-/** An application that waits for a hung disk would miss its next update, and its check would expire. */
+/**
+ * An application that waits for a hung disk would miss its next update, and its check would expire.
+ */
 const STATUS_WAIT_MS = 2000;
 
 const SERVICES = "services";
@@ -99,8 +106,9 @@ const SERVICES = "services";
 const EXPOSED_PORTS = "exposed-ports.json";
 const SIDECAR_PORTS = "sidecar-ports.json";
 /**
- * Consul deletes checks without updating the lists. At each start, it also deletes the files in `services/configs/` that belong to
- * no service. So the lists are current only while this file exists. Consul 1.8 finds it only under its own name.
+ * Consul deletes checks without updating the lists. At each start, it also deletes the files in
+ * `services/configs/` that belong to no service. So the lists are current only while this file
+ * exists. Consul 1.8 finds it only under its own name.
  */
 const LISTS_MARKER_ID = "rollcall-check-lists";
 const LISTS_MARKER = join(SERVICES, "configs", FILE_FORMATS["1.8"].nameOf(LISTS_MARKER_ID));
@@ -129,7 +137,10 @@ class DiskRegistrationStore implements RegistrationStore {
   /** The queue key of each check that has a file. */
   readonly #owners = new Map<string, string>();
   readonly #checksOf = new Map<string, Set<string>>();
-  /** Checks that were read and are not restored yet: their files stay although the local state does not have them. */
+  /**
+   * Checks that were read and are not restored yet: their files stay although the local state does
+   * not have them.
+   */
   readonly #unrestored = new Set<string>();
   /** The lists from before the restart, by queue key, until `replaceMissingChecks`. */
   readonly #restoredLists = new Map<string, CheckList>();
@@ -156,10 +167,12 @@ class DiskRegistrationStore implements RegistrationStore {
     }
     const stored = await this.#read(services, decodeService, ({ service }) => service.ID);
     this.services = stored;
-    for (const { id, record } of await this.#read(lists, decodeCheckList, keyOfList))
+    for (const { id, record } of await this.#read(lists, decodeCheckList, keyOfList)) {
       this.#restoredLists.set(id, record);
-    for (const { id, record } of stored)
+    }
+    for (const { id, record } of stored) {
       this.#restoredLists.set(serviceKey(id), { serviceId: id, checkIds: record.checkIds });
+    }
     this.checks = await this.#read(checks, decodeCheck, ({ check }) => check.CheckID);
     for (const { id, record } of this.checks) {
       this.#unrestored.add(id);
@@ -221,8 +234,9 @@ class DiskRegistrationStore implements RegistrationStore {
     const owners = new Set(services.map(serviceKey));
     for (const id of checks) {
       // They differ if the check has moved to another service.
-      for (const owner of [this.#ownerOf(id), this.#owners.get(id)])
+      for (const owner of [this.#ownerOf(id), this.#owners.get(id)]) {
         if (owner !== undefined) owners.add(owner);
+      }
       if (this.#options.state.checks.has(id)) continue;
       // A new check can have this ID before the file is removed.
       this.#ttlStates.delete(id);
@@ -235,7 +249,8 @@ class DiskRegistrationStore implements RegistrationStore {
   }
 
   /**
-   * Returns the queue key of a check: its service's, or its own for a check of the node. Undefined: it gets no file.
+   * Returns the queue key of a check: its service's, or its own for a check of the node. Undefined:
+   * it gets no file.
    */
   #ownerOf(checkId: string): string | undefined {
     const entry = this.#options.state.checks.get(checkId);
@@ -243,7 +258,10 @@ class DiskRegistrationStore implements RegistrationStore {
     return entry.check.ServiceID === "" ? nodeKey(checkId) : serviceKey(entry.check.ServiceID);
   }
 
-  /** Writes the files of a service and its checks, the checks first. Reads the local state only once, at startup. */
+  /**
+   * Writes the files of a service and its checks, the checks first. Reads the local state only
+   * once, at startup.
+   */
   async #saveOwner(owner: string): Promise<void> {
     const { state, platform } = this.#options;
     const serviceId = owner.startsWith(SERVICE) ? owner.slice(SERVICE.length) : undefined;
@@ -384,8 +402,9 @@ class DiskRegistrationStore implements RegistrationStore {
     const areListsCurrent = await platform.disk.read(marker).then(Boolean, () => true);
     for (const [owner, { serviceId, checkIds }] of this.#restoredLists) {
       for (const check of areListsCurrent ? checkIds : []) {
-        if (state.checks.has(check) || (serviceId !== "" && !state.services.has(serviceId)))
+        if (state.checks.has(check) || (serviceId !== "" && !state.services.has(serviceId))) {
           continue;
+        }
         logger.error("A check has no valid file; a critical check replaces it", { check });
         await replace(check, serviceId);
       }

@@ -1,4 +1,7 @@
-/** Checks that run through the proxy of their service. interop/mesh/envoy.test.ts runs them through Envoy. */
+/**
+ * Checks that run through the proxy of their service. interop/mesh/envoy.test.ts runs them through
+ * Envoy.
+ */
 import { expect, test } from "vitest";
 import { DEFAULT_SERVICE, ZERO_CHECK, type HealthCheck } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";

@@ -1,7 +1,8 @@
 /**
- * `expose { checks = true }`: runs the HTTP and gRPC checks of a service through its proxy, for services that the agent cannot
- * reach. Each check gets a port between `ports.expose_min_port` and `ports.expose_max_port`, on which the proxy serves only its path.
- * It keeps the port after a restart of the agent, because the rules of `connect redirect-traffic` contain it.
+ * `expose { checks = true }`: runs the HTTP and gRPC checks of a service through its proxy, for
+ * services that the agent cannot reach. Each check gets a port between `ports.expose_min_port` and
+ * `ports.expose_max_port`, on which the proxy serves only its path. It keeps the port after a
+ * restart of the agent, because the rules of `connect redirect-traffic` contain it.
  */
 import { GRPC_HEALTH_PATH } from "../../checks/index.ts";
 import { getOrCreate } from "../../collections/index.ts";
@@ -24,7 +25,10 @@ interface ExposedChecksOptions extends RegistrationContext {
 
 export class ExposedChecks {
   readonly #context: ExposedChecksOptions;
-  /** Ports from before the restart, by the ID of checks that are not exposed again yet. Their config entries can be unknown. */
+  /**
+   * Ports from before the restart, by the ID of checks that are not exposed again yet. Their config
+   * entries can be unknown.
+   */
   readonly #reserved: Map<string, number>;
   /** By check ID. */
   #exposures: ReadonlyMap<string, Exposure> = new Map();
@@ -45,8 +49,9 @@ export class ExposedChecks {
   update(): void {
     const { state, logger, store } = this.#context;
     const previous = this.#exposures;
-    if (previous.size === 0 && this.#reserved.size === 0 && state.exposingProxies.size === 0)
+    if (previous.size === 0 && this.#reserved.size === 0 && state.exposingProxies.size === 0) {
       return;
+    }
     const taken = this.#portsOfServices();
     this.#releaseReserved(taken);
     const wanted = this.#wanted();
@@ -74,7 +79,9 @@ export class ExposedChecks {
     store.saveExposedPorts(new Map([...this.#reserved, ...ports]));
   }
 
-  /** Releases the ports of checks that are gone, and those that the configuration no longer permits. */
+  /**
+   * Releases the ports of checks that are gone, and those that the configuration no longer permits.
+   */
   #releaseReserved(taken: ReadonlySet<number>): void {
     const { state, config } = this.#context;
     const { exposeMin, exposeMax } = config().ports;
@@ -107,7 +114,10 @@ export class ExposedChecks {
     }
   }
 
-  /** Returns the checks to expose, by ID. Of several proxies of a service, the first one exposes them. */
+  /**
+   * Returns the checks to expose, by ID. Of several proxies of a service, the first one exposes
+   * them.
+   */
   #wanted(): ReadonlyMap<string, { readonly proxy: NodeService; readonly target: Target }> {
     const { state } = this.#context;
     const wanted = new Map<string, { proxy: NodeService; target: Target }>();
@@ -116,9 +126,11 @@ export class ExposedChecks {
       const proxy = state.services.get(id)?.service;
       if (proxy === undefined) continue;
       const { DestinationServiceID, DestinationServiceName } = proxy.Proxy;
-      // The registration needed permission only for the name. With another ID, it could decide the health of any service.
-      if (state.services.get(DestinationServiceID)?.service.Service !== DestinationServiceName)
+      // The registration needed permission only for the name. With another ID, it could decide the
+      // health of any service.
+      if (state.services.get(DestinationServiceID)?.service.Service !== DestinationServiceName) {
         continue;
+      }
       if (exposed.has(DestinationServiceID)) continue;
       exposed.add(DestinationServiceID);
       for (const { check, definition } of state.checksOfService(DestinationServiceID)) {

@@ -1,8 +1,9 @@
 /**
  * Keeps the IDs of services and checks distinct in the catalog.
  *
- * The catalog ignores the case of IDs, so a new service or check `db1` would replace `Db1` there. The API refuses it. A definition of
- * the configuration gets a warning, because otherwise a caller of the API could prevent a reload. An ID that the agent already has passes.
+ * The catalog ignores the case of IDs, so a new service or check `db1` would replace `Db1` there.
+ * The API refuses it. A definition of the configuration gets a warning, because otherwise a caller
+ * of the API could prevent a reload. An ID that the agent already has passes.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { foldCase } from "../../model/index.ts";

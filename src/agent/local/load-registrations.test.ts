@@ -60,7 +60,10 @@ test(
   },
 );
 
-/** Crashes the machine after `accessCount` disk accesses of the start. Returns false if the start needs fewer. */
+/**
+ * Crashes the machine after `accessCount` disk accesses of the start. Returns false if the start
+ * needs fewer.
+ */
 async function failsWhileStarting(machine: SimPlatform, accessCount: number): Promise<boolean> {
   const { disk, clock } = machine;
   let left = accessCount;

@@ -21,8 +21,9 @@ export interface ConfiguredRegistrations {
 }
 
 /**
- * Registers the configuration after a reload, and deregisters definitions that it no longer contains. Registrations of
- * the API stay.
+ * Registers the configuration after a reload, and deregisters definitions that it no longer
+ * contains. Registrations of the API stay.
+ *
  * @throws {RollcallError} `config/invalid`, with the name of the invalid definition
  */
 export async function registerConfigured(
@@ -91,8 +92,10 @@ export interface RestoreOptions {
 }
 
 /**
- * Registers the configuration, then what the API registered before the restart. Services precede checks, because a
- * configured check may belong to a service of the API. The configuration replaces registrations with the same ID.
+ * Registers the configuration, then what the API registered before the restart. Services precede
+ * checks, because a configured check may belong to a service of the API. The configuration replaces
+ * registrations with the same ID.
+ *
  * @throws {RollcallError} `config/invalid`. Invalid files are logged and moved to `broken/`.
  */
 export async function restoreRegistrations({
@@ -121,7 +124,10 @@ export async function restoreRegistrations({
   await replaceLostChecks(services, state, store);
 }
 
-/** The store compares the files of all checks of a service whenever it saves one. Each check of the node is a group of its own. */
+/**
+ * The store compares the files of all checks of a service whenever it saves one. Each check of the
+ * node is a group of its own.
+ */
 function groupByService(checks: RegistrationStore["checks"]): Iterable<typeof checks> {
   return groupBy(checks, (stored) => stored.record.check.ServiceID || stored).values();
 }

@@ -1,7 +1,7 @@
 /**
- * Registers and deregisters the services and checks of this agent, for the HTTP API, the configuration and
- * maintenance mode. Each method updates the local state, starts or stops checks, then writes to the catalog and the
- * data directory before it resolves.
+ * Registers and deregisters the services and checks of this agent, for the HTTP API, the
+ * configuration and maintenance mode. Each method updates the local state, starts or stops checks,
+ * then writes to the catalog and the data directory before it resolves.
  */
 import { MIN_DEREGISTER_AFTER_MS, deregisterAfterMs } from "../../checks/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
@@ -54,7 +54,10 @@ export interface RegisterServiceOptions {
   readonly replaceExistingChecks: boolean;
   /** Ports that sidecars must not get, besides those of registered services. */
   readonly reservedPorts?: readonly number[];
-  /** Here and in all methods: the token of the API request that causes the change. Undefined for the agent's own changes. */
+  /**
+   * Here and in all methods: the token of the API request that causes the change. Undefined for the
+   * agent's own changes.
+   */
   readonly callerToken?: string | undefined;
 }
 interface RegisterCheckOptions extends Pick<RegisterServiceOptions, "callerToken"> {
@@ -120,7 +123,10 @@ export class LocalServices {
     return sidecar && this.#prepare(sidecar, origin, "sidecar");
   }
 
-  /** Saves the ports of the configured sidecars for the next start, because their proxies continue to listen on them. */
+  /**
+   * Saves the ports of the configured sidecars for the next start, because their proxies continue
+   * to listen on them.
+   */
   saveSidecarPorts(): void {
     const { state, store } = this.#options;
     const sidecars = [...state.services.values()].filter(
@@ -210,7 +216,10 @@ export class LocalServices {
     await saved;
   }
 
-  /** Restores a registration of the API after a restart. The first full sync writes it to the catalog. */
+  /**
+   * Restores a registration of the API after a restart. The first full sync writes it to the
+   * catalog.
+   */
   restoreService({ service: stored, token, isSidecar }: PersistedService): void {
     // Consul stores proxies and gateways without these addresses.
     const service = { ...stored, TaggedAddresses: withDefaultTaggedAddresses(stored) };
@@ -218,7 +227,10 @@ export class LocalServices {
     this.#options.memory?.put(service);
   }
 
-  /** Restores a check as critical, until `CheckRunners.resume`. A TTL check keeps its status and output, for the rest of its TTL. */
+  /**
+   * Restores a check as critical, until `CheckRunners.resume`. A TTL check keeps its status and
+   * output, for the rest of its TTL.
+   */
   restoreCheck({ check, definition, token }: PersistedCheck): void {
     if (definition !== undefined) {
       this.#requireScriptsEnabled(definition, "api");
@@ -303,10 +315,11 @@ export class LocalServices {
   }
 
   /**
-   * Adds a check. One that already exists keeps its status and output until the next result. An unchanged check of
-   * the configuration continues to run.
+   * Adds a check. One that already exists keeps its status and output until the next result. An
+   * unchanged check of the configuration continues to run.
    *
-   * @param zeroDuration shows an unset interval or timeout. In Consul, it is empty only for the checks of a service definition.
+   * @param zeroDuration shows an unset interval or timeout. In Consul, it is empty only for the
+   *   checks of a service definition.
    */
   #addCheck(
     definition: CheckDefinition,
@@ -359,8 +372,9 @@ export class LocalServices {
   #serviceEntry(serviceId: string): ServiceEntry | undefined {
     if (serviceId === "") return undefined;
     const instance = this.#options.state.services.get(serviceId);
-    if (instance === undefined)
+    if (instance === undefined) {
       throw new RollcallError("request/not-found", `ServiceID "${serviceId}" does not exist`);
+    }
     return instance;
   }
 
@@ -380,7 +394,10 @@ export class LocalServices {
     await synced;
   }
 
-  /** A registration starts the TTL, as an update does. Without a saved state, a check of the API would be critical after a restart. */
+  /**
+   * A registration starts the TTL, as an update does. Without a saved state, a check of the API
+   * would be critical after a restart.
+   */
   #saveTtlStates(checkIds: readonly string[]): Promise<void> {
     const { state, store, platform } = this.#options;
     return runInBatches(platform.scheduler, checkIds, async (id) => {
@@ -401,7 +418,10 @@ type PortRange = Pick<RuntimeConfig["ports"], "sidecarMin" | "sidecarMax">;
 
 interface PortsInUse {
   readonly services: ReadonlyMap<string, ServiceEntry>;
-  /** Ports of services that are not registered yet. They are assigned last, so that clients cannot prevent the start of an agent. */
+  /**
+   * Ports of services that are not registered yet. They are assigned last, so that clients cannot
+   * prevent the start of an agent.
+   */
   readonly reserved: readonly number[];
   /** Ports that the configured sidecars had last, by service ID. */
   readonly saved: ReadonlyMap<string, number>;
@@ -411,8 +431,9 @@ const noSidecarPort = (reason: string): RollcallError =>
   new RollcallError("request/bad", `Invalid SidecarService: no port provided for ${reason}`);
 
 /**
- * Returns the port of a sidecar that defines none: the first free one in the range. It keeps its port when it is registered again,
- * also after a restart.
+ * Returns the port of a sidecar that defines none: the first free one in the range. It keeps its
+ * port when it is registered again, also after a restart.
+ *
  * @throws {RollcallError} `request/bad` if there is no free port
  */
 function sidecarPort(
@@ -420,8 +441,9 @@ function sidecarPort(
   id: string,
   { sidecarMin: min, sidecarMax: max }: PortRange,
 ): number {
-  if (min < 1 || max < 1)
+  if (min < 1 || max < 1) {
     throw noSidecarPort("sidecar_service and auto-assignment disabled in config");
+  }
   const current = services.get(id)?.service.Port ?? 0;
   if (current >= min && current <= max) return current;
   const used = Array.from(services.values(), ({ service }) => service.Port);

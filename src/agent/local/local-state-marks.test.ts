@@ -1,4 +1,7 @@
-/** Which records each change of the local state marks for the next sync, and which listeners it notifies. */
+/**
+ * Which records each change of the local state marks for the next sync, and which listeners it
+ * notifies.
+ */
 import { expect, test } from "vitest";
 import { DEFAULT_SERVICE, ZERO_CHECK, ZERO_PROXY, type NodeService } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";

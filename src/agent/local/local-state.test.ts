@@ -12,8 +12,9 @@ test("checks do not notify the clients that wait for a service", () => {
   const listener = vi.fn<() => void>();
   using _subscription = state.onChange("web", listener);
   state.putService({ ...DEFAULT_SERVICE, ID: "web", Service: "web" }, OPTIONS);
-  for (const ServiceID of ["web", ""])
+  for (const ServiceID of ["web", ""]) {
     state.putCheck({ ...ZERO_CHECK, CheckID: "c", ServiceID }, OPTIONS);
+  }
   expect(listener).toHaveBeenCalledTimes(1);
 });
 

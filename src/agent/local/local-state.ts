@@ -1,6 +1,6 @@
 /**
- * The services and checks registered with this agent, and which of them differ from the catalog. Anti-entropy writes
- * the differences.
+ * The services and checks registered with this agent, and which of them differ from the catalog.
+ * Anti-entropy writes the differences.
  */
 import { createHash } from "node:crypto";
 import { criticalSince } from "../../checks/index.ts";
@@ -63,17 +63,26 @@ export class LocalState {
   /** IDs of records that differ from the catalog. */
   readonly unsyncedServices = new Set<string>();
   readonly unsyncedChecks = new Set<string>();
-  /** Why the servers refused records, by ID. They are written again when they are registered again, even if unchanged. */
+  /**
+   * Why the servers refused records, by ID. They are written again when they are registered again,
+   * even if unchanged.
+   */
   readonly refusedServices = new Map<string, unknown>();
   readonly refusedChecks = new Map<string, unknown>();
-  /** IDs of proxies whose settings have not been read from config entries since they were registered. */
+  /**
+   * IDs of proxies whose settings have not been read from config entries since they were
+   * registered.
+   */
   readonly unconfiguredProxies = new Set<string>();
   /** IDs of proxies with `expose { checks = true }`. */
   readonly exposingProxies = new Set<string>();
   /** Records to remove from the catalog, by ID. */
   readonly removedServices = new Map<string, Removal>();
   readonly removedChecks = new Map<string, Removal>();
-  /** The tokens of the API requests whose changes the catalog does not have yet, by ID. The history names them as the authors. */
+  /**
+   * The tokens of the API requests whose changes the catalog does not have yet, by ID. The history
+   * names them as the authors.
+   */
   readonly callerTokens = { service: new Map<string, string>(), check: new Map<string, string>() };
 
   /** IDs of the checks of each service; those of the node have the key "". */
@@ -93,7 +102,10 @@ export class LocalState {
     this.#clock = clock;
   }
 
-  /** Adds or replaces a service. An identical one is not marked as unsynced: some programs repeat it every few seconds. */
+  /**
+   * Adds or replaces a service. An identical one is not marked as unsynced: some programs repeat it
+   * every few seconds.
+   */
   putService(given: NodeService, options: RegistrationOptions): void {
     const { token } = options;
     const entry = this.services.get(given.ID);
@@ -194,8 +206,9 @@ export class LocalState {
     this.#checksByService.add(check.ServiceID, check.CheckID);
     this.#checksByFoldedId.add(foldCase(check.CheckID), check.CheckID);
     this.#notifyOfCheck(check.ServiceID);
-    if (entry !== undefined && entry.check.ServiceID !== check.ServiceID)
+    if (entry !== undefined && entry.check.ServiceID !== check.ServiceID) {
       this.#notifyOfCheck(entry.check.ServiceID);
+    }
   }
 
   removeCheck(id: string): void {
@@ -231,7 +244,11 @@ export class LocalState {
     return isStatusNew ? "status" : "output";
   }
 
-  /** Records who has changed these records. @param token undefined if the agent itself has changed them */
+  /**
+   * Records who has changed these records.
+   *
+   * @param token undefined if the agent itself has changed them
+   */
   setCaller(kind: "service" | "check", ids: readonly string[], token: string | undefined): void {
     for (const id of ids) {
       if (token !== undefined && this.#isPending(kind, id)) this.callerTokens[kind].set(id, token);
@@ -258,7 +275,10 @@ export class LocalState {
     return this.#checksByService.get(serviceId).flatMap((id) => this.checks.get(id) ?? []);
   }
 
-  /** Returns the services whose IDs differ from this one at most in case. The catalog has one record for all of them. */
+  /**
+   * Returns the services whose IDs differ from this one at most in case. The catalog has one record
+   * for all of them.
+   */
   servicesWithSameId(id: string): readonly ServiceEntry[] {
     return this.#servicesByFoldedId
       .get(foldCase(id))
@@ -285,12 +305,18 @@ export class LocalState {
     }
   }
 
-  /** Calls `listener` after every change of this service, until disposed. Its checks do not count. */
+  /**
+   * Calls `listener` after every change of this service, until disposed. Its checks do not count.
+   */
   onChange(serviceId: string, listener: () => void): Disposable {
     return this.#serviceListeners.addUntilDisposed(serviceId, listener);
   }
 
-  /** Calls `listener` after every change of a check of this service, until disposed. @param serviceId "": the checks of the node */
+  /**
+   * Calls `listener` after every change of a check of this service, until disposed.
+   *
+   * @param serviceId "": the checks of the node
+   */
   onCheckChange(serviceId: string, listener: () => void): Disposable {
     return this.#checkListeners.addUntilDisposed(serviceId, listener);
   }
@@ -333,7 +359,10 @@ class Groups<T> {
   }
 }
 
-/** Returns the service with the tags of `known` if they are equal, so that its checks continue to share one list. */
+/**
+ * Returns the service with the tags of `known` if they are equal, so that its checks continue to
+ * share one list.
+ */
 function withSharedTags(service: NodeService, known: NodeService | undefined): NodeService {
   const Tags = known?.Tags ?? null;
   if (Tags === null || service.Tags === null || !sameRecord(Tags, service.Tags)) return service;
@@ -387,8 +416,8 @@ export interface ServiceChangeQuery {
 }
 
 /**
- * Resolves when the service's hash differs from `hash`, the service is removed, `waitMs` has passed, or `signal`
- * aborts.
+ * Resolves when the service's hash differs from `hash`, the service is removed, `waitMs` has
+ * passed, or `signal` aborts.
  */
 export async function waitForServiceChange(
   state: LocalState,

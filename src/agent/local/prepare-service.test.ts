@@ -26,7 +26,7 @@ test.each([
   ["lan", "example.org", true],
 ])("the tagged address %s can be %s: %s", (tag, Address, isValid) => {
   const definition = service({ Name: "web", TaggedAddresses: { [tag]: { Address, Port: 80 } } });
-  if (isValid)
+  if (isValid) {
     expect(prepareService(definition).service.TaggedAddresses).toEqual(definition.TaggedAddresses);
-  else expect(() => prepareService(definition)).toThrow(`"${tag}" must be a valid ipv`);
+  } else expect(() => prepareService(definition)).toThrow(`"${tag}" must be a valid ipv`);
 });

@@ -20,7 +20,10 @@ const bad = (text: string): RollcallError => new RollcallError("request/bad", te
 const ANY_ADDRESSES = new Set(["0.0.0.0", "::", "[::]"]);
 const STATUSES = new Set(["", "passing", "warning", "critical"]);
 const DNS_NAME = /^[a-zA-Z0-9-]{1,63}$/;
-/** A pattern that repeats over a text of several megabytes can overflow the stack. This one does not. */
+/**
+ * A pattern that repeats over a text of several megabytes can overflow the stack. This one does
+ * not.
+ */
 const NOT_IN_DNS_NAMES = /[^a-zA-Z0-9-]/;
 
 const ERROR_PREFIXES = {
@@ -96,7 +99,10 @@ function withUpstreamTypes(proxy: ConnectProxyConfig): ConnectProxyConfig {
   return { ...proxy, Upstreams };
 }
 
-/** Adds the service's own IP address as its LAN and WAN address of that family, unless those are defined. */
+/**
+ * Adds the service's own IP address as its LAN and WAN address of that family, unless those are
+ * defined.
+ */
 export function withDefaultTaggedAddresses({
   Address,
   Port,

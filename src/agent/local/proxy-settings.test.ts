@@ -1,4 +1,7 @@
-/** Settings of config entries in the registrations of proxies. sidecars.test.ts tests which ones take precedence. */
+/**
+ * Settings of config entries in the registrations of proxies. sidecars.test.ts tests which ones
+ * take precedence.
+ */
 import { describe, expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
 import { testMemory } from "../../limits/testkit.ts";

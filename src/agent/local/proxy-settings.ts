@@ -1,6 +1,7 @@
 /**
- * Adds the settings of config entries to the registrations of proxies (`enable_central_service_config`), and watches the entries.
- * Proxies, the API and the catalog see only the result.
+ * Adds the settings of config entries to the registrations of proxies
+ * (`enable_central_service_config`), and watches the entries. Proxies, the API and the catalog see
+ * only the result.
  */
 import { mergeServiceConfig, serviceConfigRequest } from "../../connect/proxy-config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -14,7 +15,10 @@ import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 type Request = Methods["ConfigEntry.ResolveServiceConfig"]["args"];
 
 const RETRY_MS = 5000;
-/** Settings up to this size open no account, so that the proxies of one service cannot stop the updates of ordinary ones. */
+/**
+ * Settings up to this size open no account, so that the proxies of one service cannot stop the
+ * updates of ordinary ones.
+ */
 const SMALL_SETTINGS_BYTES = 64 * 1024;
 
 export interface ProxySettingsOptions extends RegistrationContext {
@@ -38,6 +42,7 @@ export class ProxySettings implements Disposable {
 
   /**
    * Reads the settings of all proxies that were registered since the last call.
+   *
    * @throws an outage; the next call tries again
    */
   async update(): Promise<void> {
@@ -88,7 +93,10 @@ export class ProxySettings implements Disposable {
     };
   }
 
-  /** Reads and applies the settings. Does not return them, because a waiting caller would keep refused ones in memory. */
+  /**
+   * Reads and applies the settings. Does not return them, because a waiting caller would keep
+   * refused ones in memory.
+   */
   async #refresh(
     id: string,
     request: Request,
@@ -122,6 +130,7 @@ export class ProxySettings implements Disposable {
 
   /**
    * Runs until the proxy is deregistered, or registered with another request.
+   *
    * @param firstIndex undefined: the servers have refused the first request
    */
   async #watch(id: string, request: Request, firstIndex: number | undefined): Promise<void> {

@@ -4,6 +4,7 @@ import { isOutage } from "../../rpc/index.ts";
 
 /**
  * Returns the error of a call that concerns only its record, or undefined.
+ *
  * @throws an outage, which concerns all records
  */
 export async function refusalOf(call: Promise<void>): Promise<unknown> {
@@ -21,7 +22,9 @@ export function setRefusal(refusals: Map<string, unknown>, id: string, refusal: 
   else refusals.set(id, refusal);
 }
 
-/** Whether the catalog does not have the record that a call deregisters. Consul 1.16 writes `ID`. */
+/**
+ * Whether the catalog does not have the record that a call deregisters. Consul 1.16 writes `ID`.
+ */
 export function isUnknownRecord(refusal: unknown, kind: "service" | "check"): boolean {
   return !isForbidden(refusal) && new RegExp(`Unknown ${kind} (ID )?'`).test(messageOf(refusal));
 }

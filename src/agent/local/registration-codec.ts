@@ -6,11 +6,13 @@
  *     checks/state/<hash of the ID>  {"CheckID", "Output", "Status", "Expires"}; of TTL checks, in Unix seconds
  *     expected/checks/<hash>         {"ServiceID", "Checks"}; for a check of the node, and for a configured service
  *
- * "Checks" lists the IDs of the checks that have files, so that a lost file is detected. Consul ignores it.
+ * "Checks" lists the IDs of the checks that have files, so that a lost file is detected. Consul
+ * ignores it.
  *
- * Consul skips a check whose ChkType has an unknown field, and the check's service then counts as healthy. So options
- * that it does not have are written to "Refined", which it ignores. Check types that Consul 1.8 does not have are always
- * written to ChkType: it skips these files, and does not delete them.
+ * Consul skips a check whose ChkType has an unknown field, and the check's service then counts as
+ * healthy. So options that it does not have are written to "Refined", which it ignores. Check types
+ * that Consul 1.8 does not have are always written to ChkType: it skips these files, and does not
+ * delete them.
  */
 import { createHash } from "node:crypto";
 import {
@@ -119,10 +121,16 @@ const readServiceFile = jsonDecoder(ServiceFile, { unknown: "ignore" });
 const readCheckFile = jsonDecoder(CheckFile, { unknown: "ignore" });
 const readStateFile = jsonDecoder(StateFile, { unknown: "ignore" });
 
-/** The differences between versions of Consul. Files of each format are read, and replaced by those of the agent's format. */
+/**
+ * The differences between versions of Consul. Files of each format are read, and replaced by those
+ * of the agent's format.
+ */
 export interface FileFormat {
   readonly nameOf: (id: string) => string;
-  /** Encodes a check without its status and output: a restart discards them, except those of TTL checks. */
+  /**
+   * Encodes a check without its status and output: a restart discards them, except those of TTL
+   * checks.
+   */
   readonly encodeCheck: (entry: CheckEntry) => string;
 }
 

@@ -1,11 +1,15 @@
 /**
- * The memory of this agent's services and checks, in the pool `local`. Only new registrations through the API are refused: an agent
- * must start with those of its configuration and its data directory, and programs repeat their registrations.
+ * The memory of this agent's services and checks, in the pool `local`. Only new registrations
+ * through the API are refused: an agent must start with those of its configuration and its data
+ * directory, and programs repeat their registrations.
  */
 import { memoryUpTo, type Account } from "../../limits/index.ts";
 import type { CheckDefinition, NodeService } from "../../model/index.ts";
 
-/** The entry in the local state with its indexes. A check also has its record, its timers and a usual output. */
+/**
+ * The entry in the local state with its indexes. A check also has its record, its timers and a
+ * usual output.
+ */
 const ENTRY_BYTES = 1024;
 
 type Registered = NodeService | CheckDefinition;
@@ -24,11 +28,15 @@ export class RegistrationMemory {
     this.#account = account;
   }
 
-  /** @throws {LimitError} `memory_local` if the records need more memory than those that they replace, and it is not available */
+  /**
+   * @throws {LimitError} `memory_local` if the records need more memory than those that they
+   *   replace, and it is not available
+   */
   requireRoom(records: readonly Registered[]): void {
     let moreBytes = 0;
-    for (const record of records)
+    for (const record of records) {
       moreBytes += sizeOf(record) - (this.#sizes.get(keyOf(record)) ?? 0);
+    }
     const fits = moreBytes <= 0 || this.#account.resize(this.#totalBytes + moreBytes);
     this.#account.resize(this.#totalBytes);
     if (!fits) throw this.#account.exceeded();

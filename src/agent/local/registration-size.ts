@@ -1,6 +1,7 @@
 /**
- * The sizes of services and checks in log entries. Servers refuse longer entries than `COMMAND_BYTES_MAX`, so the agent
- * refuses such records when they are registered, and writes checks that do not fit together separately.
+ * The sizes of services and checks in log entries. Servers refuse longer entries than
+ * `COMMAND_BYTES_MAX`, so the agent refuses such records when they are registered, and writes
+ * checks that do not fit together separately.
  */
 import {
   COMMAND_BYTES_MAX,
@@ -12,9 +13,14 @@ import {
 import { MsgpackWriter } from "../../msgpack/index.ts";
 import type { CheckEntry } from "./local-state.ts";
 
-/** Size of the checks that are written together. A longer check is written alone, after its service. */
+/**
+ * Size of the checks that are written together. A longer check is written alone, after its service.
+ */
 const GROUP_BYTES = 256 * 1024;
-/** For the record of the node and the first group of checks in the same entry, and for later output of a check. */
+/**
+ * For the record of the node and the first group of checks in the same entry, and for later output
+ * of a check.
+ */
 const RESERVED_BYTES = 512 * 1024;
 /** More than a check needs for its field names and short values. */
 const CHECK_BYTES = 640;
@@ -41,7 +47,10 @@ export function withoutTags(check: HealthCheck): HealthCheck {
   return check.ServiceID === "" ? check : { ...check, ServiceTags: null };
 }
 
-/** @throws {RollcallError} `request/too-large` if the servers would refuse the service or one of its checks */
+/**
+ * @throws {RollcallError} `request/too-large` if the servers would refuse the service or one of its
+ *   checks
+ */
 export function requireServiceFits(service: NodeService, checks: readonly CheckTexts[]): void {
   requireFits(sizeOfService(service));
   for (const check of checks) requireCheckFits(check);
@@ -57,8 +66,9 @@ function requireFits(bytes: number): void {
 }
 
 /**
- * Splits the checks of a service into groups that are written one after another: a long log entry delays all others. Checks
- * that are not passing come first, so that the service does not seem healthier meanwhile.
+ * Splits the checks of a service into groups that are written one after another: a long log entry
+ * delays all others. Checks that are not passing come first, so that the service does not seem
+ * healthier meanwhile.
  */
 export function groupsThatFit(checks: readonly CheckEntry[]): readonly (readonly CheckEntry[])[] {
   const isPassing = ({ check }: CheckEntry): boolean => check.Status === "passing";

@@ -51,7 +51,8 @@ test("writes the same files as Consul 1.8.7, with additions that it ignores", as
   for (const [path, text] of Object.entries(recorded)) {
     if (path.startsWith("checks/state/")) continue;
     const ours = await readText(machine, `${DATA_DIR}/${path}`);
-    // The differences: the checksum, the list of checks, and that a check inside a service has its assigned ID and name.
+    // The differences: the checksum, the list of checks, and that a check inside a service has its
+    // assigned ID and name.
     const normal = ours
       .trimEnd()
       .replace(/,"Checks":\[[^\]]*\]\}$/, "}")

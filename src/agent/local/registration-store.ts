@@ -1,4 +1,7 @@
-/** The store that keeps the registrations of the API across restarts. disk-registration-store.ts implements it. */
+/**
+ * The store that keeps the registrations of the API across restarts. disk-registration-store.ts
+ * implements it.
+ */
 import type { PersistedCheck, PersistedService, PersistedTtlState } from "./registration-codec.ts";
 
 export interface RegistrationIds {
@@ -19,15 +22,19 @@ export type TtlResult = Pick<PersistedTtlState, "status" | "output"> & { readonl
 export interface RegistrationStore extends AsyncDisposable {
   /**
    * Updates the files of these IDs from the local state.
+   *
    * @throws {RollcallError} `disk/failed`
    */
   save(ids: RegistrationIds): Promise<void>;
   /**
-   * Saves the state of a TTL check. Resolves when the file has this status, so that a crash does not restore an earlier one. The output
-   * and the expiry can follow later. Does not wait for a hung disk. Failures are only logged.
+   * Saves the state of a TTL check. Resolves when the file has this status, so that a crash does
+   * not restore an earlier one. The output and the expiry can follow later. Does not wait for a
+   * hung disk. Failures are only logged.
    */
   saveTtlState(checkId: string, ttlMs: number): Promise<void>;
-  /** Returns the status that a TTL check had before the restart, once, unless the TTL has expired. */
+  /**
+   * Returns the status that a TTL check had before the restart, once, unless the TTL has expired.
+   */
   takeTtlState(checkId: string): TtlResult | undefined;
   /** The ports of exposed checks before the restart, by check ID. */
   readonly exposedPorts: ReadonlyMap<string, number>;
@@ -44,11 +51,15 @@ export interface RegistrationStore extends AsyncDisposable {
   /** Moves an invalid file to `broken/`. */
   moveToBroken(path: string, reason: string): Promise<void>;
   /**
-   * Updates the files of stored records after they were restored, or replaced by the configuration. Until then a check
-   * keeps its file, even without its service, because the start can still fail. Failures are only logged.
+   * Updates the files of stored records after they were restored, or replaced by the configuration.
+   * Until then a check keeps its file, even without its service, because the start can still fail.
+   * Failures are only logged.
    */
   finishRestore(stored: readonly StoredRecord<unknown>[], ids: RegistrationIds): Promise<void>;
-  /** Calls `replace` for each listed check that was not restored. Until then, the lists keep these checks. */
+  /**
+   * Calls `replace` for each listed check that was not restored. Until then, the lists keep these
+   * checks.
+   */
   replaceMissingChecks(
     replace: (checkId: string, serviceId: string) => Promise<void>,
   ): Promise<void>;

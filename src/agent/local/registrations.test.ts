@@ -1,4 +1,7 @@
-/** Registrations of complete agents: with a failing disk, without a leader, and after a server's restart. */
+/**
+ * Registrations of complete agents: with a failing disk, without a leader, and after a server's
+ * restart.
+ */
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
@@ -40,7 +43,8 @@ test("without a leader, neither the start nor a reload waits for each registrati
   expect(await elapsedMs(running.agent.reload())).toBeLessThanOrEqual(500);
 });
 
-// The restarted server syncs as soon as there is a leader. Its own store is outdated then: it has not applied its log.
+// The restarted server syncs as soon as there is a leader. Its own store is outdated then: it has
+// not applied its log.
 test(
   "a restarted server keeps the tags that EnableTagOverride allowed others to set",
   { tags: "slow" },

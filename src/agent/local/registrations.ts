@@ -34,7 +34,10 @@ export interface Registrations {
   readonly runners: CheckRunners;
   readonly antiEntropy: AntiEntropy;
   readonly proxySettings: ProxySettings;
-  /** Writes changes to the catalog. Resolves after `SYNC_TIMEOUT_MS` at the latest; the sync then continues. */
+  /**
+   * Writes changes to the catalog. Resolves after `SYNC_TIMEOUT_MS` at the latest; the sync then
+   * continues.
+   */
   readonly sync: () => Promise<void>;
   /** Ends anti-entropy. Resolves when the running sync has ended, or after `SYNC_TIMEOUT_MS`. */
   readonly endSync: () => Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * Replaces the checks that a start could not restore with critical ones. Otherwise their services would count as healthy, and
- * a maintenance mode would end.
+ * Replaces the checks that a start could not restore with critical ones. Otherwise their services
+ * would count as healthy, and a maintenance mode would end.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { MINUTE } from "../../go/index.ts";
@@ -28,8 +28,9 @@ export async function replaceLostChecks(
     const Token = state.services.get(ServiceID)?.token ?? "";
     const maintenance = { enable: true, reason: NOTES, token: Token };
     if (CheckID === NODE_MAINTENANCE) return services.setNodeMaintenance(maintenance);
-    if (CheckID === SERVICE_MAINTENANCE_PREFIX + ServiceID)
+    if (CheckID === SERVICE_MAINTENANCE_PREFIX + ServiceID) {
       return services.setServiceMaintenance(ServiceID, maintenance);
+    }
     const fields = { CheckID, Name: CheckID, ServiceID, Token, Notes: NOTES, TTL: MINUTE };
     return services.registerCheck({ ...zeroValue(CheckDefinition), ...fields }, "api", {
       isLost: true,
@@ -48,8 +49,8 @@ export async function replaceLostChecks(
 type Replace = (checkId: string, serviceId: string) => Promise<void>;
 
 /**
- * For the files of Consul, which have no lists of checks. The name of a damaged file is a hash of the
- * check's ID. So only the IDs that the agent assigns itself can be found.
+ * For the files of Consul, which have no lists of checks. The name of a damaged file is a hash of
+ * the check's ID. So only the IDs that the agent assigns itself can be found.
  */
 async function replaceBrokenChecks(
   state: LocalState,
@@ -59,8 +60,9 @@ async function replaceBrokenChecks(
   if (brokenChecks.size === 0) return;
   const replaceIfBroken: Replace = async (id, serviceId) => {
     const names = Object.values(FILE_FORMATS).map(({ nameOf }) => nameOf(id));
-    if (!state.checks.has(id) && names.some((name) => brokenChecks.has(name)))
+    if (!state.checks.has(id) && names.some((name) => brokenChecks.has(name))) {
       await replace(id, serviceId);
+    }
   };
   await replaceIfBroken(NODE_MAINTENANCE, "");
   for (const { id, record } of checks) {
@@ -77,7 +79,10 @@ async function replaceBrokenChecks(
   }
 }
 
-/** Consul 1.16 deletes the files of these checks at each start, and derives the checks from the sidecar. */
+/**
+ * Consul 1.16 deletes the files of these checks at each start, and derives the checks from the
+ * sidecar.
+ */
 async function addDefaultSidecarChecks(services: LocalServices, state: LocalState): Promise<void> {
   for (const [ServiceID, { service, token: Token, origin, isSidecar }] of state.services) {
     const hasCheck = state
@@ -99,7 +104,10 @@ async function addDefaultSidecarChecks(services: LocalServices, state: LocalStat
   }
 }
 
-/** The agent starts with a full disk too. The check is registered then, and the next start finds the damaged file again. */
+/**
+ * The agent starts with a full disk too. The check is registered then, and the next start finds the
+ * damaged file again.
+ */
 function ignoreDisk(error: unknown): void {
   if (!(error instanceof RollcallError) || error.code !== "disk/failed") throw error;
 }

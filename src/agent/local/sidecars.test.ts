@@ -1,6 +1,7 @@
 /**
- * Sidecars and gateways, registered with a complete agent: what Consul 1.8 answers and registers (testdata). In the last case, the
- * protocol of the upstream `ups` is that of its config entry; the recording has an earlier value.
+ * Sidecars and gateways, registered with a complete agent: what Consul 1.8 answers and registers
+ * (testdata). In the last case, the protocol of the upstream `ups` is that of its config entry; the
+ * recording has an earlier value.
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

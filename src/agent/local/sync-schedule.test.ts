@@ -3,7 +3,11 @@ import type { Random } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { SyncSchedule } from "./sync-schedule.ts";
 
-/** Each random part of a delay is half of its range. @param results of the first syncs; later ones succeed */
+/**
+ * Each random part of a delay is half of its range.
+ *
+ * @param results of the first syncs; later ones succeed
+ */
 async function startSchedule(memberCount: number, results: boolean[] = []) {
   const { clock } = simPlatform({ seed: 1 });
   const startedAt = clock.now();

@@ -1,6 +1,7 @@
 /**
- * Schedules full syncs: about every minute, sooner after a failure or a change of the servers. Agents of larger pools
- * sync less often, and at random times, to spread the load (Consul: agent/ae/ae.go).
+ * Schedules full syncs: about every minute, sooner after a failure or a change of the servers.
+ * Agents of larger pools sync less often, and at random times, to spread the load (Consul:
+ * agent/ae/ae.go).
  */
 import { backoffMs, type Clock, type Instant, type Random } from "../../platform/index.ts";
 
@@ -19,7 +20,10 @@ export interface SyncScheduleOptions {
   readonly sync: () => Promise<boolean>;
 }
 
-/** Returns the factor of the sync interval: 1 up to 128 members, 2 up to 256, and so on (Consul: `scaleFactor`). */
+/**
+ * Returns the factor of the sync interval: 1 up to 128 members, 2 up to 256, and so on (Consul:
+ * `scaleFactor`).
+ */
 export function syncScale(memberCount: number): number {
   if (memberCount <= SCALE_FROM_MEMBERS) return 1;
   return Math.ceil(Math.log2(memberCount) - Math.log2(SCALE_FROM_MEMBERS)) + 1;

@@ -1,4 +1,7 @@
-/** Validates the services and checks of a configuration by registering them in a local state that nothing else uses. */
+/**
+ * Validates the services and checks of a configuration by registering them in a local state that
+ * nothing else uses.
+ */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { noLogger, type Platform } from "../../platform/index.ts";
 import { toNodeInfo } from "../node-info.ts";
@@ -12,7 +15,8 @@ import { EMPTY_STORE } from "./registration-store.ts";
 const NO_RUNNERS = { start: () => {}, stop: () => {}, ttlSetter: () => undefined };
 
 /**
- * @param registered returns the services of the API. Called only if a configured check needs one of them.
+ * @param registered returns the services of the API. Called only if a configured check needs one of
+ *   them.
  * @throws {RollcallError} `config/invalid`, with the text of the real registration
  */
 export async function validateRegistrations(

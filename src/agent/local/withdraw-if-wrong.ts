@@ -1,4 +1,7 @@
-/** Removes an instance from the catalog if it has failed or moved, and the servers refuse to record that. Otherwise it would keep receiving traffic. */
+/**
+ * Removes an instance from the catalog if it has failed or moved, and the servers refuse to record
+ * that. Otherwise it would keep receiving traffic.
+ */
 import { CONSUL_SERVICE, foldCase } from "../../model/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
 import type { CheckEntry, LocalState } from "./local-state.ts";
@@ -19,8 +22,10 @@ export function unreportedFailuresOf(state: LocalState, serviceId: string): read
 type Context = RegistrationContext & { readonly delegate: Delegate };
 
 /**
- * Returns those of the services of which a full storage keeps a version with another name, address or port, or with a tag that they have lost.
- * Clients would otherwise dial the old port. Test: "limits.storage_max_bytes makes all agents refuse new data with status 507, …".
+ * Returns those of the services of which a full storage keeps a version with another name, address
+ * or port, or with a tag that they have lost. Clients would otherwise dial the old port. Test:
+ * "limits.storage_max_bytes makes all agents refuse new data with status 507, …".
+ *
  * @throws an outage
  */
 export async function findOutdated(
@@ -48,8 +53,8 @@ export async function findOutdated(
 }
 
 /**
- * Uses the agent's token, which may deregister everything on its node. It does not write the check with that token: a registration could
- * then change records that its own token may not.
+ * Uses the agent's token, which may deregister everything on its node. It does not write the check
+ * with that token: a registration could then change records that its own token may not.
  *
  * @throws an outage
  */

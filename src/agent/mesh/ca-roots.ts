@@ -1,6 +1,6 @@
 /**
- * The roots that services of the mesh trust. From their first use on, the agent watches them, so that it can return them while
- * no server responds.
+ * The roots that services of the mesh trust. From their first use on, the agent watches them, so
+ * that it can return them while no server responds.
  */
 import type { BlockingOptions } from "../../http/index.ts";
 import type { CaRoots } from "../../model/index.ts";
@@ -28,6 +28,7 @@ export class CaRootsCache implements Disposable {
 
   /**
    * Returns the roots, with an index greater than `minIndex` or after `waitMs`.
+   *
    * @throws {RollcallError} the error of the servers, as long as they have never returned roots
    */
   async wait({ minIndex, waitMs }: BlockingOptions, signal: AbortSignal): Promise<RootsAnswer> {

@@ -1,6 +1,7 @@
 /**
- * Configures the Envoys of proxies that are only in the catalog, on a server (Consul: agent/proxycfg-sources/catalog). Such an Envoy
- * names its node. Its configuration is read with the token of its stream, so each stream has a registration of its own.
+ * Configures the Envoys of proxies that are only in the catalog, on a server (Consul:
+ * agent/proxycfg-sources/catalog). Such an Envoy names its node. Its configuration is read with the
+ * token of its stream, so each stream has a registration of its own.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { ProxySource } from "../../connect/xds/index.ts";
@@ -16,7 +17,9 @@ const withCentralConfig = oncePer((config: RuntimeConfig) => ({
   enableCentralServiceConfig: true,
 }));
 
-/** Each server answers the queries of its own proxies, so that they do not all depend on the leader. */
+/**
+ * Each server answers the queries of its own proxies, so that they do not all depend on the leader.
+ */
 const withStaleReads = (next: Delegate): Delegate => ({
   call: (method, args, options) =>
     next.call(method, "Consistency" in args ? { ...args, Consistency: "stale" } : args, options),

@@ -1,4 +1,7 @@
-/** Settings and names that must be those of Consul. interop/mesh/xds-comparison/ compares whole meshes. */
+/**
+ * Settings and names that must be those of Consul. interop/mesh/xds-comparison/ compares whole
+ * meshes.
+ */
 import { expect, test } from "vitest";
 import { meshGatewayResources, type ResourceSet } from "../../connect/xds/index.ts";
 import { decodeMessage } from "../../connect/xds/messages.ts";
@@ -37,7 +40,10 @@ const withSecondDatacenter = (servers: Delegate): Delegate => ({
       : servers.call(method, "Datacenter" in args ? { ...args, Datacenter: "" } : args, options),
 });
 
-/** Each service has an instance of version 1 with a warning, and `db` also has a healthy one without a version. */
+/**
+ * Each service has an instance of version 1 with a warning, and `db` also has a healthy one without
+ * a version.
+ */
 async function configure(proxy: NodeService, ...entries: readonly object[]) {
   using agent = await agentWith(proxy, undefined, withSecondDatacenter);
   const own = { Meta: { version: "1" }, Port: 1 };

@@ -1,4 +1,7 @@
-/** A part of a proxy's configuration that cannot be read or built affects only itself, and opens no access. */
+/**
+ * A part of a proxy's configuration that cannot be read or built affects only itself, and opens no
+ * access.
+ */
 import { expect, test } from "vitest";
 import type { ResourceSet } from "../../connect/xds/index.ts";
 import { sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";

@@ -1,5 +1,6 @@
 /**
  * Envoys that get their configuration from a complete agent, on a simulated machine.
+ *
  * @module-tag slow
  */
 import { connect } from "node:http2";

@@ -1,6 +1,6 @@
 /**
- * The gRPC ports, from which Envoys get their configuration, and on which servers have further services. Everything behind them is
- * loaded at the first connection: most agents get none.
+ * The gRPC ports, from which Envoys get their configuration, and on which servers have further
+ * services. Everything behind them is loaded at the first connection: most agents get none.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";

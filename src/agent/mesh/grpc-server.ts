@@ -1,4 +1,7 @@
-/** The services behind the gRPC ports: the configuration of Envoys, and on servers those for programs without an agent. */
+/**
+ * The services behind the gRPC ports: the configuration of Envoys, and on servers those for
+ * programs without an agent.
+ */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { adsService, loadMessageTypes, type ProxySource } from "../../connect/xds/index.ts";
 import { createPublicServer, type GrpcServer } from "../../grpc/index.ts";

@@ -1,6 +1,7 @@
 /**
  * Proxies whose services exceed a limit. They keep their clusters and routes, and still get
  * intentions.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -165,7 +166,10 @@ const authorizeWith = (agent: Agent, Target: object) =>
     ],
   });
 
-/** Returns the clusters that exist and that the last public listener names, besides that of the service. */
+/**
+ * Returns the clusters that exist and that the last public listener names, besides that of the
+ * service.
+ */
 async function inboundClusters(agent: Agent): Promise<readonly string[]> {
   await agent.upstreams();
   const { listener, cluster } = agent.received.at(-1) as ResourceSet;

@@ -1,9 +1,11 @@
 /**
- * The certificates of this agent's services in the mesh (Consul: agent/cache-types/connect_ca_leaf.go).
+ * The certificates of this agent's services in the mesh (Consul:
+ * agent/cache-types/connect_ca_leaf.go).
  *
- * The agent creates the private key, and a server signs the certificate. Both are kept in memory for the token that requested
- * them, until the certificate is renewed: after 60 to 90 % of its lifetime, or within 30 seconds after a rotation of the root.
- * A certificate that is not valid yet comes from a server with a wrong clock, and is replaced as soon as a server issues one that
+ * The agent creates the private key, and a server signs the certificate. Both are kept in memory
+ * for the token that requested them, until the certificate is renewed: after 60 to 90 % of its
+ * lifetime, or within 30 seconds after a rotation of the root. A certificate that is not valid yet
+ * comes from a server with a wrong clock, and is replaced as soon as a server issues one that
  * begins earlier.
  */
 import { generateKeyPair } from "node:crypto";
@@ -23,11 +25,15 @@ const RENEWAL = { earliest: 0.6, latest: 0.9 } as const;
 const ROTATION_SPREAD_MS = 30_000;
 /** A certificate that cannot be renewed is used until it expires. */
 const RETRY_MS = 30_000;
-/** Of the token and the service, which a caller without permissions chooses. No valid pair is longer. */
+/**
+ * Of the token and the service, which a caller without permissions chooses. No valid pair is
+ * longer.
+ */
 const CALLER_MAX_CHARS = 12_288;
 /**
- * A server refuses requests that would wait half a second for `csr_max_per_second`. This many wait less, down to 16 certificates a
- * second. Without the limit, most requests of an agent with many sidecars fail together, and are repeated together.
+ * A server refuses requests that would wait half a second for `csr_max_per_second`. This many wait
+ * less, down to 16 certificates a second. Without the limit, most requests of an agent with many
+ * sidecars fail together, and are repeated together.
  */
 const SIGNING_MAX = 8;
 
@@ -136,7 +142,9 @@ export class LeafCertificates implements Disposable {
     this.#sweepAtSize = 2 * this.#entries.size + 1;
   }
 
-  /** Removes the certificates that nobody has requested since they were due, or else the oldest one. */
+  /**
+   * Removes the certificates that nobody has requested since they were due, or else the oldest one.
+   */
   #removeUnused(): void {
     const [oldest = ""] = this.#entries.keys();
     const { size } = this.#entries;
@@ -151,7 +159,8 @@ export class LeafCertificates implements Disposable {
     if (leaf === undefined || leaf.renewal.leftMs === 0) return false;
     const { clock } = this.#options.platform;
     const hasBegun = wallMsOf(leaf.certificate.ValidAfter) <= clock.wallMs();
-    // If this agent has the wrong clock, no new certificate has begun either. So the requests are spaced.
+    // If this agent has the wrong clock, no new certificate has begun either. So the requests are
+    // spaced.
     return hasBegun || clock.now() - leaf.requestedAt < RETRY_MS;
   }
 
@@ -229,8 +238,8 @@ export class LeafCertificates implements Disposable {
     try {
       return await this.#options.delegate.call("ConnectCA.Sign", args);
     } catch (error) {
-      // In an outage, all queued requests fail at once. If they stayed queued, each would wait for the timeouts of all requests
-      // before it.
+      // In an outage, all queued requests fail at once. If they stayed queued, each would wait for
+      // the timeouts of all requests before it.
       if (isOutage(error)) for (const { reject } of this.#queued.splice(0)) reject(error);
       throw error;
     } finally {
@@ -252,8 +261,9 @@ export class LeafCertificates implements Disposable {
 }
 
 /**
- * While a clock stays wrong, each new certificate begins later than the previous one. If the agent always took the new one, its
- * certificate would never become valid. So it keeps the previous one until that is due for renewal.
+ * While a clock stays wrong, each new certificate begins later than the previous one. If the agent
+ * always took the new one, its certificate would never become valid. So it keeps the previous one
+ * until that is due for renewal.
  */
 function chooseLeaf(previous: Leaf | undefined, issued: Leaf): Leaf {
   if (previous === undefined || previous.renewal.leftMs === 0) return issued;

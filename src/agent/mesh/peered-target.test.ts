@@ -1,4 +1,7 @@
-/** The resources of proxies for what a peer has sent. interop/mesh/peered-mesh.test.ts sends traffic through them. */
+/**
+ * The resources of proxies for what a peer has sent. interop/mesh/peered-mesh.test.ts sends traffic
+ * through them.
+ */
 import { expect, test } from "vitest";
 import type { ResourceSet } from "../../connect/xds/index.ts";
 import { Mesh, sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
@@ -33,7 +36,9 @@ interface Sent {
   readonly commands?: readonly Command[];
 }
 
-/** Returns the resources of a proxy as texts. The peer `eu` exports `db`, and imports everything. */
+/**
+ * Returns the resources of a proxy as texts. The peer `eu` exports `db`, and imports everything.
+ */
 async function configure(
   proxy: NodeService,
   { bundle, laterRoots, service, entries = [], commands = [] }: Sent = {},
@@ -84,8 +89,9 @@ const gatewayOf = (Kind: string): NodeService => ({
 
 test("a sidecar connects with the name, the identity and the authority that the peer has sent", async () => {
   const textOf = await configure(WEB);
-  for (const part of [SNI, ...META.SpiffeID, ROOT.trim()])
+  for (const part of [SNI, ...META.SpiffeID, ROOT.trim()]) {
     expect(textOf("cluster")).toContain(part);
+  }
   expect(textOf("endpoints")).toContain(PEER_GATEWAY);
   expect(textOf("endpoints")).not.toContain("10.0.0.1");
   expect(textOf("secret")).toContain("eu.consul");

@@ -1,6 +1,6 @@
 /**
- * The targets of discovery chains that are in peers. The imported proxies of a service are the mesh gateways of its peer. Their
- * `PeerMeta` tells how to connect to them.
+ * The targets of discovery chains that are in peers. The imported proxies of a service are the mesh
+ * gateways of its peer. Their `PeerMeta` tells how to connect to them.
  */
 import { namedHosts, type PeerBundle, type PeeredTarget } from "../../connect/xds/index.ts";
 import type { CheckServiceNode, DiscoveryTarget } from "../../model/index.ts";
@@ -9,7 +9,10 @@ const SERVER_NAME = /^[\x21-\x7e]{1,255}$/;
 const SPIFFE_ID = /^spiffe:\/\/[\x21-\x7e]{1,2040}$/;
 const PROTOCOLS = ["http", "http2", "grpc"];
 
-/** Returns the name for the TLS handshake; undefined if it is invalid, or could be that of another cluster. */
+/**
+ * Returns the name for the TLS handshake; undefined if it is invalid, or could be that of another
+ * cluster.
+ */
 export function serverNameOf(
   { Service }: CheckServiceNode,
   { TrustDomain }: PeerBundle,
@@ -26,8 +29,11 @@ export interface ReachedTarget {
 }
 
 /**
- * Returns how a proxy reaches a target in a peer. Without a bundle or a valid proxy, the target has no instances.
- * @param route returns the instances to connect to instead of the imported proxies, such as local mesh gateways
+ * Returns how a proxy reaches a target in a peer. Without a bundle or a valid proxy, the target has
+ * no instances.
+ *
+ * @param route returns the instances to connect to instead of the imported proxies, such as local
+ *   mesh gateways
  */
 export function peeredTarget(
   target: DiscoveryTarget,

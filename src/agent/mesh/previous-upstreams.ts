@@ -1,6 +1,6 @@
 /**
- * The upstreams of a proxy's last snapshot, which replace those that are not known. The owner of an upstream can make it unreadable,
- * which must not delay changes of intentions and certificates.
+ * The upstreams of a proxy's last snapshot, which replace those that are not known. The owner of an
+ * upstream can make it unreadable, which must not delay changes of intentions and certificates.
  */
 import type { DialedService, ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { hashableKeyOf } from "../../platform/index.ts";
@@ -44,7 +44,9 @@ export class PreviousUpstreams implements Disposable {
     return this.#dialed.get(service)?.instances ?? [];
   }
 
-  /** Releases the snapshot. Queries keep the context in which they started, and with it this object. */
+  /**
+   * Releases the snapshot. Queries keep the context in which they started, and with it this object.
+   */
   [Symbol.dispose](): void {
     this.#upstreams = [];
     this.#dialed.clear();

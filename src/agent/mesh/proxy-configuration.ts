@@ -1,8 +1,10 @@
 /**
- * The configuration of one proxy. Follows everything that it depends on, as long as an Envoy uses it.
+ * The configuration of one proxy. Follows everything that it depends on, as long as an Envoy uses
+ * it.
  *
- * The owners of its upstreams decide about their size, and must not keep intentions and certificates from the proxy. So if its services
- * exceed a limit, it keeps their previous resources, and only its own ones are updated.
+ * The owners of its upstreams decide about their size, and must not keep intentions and
+ * certificates from the proxy. So if its services exceed a limit, it keeps their previous
+ * resources, and only its own ones are updated.
  */
 import { allowsConnectionsByDefault } from "../../config/index.ts";
 import {
@@ -56,10 +58,16 @@ const REBUILD_DELAY_MS = 50;
 /** Other proxies can have released memory by then. */
 const RETRY_MS = 60_000;
 
-/** How long the first configuration, or the change of an upstream, waits for services such as those of an unreachable datacenter. */
+/**
+ * How long the first configuration, or the change of an upstream, waits for services such as those
+ * of an unreachable datacenter.
+ */
 const WAIT_MS = 10_000;
 
-/** Returns why a service cannot have an Envoy. Thousands of streams without a token can wait for the same large registration. */
+/**
+ * Returns why a service cannot have an Envoy. Thousands of streams without a token can wait for the
+ * same large registration.
+ */
 export const faultOf = oncePer(findFault);
 
 type Fault = Parameters<ProxySubscriber["refuse"]>;
@@ -88,7 +96,10 @@ export interface MeshOptions extends Omit<
 export interface ProxyConfigurationOptions extends MeshOptions {
   readonly id: string;
   readonly sources: SharedSources;
-  /** The last rebuild of any proxy, and the endpoints that it has encoded. One runs at a time, since it can need the whole pool. */
+  /**
+   * The last rebuild of any proxy, and the endpoints that it has encoded. One runs at a time, since
+   * it can need the whole pool.
+   */
   readonly recent: { rebuild: Promise<void>; endpoints?: ResourceSet["endpoints"] };
   /** Called when the last Envoy has disconnected. */
   readonly onUnused: () => void;
@@ -113,8 +124,9 @@ const RESOURCE_BYTES = 256;
 function measureResources(resources: ResourceSet): number {
   let sizeBytes = 0;
   for (const ofType of Object.values(resources)) {
-    for (const [name, { bytes }] of ofType)
+    for (const [name, { bytes }] of ofType) {
       sizeBytes += RESOURCE_BYTES + name.length + bytes.length;
+    }
   }
   return sizeBytes;
 }
@@ -156,7 +168,10 @@ export class ProxyConfiguration implements Disposable {
     this.#rebuildSoon();
   }
 
-  /** Reads everything again if the agent has got another token for the registration, or another default policy. */
+  /**
+   * Reads everything again if the agent has got another token for the registration, or another
+   * default policy.
+   */
   followConfig(): void {
     const { state, id, config } = this.#options;
     const entry = state.services.get(id);
@@ -217,12 +232,14 @@ export class ProxyConfiguration implements Disposable {
     const translate = TRANSLATORS[entry?.service.Kind ?? ""];
     if (entry === undefined || translate === undefined || faultOf(entry.service)) return;
     const resourcesOf = withSharedSettings(translate);
-    // An Envoy can have a configuration from before a restart of the agent. It closes the connections of all that the first one omits.
+    // An Envoy can have a configuration from before a restart of the agent. It closes the
+    // connections of all that the first one omits.
     const last = this.#encoded?.resources;
     if (last === undefined && state.unconfiguredProxies.has(id)) return;
     const read = this.#readSnapshot(entry);
     if (read === undefined) return;
-    // The first configuration continues the generations that Envoy reports. With new ones, Envoy would close its connections.
+    // The first configuration continues the generations that Envoy reports. With new ones, Envoy
+    // would close its connections.
     if (last === undefined && this.#reportedVersions() === undefined) return;
     const { snapshot, refusal, generations } = read;
     const mustWait = refusal === undefined && this.#mustWaitForServices();
@@ -318,14 +335,18 @@ export class ProxyConfiguration implements Disposable {
     const ends = [...targetWaits.values()].filter((endsAt) => endsAt > now);
     if (ends.length > 0) this.#rebuildAfter(ends.reduce((a, b) => Math.min(a, b)) - now);
     const fitting = withinValueLimit(snapshot);
-    if (fitting !== snapshot)
+    if (fitting !== snapshot) {
       limitLog.exceeded("envoy_json_values", id, "the settings beyond it are invalid");
+    }
     if (dependencies.isTooLarge) refusal ??= tooLarge();
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
     return { snapshot: { ...fitting, checks }, refusal, generations };
   }
 
-  /** Reports whether the proxy waits for unknown services, because there are no previous ones to replace them. */
+  /**
+   * Reports whether the proxy waits for unknown services, because there are no previous ones to
+   * replace them.
+   */
   #mustWaitForServices(): boolean {
     if (this.#previous !== undefined || !this.#dependencies.hasUnknownValues) return false;
     const now = this.#options.clock.now();
@@ -349,7 +370,10 @@ export class ProxyConfiguration implements Disposable {
     this.#rebuildAfter(RETRY_MS);
   }
 
-  /** @throws {LimitError} if the resources do not fit into memory, or their names into a request of Envoy */
+  /**
+   * @throws {LimitError} if the resources do not fit into memory, or their names into a request of
+   *   Envoy
+   */
   *#encodeAll(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
     const encoded = yield* this.#encode(snapshot, resourcesOf);
     // During a change, Envoy has the old and the new names.
@@ -372,7 +396,8 @@ export class ProxyConfiguration implements Disposable {
     }
     yield;
     const messages = resourcesOf(snapshot);
-    // The messages refer to repeated settings, and only their encoding copies them. Intentions have their own limit.
+    // The messages refer to repeated settings, and only their encoding copies them. Intentions have
+    // their own limit.
     const maxBytes = memory.poolBytes("mesh");
     if (memoryUpTo({ ...messages, extension: [] }, maxBytes) > maxBytes) throw tooLarge();
     let isComplete = true;

@@ -39,7 +39,8 @@ test("an agent that has restarted waits for the report of Envoy, and continues i
   before.state.markConfigured(proxy.ID);
   before.connect();
   await before.upstreams();
-  // A new agent would give the same access another generation, because the ID of a generation depends on the earlier ones.
+  // A new agent would give the same access another generation, because the ID of a generation
+  // depends on the earlier ones.
   const Sources = [{ Name: "api", Action: "deny" }];
   const entry = { Kind: "service-intentions", Name: "web", Sources };
   before.migrateIntentions();

@@ -12,14 +12,19 @@ import {
 } from "./proxy-configuration.ts";
 import { SharedSources } from "./shared-sources.ts";
 
-/** A token can lose its permission while nothing changes. Until the next check, its stream receives new private keys. */
+/**
+ * A token can lose its permission while nothing changes. Until the next check, its stream receives
+ * new private keys.
+ */
 const AUTHORIZE_EVERY_MS = 10_000;
 
 const OUTAGE_CHECK_MS = 10_000;
 
 type Refusal = Parameters<ProxySubscriber["refuse"]>;
 
-/** Returns the service for which a token needs write access, and whose private key the proxy gets. */
+/**
+ * Returns the service for which a token needs write access, and whose private key the proxy gets.
+ */
 const identityOf = ({ Proxy, Service }: NodeService): string =>
   Proxy.DestinationServiceName || Service;
 
@@ -64,8 +69,9 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       if (entry === undefined) return;
       const refusal = faultOf(entry.service) ?? (await this.#refusalOf(entry.service, proxy.token));
       // The listener below handles a change in the meantime.
-      if (isClosed || !hasSameIdentity(entry.service, state.services.get(proxy.id)?.service))
+      if (isClosed || !hasSameIdentity(entry.service, state.services.get(proxy.id)?.service)) {
         return;
+      }
       timer?.[Symbol.dispose]();
       timer = clock.after(AUTHORIZE_EVERY_MS, () => void authorize());
       // While no server responds, an Envoy keeps its configuration.

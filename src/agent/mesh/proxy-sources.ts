@@ -1,4 +1,7 @@
-/** Sources of the values that the configuration of proxies depends on: queries of the servers, and certificates. */
+/**
+ * Sources of the values that the configuration of proxies depends on: queries of the servers, and
+ * certificates.
+ */
 import { memoryUpTo, type MemoryBudget, type LimitLog } from "../../limits/index.ts";
 import { type CaRoots, type IssuedCertificate } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
@@ -45,7 +48,10 @@ type QueryName = {
 }[MethodName];
 type ValueOf<M extends QueryName> = Extract<Methods[M]["reply"], Answer<object>>["value"];
 
-/** Returns the last result of a query, and follows it; undefined until there is one, and while it is discarded. */
+/**
+ * Returns the last result of a query, and follows it; undefined until there is one, and while it is
+ * discarded.
+ */
 export const readQuery = <M extends QueryName>(
   options: SourceOptions,
   method: M,
@@ -54,7 +60,10 @@ export const readQuery = <M extends QueryName>(
 ): ValueOf<M> | undefined =>
   read(JSON.stringify([method, args]), querySource(options, method, args));
 
-/** Like `readQuery`, for the few results without which a proxy gets no updates at all. They are never discarded. */
+/**
+ * Like `readQuery`, for the few results without which a proxy gets no updates at all. They are
+ * never discarded.
+ */
 export const readRequiredQuery: typeof readQuery = (options, method, args, read) =>
   read(JSON.stringify(["required", method, args]), {
     follow: (emit, signal) => querySource(options, method, args).follow(emit, signal, () => {}),
@@ -117,7 +126,10 @@ export const rootsSource = ({ roots }: SourceOptions): Source<CaRoots> => ({
 
 const MISSING_FEATURE_RETRY_MS = 60_000;
 
-/** A required query that servers without its feature refuse with `errorText`. Its result is `empty` then. */
+/**
+ * A required query that servers without its feature refuse with `errorText`. Its result is `empty`
+ * then.
+ */
 export const optionalSource = <M extends QueryName>(
   options: SourceOptions,
   method: M,
@@ -143,12 +155,16 @@ export const optionalSource = <M extends QueryName>(
 
 const MESH = { ...DEFAULT_QUERY, Kind: "mesh", Name: "mesh" };
 
-/** The settings of the whole mesh. Servers of Consul 1.8 do not know them, so that there are none. */
+/**
+ * The settings of the whole mesh. Servers of Consul 1.8 do not know them, so that there are none.
+ */
 export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.Get">> =>
   optionalSource(options, "ConfigEntry.Get", MESH, "invalid config entry kind", { Entry: null });
 
 /**
- * Calls `read` with the last index until `signal` aborts. After errors, it waits; the last value stays in use.
+ * Calls `read` with the last index until `signal` aborts. After errors, it waits; the last value
+ * stays in use.
+ *
  * @param value its name for the log, and the token that reads it. Tokens are served round robin.
  */
 export function repeat(

@@ -1,4 +1,7 @@
-/** Reads the listeners of an API gateway, their routes and certificates, and the services of the routes. */
+/**
+ * Reads the listeners of an API gateway, their routes and certificates, and the services of the
+ * routes.
+ */
 import {
   apiListenersOf,
   hostnamesOf,
@@ -13,7 +16,9 @@ import { readRequiredQuery } from "./proxy-sources.ts";
 import { readUpstream, upstreamNamed, type Read, type SnapshotContext } from "./read-upstream.ts";
 
 /**
- * Returns undefined until all entries are known. A service that is not known keeps its last settings, or is left out.
+ * Returns undefined until all entries are known. A service that is not known keeps its last
+ * settings, or is left out.
+ *
  * @param identify reads the gateway's own certificate and settings
  */
 export function readApiGateway(

@@ -1,4 +1,7 @@
-/** Reads the upstreams of a transparent proxy: those of its registration, and all services that intentions permit it to reach. */
+/**
+ * Reads the upstreams of a transparent proxy: those of its registration, and all services that
+ * intentions permit it to reach.
+ */
 import {
   isService,
   mergeServiceConfig,
@@ -31,8 +34,10 @@ const hasAddressFor = (service: string, { Service }: CheckServiceNode): boolean 
   Service.Kind !== "terminating-gateway" || virtualIpFor(service, Service) !== undefined;
 
 /**
- * Returns undefined until the intentions and the settings are known. A service whose instances or chain are not known yet is left
- * out, or keeps its last settings: it must not delay changes of intentions and certificates.
+ * Returns undefined until the intentions and the settings are known. A service whose instances or
+ * chain are not known yet is left out, or keeps its last settings: it must not delay changes of
+ * intentions and certificates.
+ *
  * @param registered the upstreams of the registration
  */
 export function readDialedServices(
@@ -45,7 +50,8 @@ export function readDialedServices(
   const source = proxy.Proxy.DestinationServiceName;
   const inCatalog = readServiceNames(context, Token, read);
   if (inCatalog === undefined) return undefined;
-  // The servers also list the names that only config entries define, such as a resolver that redirects.
+  // The servers also list the names that only config entries define, such as a resolver that
+  // redirects.
   const query = { ...DEFAULT_QUERY, Token, ServiceName: source };
   const listed = readRequiredQuery(context, "Internal.IntentionUpstreams", query, read)?.Services;
   if (listed === undefined) return undefined;
@@ -112,7 +118,10 @@ export function readDialedServices(
 const keyOf = ({ DestinationPeer, DestinationName }: Upstream): string =>
   JSON.stringify([DestinationPeer, DestinationName]);
 
-/** Returns an upstream for each imported service of the mesh, with its virtual IP or ""; none until they are known. */
+/**
+ * Returns an upstream for each imported service of the mesh, with its virtual IP or ""; none until
+ * they are known.
+ */
 function readImportedServices(
   context: SnapshotContext,
   Token: string,
@@ -132,7 +141,9 @@ function readImportedServices(
 }
 
 /**
- * The local servers assign that address. With the other ones, a peer could receive the connections to any address.
+ * The local servers assign that address. With the other ones, a peer could receive the connections
+ * to any address.
+ *
  * @param address replaces the copy in the instance, which can belong to another service by now
  */
 const withOnlyVirtualIp = (
@@ -150,8 +161,11 @@ const withOnlyVirtualIp = (
 });
 
 /**
- * Returns the upstreams with their overrides, or with the defaults for all upstreams; undefined until those are known.
- * @param proxy as it was registered: only its own mode of mesh gateways takes precedence over the defaults
+ * Returns the upstreams with their overrides, or with the defaults for all upstreams; undefined
+ * until those are known.
+ *
+ * @param proxy as it was registered: only its own mode of mesh gateways takes precedence over the
+ *   defaults
  */
 function withSettings(
   context: SnapshotContext,
@@ -162,7 +176,8 @@ function withSettings(
   const request = { ...DEFAULT_QUERY, Token, ...serviceConfigRequest(proxy) };
   const settings = readRequiredQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
   if (settings === undefined) return undefined;
-  // As in Consul, an upstream of the registration in another datacenter takes the override for its name.
+  // As in Consul, an upstream of the registration in another datacenter takes the override for its
+  // name.
   const local = ["", context.config().datacenter];
   const taken = new Set(
     (proxy.Proxy.Upstreams ?? [])

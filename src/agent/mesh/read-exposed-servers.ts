@@ -1,4 +1,7 @@
-/** Reads where a mesh gateway with `-expose-servers` passes on the connections between the servers of datacenters. */
+/**
+ * Reads where a mesh gateway with `-expose-servers` passes on the connections between the servers
+ * of datacenters.
+ */
 import type { GatewayDestination } from "../../connect/xds/index.ts";
 import { serverNameOf, type CheckServiceNode } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
@@ -13,8 +16,9 @@ const lastChangeOf = (gateways: readonly CheckServiceNode[]): number =>
     .reduce((last, { ModifyIndex }) => Math.max(last, ModifyIndex), 0);
 
 /**
- * Adds the gateways that the datacenters have reported, unless those from their catalogs are as new: a catalog can only be read
- * through gateways that are already known.
+ * Adds the gateways that the datacenters have reported, unless those from their catalogs are as
+ * new: a catalog can only be read through gateways that are already known.
+ *
  * @param ofCatalogs by datacenter, like the result
  */
 export function withReportedGateways(
@@ -32,7 +36,9 @@ export function withReportedGateways(
   return new Map([...ofCatalogs, ...newer]);
 }
 
-/** Returns a destination for the servers of each datacenter, and one for each server of this one. */
+/**
+ * Returns a destination for the servers of each datacenter, and one for each server of this one.
+ */
 export function readExposedServers(
   context: SnapshotContext,
   Token: string,

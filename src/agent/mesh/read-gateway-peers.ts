@@ -1,6 +1,7 @@
 /**
- * Reads what a mesh gateway passes on for cluster peering: connections of peers to exported services, those of local proxies to imported
- * services, and those between the servers of both sides.
+ * Reads what a mesh gateway passes on for cluster peering: connections of peers to exported
+ * services, those of local proxies to imported services, and those between the servers of both
+ * sides.
  */
 import { getOrCreate } from "../../collections/index.ts";
 import { isHttpLike } from "../../connect/discovery-chain/index.ts";
@@ -98,7 +99,10 @@ function readExports(
   });
 }
 
-/** As in Consul, requests of peers do not fail over: they would reach other clusters with the identity of the gateway. */
+/**
+ * As in Consul, requests of peers do not fail over: they would reach other clusters with the
+ * identity of the gateway.
+ */
 const asExported = oncePer((chain: DiscoveryChain): DiscoveryChain => {
   const nodes = Object.entries(chain.Nodes ?? {});
   const primary = new Set(nodes.map(([, { Resolver }]) => Resolver?.Target));

@@ -1,4 +1,6 @@
-/** Reads which services an ingress gateway makes reachable: its config entry has the gateway's name. */
+/**
+ * Reads which services an ingress gateway makes reachable: its config entry has the gateway's name.
+ */
 import { listenerTls, serviceTls } from "../../connect/config-entries/index.ts";
 import { ingressSettings } from "../../connect/proxy-config/index.ts";
 import type { IngressListener } from "../../connect/xds/index.ts";
@@ -15,7 +17,10 @@ export interface Ingress {
 
 const ALL = "*";
 
-/** Returns undefined until the names of the services are known. A service that is not known keeps its last settings, or is left out. */
+/**
+ * Returns undefined until the names of the services are known. A service that is not known keeps
+ * its last settings, or is left out.
+ */
 export function readIngress(
   context: SnapshotContext,
   { Service: Name }: NodeService,
@@ -62,7 +67,10 @@ export function readIngress(
 
 type IngressService = IngressListener["services"][number];
 
-/** Returns the services that the wildcard of each port covers, from the list of `/v1/catalog/gateway-services`. */
+/**
+ * Returns the services that the wildcard of each port covers, from the list of
+ * `/v1/catalog/gateway-services`.
+ */
 function readCovered(
   context: SnapshotContext,
   ServiceName: string,

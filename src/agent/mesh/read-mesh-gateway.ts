@@ -1,4 +1,7 @@
-/** Reads where a mesh gateway passes connections on: to the proxies of its datacenter, and to the gateways of the others. */
+/**
+ * Reads where a mesh gateway passes connections on: to the proxies of its datacenter, and to the
+ * gateways of the others.
+ */
 import type { GatewayDestination } from "../../connect/xds/index.ts";
 import type { ServiceResolver } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
@@ -52,6 +55,7 @@ function readMeshServices(context: SnapshotContext, Token: string, read: Read): 
 
 /**
  * Returns what is known: a datacenter that does not respond does not affect the others.
+ *
  * @param hasServers whether the gateway also connects the servers of datacenters
  */
 export function readMeshGateway(

@@ -1,4 +1,7 @@
-/** Reads the instances of an upstream that is a prepared query. It has no discovery chain: config entries do not apply. */
+/**
+ * Reads the instances of an upstream that is a prepared query. It has no discovery chain: config
+ * entries do not apply.
+ */
 import { protocolIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { memoryUpTo } from "../../limits/index.ts";

@@ -32,8 +32,9 @@ const NO_ACCESS = { intentions: [], isAllowedByDefault: false, isPermissive: fal
 export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) => string;
 
 /**
- * Reads the values with the token of the registration, and returns undefined until they are known. An upstream that is not known keeps
- * its last settings, or is left out.
+ * Reads the values with the token of the registration, and returns undefined until they are known.
+ * An upstream that is not known keeps its last settings, or is left out.
+ *
  * @param read follows a value from its first use on
  */
 export function readSnapshot(
@@ -73,10 +74,12 @@ export function readSnapshot(
   };
   const name = service.Proxy.DestinationServiceName || service.Service;
   // An extension can restrict each listener, so the proxy gets no upstreams either.
-  if (extensionsOf(service, readSettings(name) ?? NO_SETTINGS).some(isMissingRestriction))
+  if (extensionsOf(service, readSettings(name) ?? NO_SETTINGS).some(isMissingRestriction)) {
     return identify(name, []);
-  if (service.Kind === "api-gateway")
+  }
+  if (service.Kind === "api-gateway") {
     return readApiGateway(context, { Name: name, Token }, read, (names) => identify(name, names));
+  }
   const isIngress = service.Kind === "ingress-gateway";
   const ingress = isIngress ? readIngress(context, service, Token, read) : NO_INGRESS;
   const isTerminating = service.Kind === "terminating-gateway";

@@ -1,4 +1,6 @@
-/** Reads which services a terminating gateway represents: its config entry has the gateway's name. */
+/**
+ * Reads which services a terminating gateway represents: its config entry has the gateway's name.
+ */
 import type { LinkedService, ProxySnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
@@ -30,6 +32,7 @@ const REFERENCE_BYTES = 16;
 
 /**
  * Returns undefined until the names of the services are known.
+ *
  * @param identify returns the gateway with the certificate and the intentions of a service
  */
 export function readTerminating(
@@ -56,7 +59,8 @@ export function readTerminating(
     const subsets = read(key, subsetsSource(context, entry.Name, Token));
     if (proxy === undefined || chain === undefined || subsets === undefined) return [];
     const own = readServiceSettings(context, { Name: entry.Name, Token, isSidecar: false }, read);
-    // The service's own protocol comes first, because the chain can have the protocol of another service to which it redirects.
+    // The service's own protocol comes first, because the chain can have the protocol of another
+    // service to which it redirects.
     const Protocol = own?.protocol || chain.Protocol;
     return [
       {
@@ -72,8 +76,9 @@ export function readTerminating(
 }
 
 /**
- * The instances of a service and of its subsets. The agent filters them, so that a changed filter applies without a new query.
- * A resolver can have thousands of slow filters, so they run in portions. Until the last has run, the previous result stays in use.
+ * The instances of a service and of its subsets. The agent filters them, so that a changed filter
+ * applies without a new query. A resolver can have thousands of slow filters, so they run in
+ * portions. Until the last has run, the previous result stays in use.
  */
 const subsetsSource = (context: SnapshotContext, Name: string, Token: string): Source<Subsets> => ({
   token: Token,
@@ -137,7 +142,10 @@ function filterInstances(
   }
 }
 
-/** Returns the settings of the wildcard for all destinations, and for all services that are neither proxies, gateways nor native. */
+/**
+ * Returns the settings of the wildcard for all destinations, and for all services that are neither
+ * proxies, gateways nor native.
+ */
 function readOthers(
   context: SnapshotContext,
   wildcard: Entry,

@@ -1,6 +1,6 @@
 /**
- * Reads the certificate authorities of peers. A peer chooses their content, and Envoy refuses a whole update for one invalid value. So
- * invalid parts are left out.
+ * Reads the certificate authorities of peers. A peer chooses their content, and Envoy refuses a
+ * whole update for one invalid value. So invalid parts are left out.
  */
 import { X509Certificate } from "node:crypto";
 import type { PeerBundle } from "../../connect/xds/index.ts";
@@ -37,7 +37,10 @@ const validPartOf = oncePer((bundle: TrustBundle): readonly PeerBundle[] => {
     : [];
 });
 
-/** Returns the bundle for connections to a peer: null if it has sent none, undefined until that is known. */
+/**
+ * Returns the bundle for connections to a peer: null if it has sent none, undefined until that is
+ * known.
+ */
 export function readTrustBundle(
   context: Context,
   Name: string,
@@ -55,8 +58,9 @@ export function readTrustBundle(
 }
 
 /**
- * Peers with the same trust domain get only the roots that all of them have sent. Roots are public, so a peer could otherwise copy those
- * of another one, and add its own. The oldest bundle comes first.
+ * Peers with the same trust domain get only the roots that all of them have sent. Roots are public,
+ * so a peer could otherwise copy those of another one, and add its own. The oldest bundle comes
+ * first.
  */
 const withCommonRoots = oncePer((bundles: readonly TrustBundle[]): readonly PeerBundle[] => {
   const byAge = bundles.toSorted((a, b) => a.CreateIndex - b.CreateIndex).flatMap(validPartOf);
@@ -69,8 +73,9 @@ const withCommonRoots = oncePer((bundles: readonly TrustBundle[]): readonly Peer
 });
 
 /**
- * Returns the bundles of the peers that may connect to a service or to a mesh gateway; none until they are known. A bundle with the own
- * trust domain is left out: it would let the peer act as any local service.
+ * Returns the bundles of the peers that may connect to a service or to a mesh gateway; none until
+ * they are known. A bundle with the own trust domain is left out: it would let the peer act as any
+ * local service.
  */
 export function readClientBundles(
   context: Context,

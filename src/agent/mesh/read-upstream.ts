@@ -20,7 +20,10 @@ import type { Dependencies } from "./shared-sources.ts";
 import { isForeignTarget } from "./unsupported-restrictions.ts";
 
 export interface SnapshotContext extends SourceOptions {
-  /** Reports whether the snapshot is beyond the memory budget. Only required values are known from then on. */
+  /**
+   * Reports whether the snapshot is beyond the memory budget. Only required values are known from
+   * then on.
+   */
   readonly isTooLarge: () => boolean;
   /** Marks the snapshot as incomplete, so that the proxy keeps its previous services. */
   readonly refuse: (error: LimitError) => void;
@@ -66,7 +69,10 @@ export const upstreamNamed = (DestinationName: string): Upstream => ({
 
 const NO_INSTANCES: readonly CheckServiceNode[] = [];
 
-/** Reads how a proxy reaches a service. Returns undefined while the previous upstream stays in use, or there is none. */
+/**
+ * Reads how a proxy reaches a service. Returns undefined while the previous upstream stays in use,
+ * or there is none.
+ */
 export function readUpstream(
   context: SnapshotContext,
   upstream: Upstream,
@@ -95,7 +101,10 @@ export function readUpstream(
   return chain && readTargets(context, upstream, withOwnProtocol(chain, Config), Token, read);
 }
 
-/** Config entries add the key `protocol`. The key `Protocol` of a registration takes precedence, unless a router or splitter needs HTTP. */
+/**
+ * Config entries add the key `protocol`. The key `Protocol` of a registration takes precedence,
+ * unless a router or splitter needs HTTP.
+ */
 function withOwnProtocol(chain: DiscoveryChain, config: Upstream["Config"]): DiscoveryChain {
   const Protocol = protocolIn({ protocol: config?.["Protocol"] });
   const isPossible = isHttpLike(Protocol) || chain.Nodes?.[chain.StartNode]?.Type === "resolver";
@@ -103,8 +112,9 @@ function withOwnProtocol(chain: DiscoveryChain, config: Upstream["Config"]): Dis
 }
 
 /**
- * Reads the instances of all targets of a chain. A target that cannot be read affects only itself: it keeps its last instances, or has
- * none. Returns undefined while a changed chain waits for a new target.
+ * Reads the instances of all targets of a chain. A target that cannot be read affects only itself:
+ * it keeps its last instances, or has none. Returns undefined while a changed chain waits for a new
+ * target.
  */
 export function readTargets(
   context: SnapshotContext,
@@ -182,7 +192,10 @@ export function readImportedProxies(
   return readQuery(context, "Health.ConnectNodes", request, read)?.Nodes;
 }
 
-/** Connections to a peer always pass its mesh gateways. In the mode `local`, they first pass the own ones. */
+/**
+ * Connections to a peer always pass its mesh gateways. In the mode `local`, they first pass the own
+ * ones.
+ */
 export function readPeeredTarget(
   context: SnapshotContext,
   target: DiscoveryTarget,
@@ -220,7 +233,10 @@ export function readChain(
   return readQuery(context, "DiscoveryChain.Get", request, read)?.Chain ?? undefined;
 }
 
-/** Returns the instances to which the proxy connects: through mesh gateways, if the target requires them. */
+/**
+ * Returns the instances to which the proxy connects: through mesh gateways, if the target requires
+ * them.
+ */
 function readInstances(
   context: SnapshotContext,
   { Service: service, Datacenter: datacenter, Subset, MeshGateway }: DiscoveryTarget,
@@ -274,8 +290,9 @@ interface ProxyQuery {
 }
 
 /**
- * Returns the proxies of a service, its instances that need none, and the terminating gateways that represent it. If the filter
- * matches none of them, it returns the gateways as long as the filter matches a healthy instance behind them. Consul returns nothing then.
+ * Returns the proxies of a service, its instances that need none, and the terminating gateways that
+ * represent it. If the filter matches none of them, it returns the gateways as long as the filter
+ * matches a healthy instance behind them. Consul returns nothing then.
  */
 export function readProxies(
   context: SnapshotContext,

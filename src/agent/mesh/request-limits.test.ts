@@ -30,8 +30,9 @@ const writeLargeChain: Request = async (agent) => {
 const readWildcards: Request = async (agent) => {
   const Config = { protocol: "http" };
   await agent.put("/v1/config", { Kind: "proxy-defaults", Name: "global", Config });
-  for (let at = 0; at < 51; at += 1)
+  for (let at = 0; at < 51; at += 1) {
     await register(agent, { Service: `s${at}`, Connect: { Native: true } });
+  }
   const Listeners = listOf(2000, (at) => ({
     Port: 1 + at,
     Protocol: "http",

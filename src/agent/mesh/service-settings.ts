@@ -1,4 +1,7 @@
-/** Reads the settings of a service that its proxy must know before it accepts connections, and the JWT providers of its intentions. */
+/**
+ * Reads the settings of a service that its proxy must know before it accepts connections, and the
+ * JWT providers of its intentions.
+ */
 import { isDeepStrictEqual } from "node:util";
 import {
   protocolIn,
@@ -20,7 +23,10 @@ import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { querySource, readQuery, readRequiredQuery } from "./proxy-sources.ts";
 import { type Read, type SnapshotContext } from "./read-upstream.ts";
 
-/** The part of `ServiceConfig` that the merged registration of a proxy does not provide. The rest can be large, and is not kept. */
+/**
+ * The part of `ServiceConfig` that the merged registration of a proxy does not provide. The rest
+ * can be large, and is not kept.
+ */
 export interface ServiceSettings {
   readonly extensions: readonly EnvoyExtension[];
   readonly isPermissive: boolean;
@@ -34,7 +40,10 @@ export const NO_SETTINGS: ServiceSettings = { extensions: [], isPermissive: fals
 interface SettingsQuery {
   readonly Name: string;
   readonly Token: string;
-  /** Only sidecars apply extensions. Other proxies keep the names of the unknown ones, which can be required. */
+  /**
+   * Only sidecars apply extensions. Other proxies keep the names of the unknown ones, which can be
+   * required.
+   */
   readonly isSidecar: boolean;
 }
 
@@ -84,7 +93,10 @@ export function extensionsOf(
   return [...extensions, ...own.filter((one) => !isCentral(one))];
 }
 
-/** A registration can refuse connections without TLS. It can accept them only while the `mesh` entry allows that. */
+/**
+ * A registration can refuse connections without TLS. It can accept them only while the `mesh` entry
+ * allows that.
+ */
 export const isPermissive = (
   { Proxy: { MutualTLSMode } }: NodeService,
   settings: ServiceSettings,
@@ -119,7 +131,10 @@ export function readJwtProviders(
   return entries.filter(({ Name }) => names.has(Name)) as readonly JwtProvider[];
 }
 
-/** Returns the destinations that intentions permit a transparent proxy to reach. One that is not known yet is left out. */
+/**
+ * Returns the destinations that intentions permit a transparent proxy to reach. One that is not
+ * known yet is left out.
+ */
 export function readDialedDestinations(
   context: SnapshotContext,
   { Proxy }: NodeService,

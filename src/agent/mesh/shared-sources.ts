@@ -1,9 +1,9 @@
 /**
- * Values that several proxies need and that change: results of blocking queries, certificates. Each is followed once, as long as
- * a proxy uses it.
+ * Values that several proxies need and that change: results of blocking queries, certificates. Each
+ * is followed once, as long as a proxy uses it.
  *
- * Each value has an account in the memory budget, as each upstream and subset can need its own copy. A value that loses its account
- * is discarded: it is unknown until it is read again.
+ * Each value has an account in the memory budget, as each upstream and subset can need its own
+ * copy. A value that loses its account is discarded: it is unknown until it is read again.
  */
 import { createHash } from "node:crypto";
 import type { MemoryBudget } from "../../limits/index.ts";
@@ -22,10 +22,14 @@ const READ_BYTES = 1024;
 const READ_AGAIN_MS = 60_000;
 
 export interface Source<T> {
-  /** The memory of the value is charged to this token. A source without one is required: it is not counted, and never discarded. */
+  /**
+   * The memory of the value is charged to this token. A source without one is required: it is not
+   * counted, and never discarded.
+   */
   readonly token?: string;
   /**
    * Calls `emit` with the value when it is known, and after each change, until `signal` aborts.
+   *
    * @param resize reports the memory that the source holds.
    */
   follow(
@@ -65,7 +69,11 @@ export class SharedSources {
     this.#options = options;
   }
 
-  /** Follows a value, and calls `onChange` after each change. @param key identifies the source */
+  /**
+   * Follows a value, and calls `onChange` after each change.
+   *
+   * @param key identifies the source
+   */
   use(key: string, source: Source<unknown>, onChange: () => void): Used {
     const entry = this.#entries.get(key) ?? this.#add(key, source);
     entry.users.add(onChange);
@@ -94,7 +102,10 @@ export class SharedSources {
     return entry;
   }
 
-  /** Sources start and stop as jobs: proxies that disconnect together can have hundreds of thousands. */
+  /**
+   * Sources start and stop as jobs: proxies that disconnect together can have hundreds of
+   * thousands.
+   */
   #start(entry: Entry): void {
     const { scheduler } = this.#options;
     const client = clientOfToken(entry.source.token ?? "");
@@ -145,7 +156,10 @@ function setValue(entry: Entry, value: unknown): void {
   for (const changed of entry.users) changed();
 }
 
-/** The values that one computation reads. It runs again after each change. Values that it no longer reads are released. */
+/**
+ * The values that one computation reads. It runs again after each change. Values that it no longer
+ * reads are released.
+ */
 export class Dependencies implements Disposable {
   readonly #sources: SharedSources;
   readonly #maxBytes: number;
@@ -157,7 +171,10 @@ export class Dependencies implements Disposable {
   #hasDiscardedValues = false;
   #readBytes = 0;
 
-  /** @param maxBytes for the values of one run. Each counts as often as it is read, since the result repeats it. */
+  /**
+   * @param maxBytes for the values of one run. Each counts as often as it is read, since the result
+   *   repeats it.
+   */
   constructor(sources: SharedSources, maxBytes: number, onChange: () => void) {
     this.#maxBytes = maxBytes;
     this.#sources = sources;
@@ -174,7 +191,9 @@ export class Dependencies implements Disposable {
     return this.#hasDiscardedValues || this.#readBytes > this.#maxBytes;
   }
 
-  /** Returns undefined until the value is known. Beyond `maxBytes`, only required values are known. */
+  /**
+   * Returns undefined until the value is known. Beyond `maxBytes`, only required values are known.
+   */
   read<T>(name: string, source: Source<T>): T | undefined {
     const isRequired = source.token === undefined;
     if (!isRequired && this.#readBytes > this.#maxBytes) return undefined;
@@ -190,8 +209,9 @@ export class Dependencies implements Disposable {
   }
 
   /**
-   * Runs the computation, and releases the values that only earlier runs have read. A run that returns undefined has stopped at
-   * an unknown value, so the values of the last complete run stay in use.
+   * Runs the computation, and releases the values that only earlier runs have read. A run that
+   * returns undefined has stopped at an unknown value, so the values of the last complete run stay
+   * in use.
    */
   run<T>(compute: () => T | undefined): T | undefined {
     this.#next = new Map();

@@ -1,4 +1,7 @@
-/** The discovery chain of an upstream to which no config entry applies: a prepared query, or a service of a peer. */
+/**
+ * The discovery chain of an upstream to which no config entry applies: a prepared query, or a
+ * service of a peer.
+ */
 import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { MILLISECOND } from "../../go/index.ts";
 import { DiscoveryChain, DiscoveryTarget, zeroValue } from "../../model/index.ts";

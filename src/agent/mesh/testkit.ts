@@ -27,6 +27,7 @@ const newEnvoy = () => ({
 
 /**
  * An agent that has just started, with one proxy. The catalog has the services `api` and `db`.
+ *
  * @param wrap replaces some replies of the server
  * @param memoryBytes the budget of the agent
  */

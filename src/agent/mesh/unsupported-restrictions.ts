@@ -1,6 +1,7 @@
 /**
- * Settings on servers of later Consul versions that restrict access, and that this agent cannot enforce. It denies all access that
- * they concern. `enforceableIntentions` does the same for intentions.
+ * Settings on servers of later Consul versions that restrict access, and that this agent cannot
+ * enforce. It denies all access that they concern. `enforceableIntentions` does the same for
+ * intentions.
  */
 import { unsupportedPartOf } from "../../connect/config-entries/index.ts";
 import {
@@ -12,7 +13,10 @@ import {
 import { RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
 import type { Delegate, MethodName, Methods } from "../../rpc/index.ts";
 
-/** Whether the instances are in another partition or namespace. The local service with the same name is another service. */
+/**
+ * Whether the instances are in another partition or namespace. The local service with the same name
+ * is another service.
+ */
 export const isForeignTarget = (target: DiscoveryTarget): boolean =>
   !isLocalScope("namespace", target.Namespace) || !isLocalScope("partition", target.Partition);
 

@@ -1,5 +1,6 @@
 /**
  * Two clusters stay apart, and one cluster never splits. Complete agents in virtual time.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -43,7 +44,10 @@ async function startClusters(dc: Machines, ...clusters: (readonly string[])[]): 
 const liveServers = async (dc: Machines, at: string) =>
   (await dc.members(at)).filter(({ Status, Tags }) => Status === 1 && Tags["role"] === "consul");
 
-/** Expects that the agents know exactly these servers, as Raft peers with one ID, and can write. Returns the ID. */
+/**
+ * Expects that the agents know exactly these servers, as Raft peers with one ID, and can write.
+ * Returns the ID.
+ */
 async function expectCluster(dc: Machines, servers: readonly string[], clients: string[] = []) {
   const ids = new Set<string | undefined>();
   for (const host of [...servers, ...clients]) {
@@ -206,12 +210,13 @@ test(
     const id = await expectCluster(dc, A);
     for (const host of A) await dc.stop(host);
     for (const at of [2, 1, 0]) await dc.copyDisk(A[at]!, moved[at]!);
-    for (const [at, host] of moved.entries())
+    for (const [at, host] of moved.entries()) {
       await dc.start(
         host,
         nameOf(A[at]!),
         `server = true, bootstrap_expect = 3, ${joining(moved)}`,
       );
+    }
     await dc.clock.run(120_000);
     expect(await expectCluster(dc, moved, [CLIENT])).toBe(id);
   },

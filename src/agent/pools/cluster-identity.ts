@@ -1,18 +1,19 @@
 /**
- * Keeps apart the servers of two clusters with the same datacenter name. A server of another cluster
- * is refused by the LAN pool. If it is a member already, it gets the status `foreign`. Raft, the
- * leader and client agents neither add, follow nor call such a server.
+ * Keeps apart the servers of two clusters with the same datacenter name. A server of another
+ * cluster is refused by the LAN pool. If it is a member already, it gets the status `foreign`.
+ * Raft, the leader and client agents neither add, follow nor call such a server.
  *
  * The first leader creates the cluster ID when it is elected, before it replicates its first entry.
  * Servers announce the ID in a gossip tag, and store it (cluster-file.ts). It is not in the
  * replicated state, so a restore or a recovery does not change it.
  *
  * These rules prevent the split of an honest cluster:
- *   1. A server without an ID is admitted: it is new, or runs Consul.
- *   2. A Raft peer is admitted with any ID, and servers take the ID of their leader. So two IDs in
- *      one cluster become one.
- *   3. An agent without an ID stays with the cluster that has most live servers. After their loss,
- *      it accepts a rebuilt cluster.
+ *
+ * 1. A server without an ID is admitted: it is new, or runs Consul.
+ * 2. A Raft peer is admitted with any ID, and servers take the ID of their leader. So two IDs in one
+ *    cluster become one.
+ * 3. An agent without an ID stays with the cluster that has most live servers. After their loss, it
+ *    accepts a rebuilt cluster.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -64,7 +65,9 @@ export class ClusterIdentity {
   #own = NO_CLUSTER;
   /** The cluster that this agent belongs to: by its own ID, or by rule 3. */
   #currentId = "";
-  /** The cluster of most servers in the member list that is being merged, until its first server. */
+  /**
+   * The cluster of most servers in the member list that is being merged, until its first server.
+   */
   #joiningId = "";
   /** Called when `isForeign` may have changed for servers that have not changed themselves. */
   onClusterChange = (): void => {};
@@ -318,7 +321,9 @@ function countIds(ids: readonly string[]): ReadonlyMap<string, number> {
   return counts;
 }
 
-/** Returns the ID with the highest count, or "". A tie goes to `preferred`, then to the first ID. */
+/**
+ * Returns the ID with the highest count, or "". A tie goes to `preferred`, then to the first ID.
+ */
 function mostCommon(counts: ReadonlyMap<string, number>, preferred = ""): string {
   let best = counts.has(preferred) ? preferred : "";
   for (const [id, count] of counts) if (count > (counts.get(best) ?? 0)) best = id;

@@ -1,6 +1,6 @@
 /**
- * Finds the agents behind the entries of `retry_join` and `auto_config.server_addresses` that name a provider, such as
- * `provider=aws tag_key=…`. The code for this is loaded only if there is one.
+ * Finds the agents behind the entries of `retry_join` and `auto_config.server_addresses` that name
+ * a provider, such as `provider=aws tag_key=…`. The code for this is loaded only if there is one.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf } from "../../errors/index.ts";
@@ -11,7 +11,10 @@ export type DiscoveryPlatform = Pick<Platform, "clock" | "random" | "network" | 
 /** Consul's condition. */
 export const isDiscovery = (entry: string): boolean => entry.includes("provider=");
 
-/** Returns a warning for each entry that can find no agents, and for each argument without effect. They contain no credentials. */
+/**
+ * Returns a warning for each entry that can find no agents, and for each argument without effect.
+ * They contain no credentials.
+ */
 export async function discoveryWarnings({
   gossip,
   autoConfig,
@@ -31,10 +34,11 @@ export async function discoveryWarnings({
       const { parseDiscovery } = await import("../../discover/index.ts");
       try {
         const { name, unknown } = parseDiscovery(text);
-        for (const argument of unknown)
+        for (const argument of unknown) {
           warnings.push(
             `${key}: the argument ${argument} of provider ${name} is unknown, and has no effect`,
           );
+        }
       } catch (error) {
         warnings.push(`${key}: an entry cannot find any agent: ${messageOf(error)}`);
       }
@@ -44,8 +48,8 @@ export async function discoveryWarnings({
 }
 
 /**
- * Replaces the entries with a provider by the addresses that it returns. If it returns none, the reason is logged, and the other
- * entries remain. Returns none if the signal aborts.
+ * Replaces the entries with a provider by the addresses that it returns. If it returns none, the
+ * reason is logged, and the other entries remain. Returns none if the signal aborts.
  */
 export async function discoverAddresses(
   entries: readonly string[],

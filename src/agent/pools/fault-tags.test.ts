@@ -1,4 +1,7 @@
-/** The faults that agents announce through gossip, and the places that show them. Complete agents in virtual time. */
+/**
+ * The faults that agents announce through gossip, and the places that show them. Complete agents in
+ * virtual time.
+ */
 import { describe, expect, test } from "vitest";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { encodeTags, type Tags } from "../../gossip/serf/wire/index.ts";
@@ -49,8 +52,9 @@ async function startDatacenter({ servers = 1, clients = 1, hcl = "", serverHcl =
       "own.pem": `${certificate}.pem`,
       "own.key": `${certificate}.key`,
     };
-    for (const [to, from] of Object.entries(files))
+    for (const [to, from] of Object.entries(files)) {
       await writeFile(machines.get(name)!, `/tls/${to}`, pem(from));
+    }
   };
   const start = async (name: string): Promise<void> => {
     const isServer = serverNames.includes(name);
@@ -148,13 +152,15 @@ describe("an agent that cannot update the catalog", { tags: "slow" }, () => {
     const explain = (query: string, token = ROOT) =>
       dc.send<object>("s1", `GET /v1/health/service/${query}`, undefined, token);
     const Unsynced = [{ Node: "c1", Reason: "certificate-expired" }];
-    for (const query of ["explain", "explain=dns", "explain&tag=other"])
+    for (const query of ["explain", "explain=dns", "explain&tag=other"]) {
       expect(await explain(`web?${query}`)).toMatchObject({ Unsynced });
+    }
     expect(await explain("consul?explain")).not.toHaveProperty("Unsynced");
     for (const rules of ['service "web" { policy = "read" }', 'node "c1" { policy = "read" }']) {
       const { SecretID } = await dc.createToken(rules);
-      for (const query of ["explain", "explain&tag=other"])
+      for (const query of ["explain", "explain&tag=other"]) {
         expect(await explain(`web?${query}`, SecretID)).toEqual({ Instances: [], Excluded: [] });
+      }
     }
 
     await dc.install("c1", "client");
@@ -244,8 +250,9 @@ describe("an agent that cannot update the catalog", { tags: "slow" }, () => {
     ["rate-limited", 'limits { request_limits { mode = "enforcing", write_rate = 0.001 } }'],
   ])("reports %s with %s", async (reason, serverHcl) => {
     await using dc = await startDatacenter({ serverHcl });
-    for (const Name of ["a", "b", "c"])
+    for (const Name of ["a", "b", "c"]) {
       await dc.send("c1", "PUT /v1/agent/service/register", { Name });
+    }
     await dc.clock.run(MINUTE_MS);
     expect(await dc.tagged()).toContain(`c1 ${reason}`);
   });
@@ -343,8 +350,9 @@ describe("in a pool of 1,000 members", () => {
     const times = announcementsOf(1000, (second) => second < 300);
     expect(times).toHaveLength(2000);
     const perWindow = new Map<number, number>();
-    for (const window of times.map((time) => Math.floor(time / 20)))
+    for (const window of times.map((time) => Math.floor(time / 20))) {
       perWindow.set(window, (perWindow.get(window) ?? 0) + 1);
+    }
     expect(Math.max(...perWindow.values()) / 20).toBeLessThan(7);
   });
 
@@ -455,8 +463,9 @@ test("all tags fit beside those of a server with a datacenter name of 64 charact
     ["ca.pem", "ca.pem"],
     ["own.pem", "server.pem"],
     ["own.key", "server.key"],
-  ] as const)
+  ] as const) {
     await writeFile(platform, `/tls/${to}`, pem(from));
+  }
   const argv = ["-server", "-data-dir=/data", "-bind=127.0.0.1"];
   await using agent = await startTestAgent(hcl, { platform, argv });
   const [{ Tags }] = (await agent.get("/v1/agent/members")) as [Member];

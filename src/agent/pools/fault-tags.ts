@@ -1,8 +1,10 @@
 /**
- * Announces the faults of this agent in its gossip tags (model/reports/member-faults.ts). Gossip needs neither a server, nor a
- * certificate, nor a token, so it works when the updates of the catalog do not.
+ * Announces the faults of this agent in its gossip tags (model/reports/member-faults.ts). Gossip
+ * needs neither a server, nor a certificate, nor a token, so it works when the updates of the
+ * catalog do not.
  *
- * Each change of a tag reaches every member. So a change must last before it is announced, and its time is random.
+ * Each change of a tag reaches every member. So a change must last before it is announced, and its
+ * time is random.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Serf } from "../../gossip/serf/index.ts";
@@ -24,7 +26,10 @@ import type { DnsAccess } from "../dns-access.ts";
 import type { AntiEntropy } from "../local/anti-entropy.ts";
 
 const POLL_MS = 5000;
-/** If all agents have a fault at once, the pool gets five announcements a second. Gossip carries that with thousands of members. */
+/**
+ * If all agents have a fault at once, the pool gets five announcements a second. Gossip carries
+ * that with thousands of members.
+ */
 const SPREAD_MS_PER_MEMBER = 200;
 /** Time for which a closed connection explains the failures of calls. */
 const TLS_REFUSAL_MS = 120_000;
@@ -33,7 +38,9 @@ interface FaultTag {
   readonly name: string;
   /** Returns the current value: "" without a fault; undefined to keep the announced one. */
   readonly read: () => string | undefined;
-  /** Time for which a fault must last before it is announced, and be over before it is withdrawn. */
+  /**
+   * Time for which a fault must last before it is announced, and be over before it is withdrawn.
+   */
   readonly delayMs: Readonly<Record<"announce" | "withdraw", number>>;
 }
 
@@ -61,7 +68,8 @@ export function announceFaults(
   });
   announceTag(core, lan, {
     name: DNS_TAG,
-    // The tags of a server do not always have room for this one beside a conflict, which is more urgent.
+    // The tags of a server do not always have room for this one beside a conflict, which is more
+    // urgent.
     read: () => (dnsAccess.isLost && nameConflict.liveAddress === "" ? "lost" : ""),
     delayMs: { announce: 0, withdraw: 0 },
   });
@@ -79,7 +87,8 @@ export function announceFaults(
   for (const pool of wan === undefined ? [lan] : [lan, wan]) {
     announceTag(core, pool, {
       name: INDIRECT_TAG,
-      // The 512 bytes of a server's tags have room for the names, or for a conflict, a clock and DNS, but not always for all of them.
+      // The 512 bytes of a server's tags have room for the names, or for a conflict, a clock and
+      // DNS, but not always for all of them.
       read: () =>
         pool === lan && (nameConflict.liveAddress !== "" || readClock() !== "" || dnsAccess.isLost)
           ? formatIndirectTag([], pool.indirectMembers.length)
@@ -114,7 +123,10 @@ function announceTag({ scope, platform, logger }: Core, pool: Serf, tag: FaultTa
   scope.use(everyAligned(clock, POLL_MS, update));
 }
 
-/** Whether gossip already shows every member that no agent can write: all servers have failed, or their majority. */
+/**
+ * Whether gossip already shows every member that no agent can write: all servers have failed, or
+ * their majority.
+ */
 function isOutageOfAll(lan: Serf, reason: SyncError): boolean {
   const servers = lan.members().filter(({ tags }) => serverOf(tags) !== undefined);
   const count = (status: string): number => servers.filter((one) => one.status === status).length;

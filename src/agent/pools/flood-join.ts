@@ -1,6 +1,6 @@
 /**
- * Joins all servers of this datacenter to the WAN pool, so that only one of them has to be joined to another
- * datacenter (Consul: agent/router/serf_flooder.go).
+ * Joins all servers of this datacenter to the WAN pool, so that only one of them has to be joined
+ * to another datacenter (Consul: agent/router/serf_flooder.go).
  */
 import { messageOf } from "../../errors/index.ts";
 import { afterRunningFor, type Clock, type Logger } from "../../platform/index.ts";

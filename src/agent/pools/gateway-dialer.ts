@@ -1,7 +1,7 @@
 /**
- * Connects to the servers of other datacenters through mesh gateways, which select the server by the name in the TLS handshake.
- * A server uses the gateways of its own datacenter. It reaches the primary datacenter through that one's gateways too: its own ones
- * cannot start before it has.
+ * Connects to the servers of other datacenters through mesh gateways, which select the server by
+ * the name in the TLS handshake. A server uses the gateways of its own datacenter. It reaches the
+ * primary datacenter through that one's gateways too: its own ones cannot start before it has.
  */
 import type { Duplex } from "node:stream";
 import type { RuntimeConfig } from "../../config/index.ts";
@@ -24,7 +24,10 @@ import type { KnownGateways } from "../../server/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import { discoverAddresses, type DiscoveryPlatform } from "./discover-addresses.ts";
 
-/** Half of the time that callers wait, so that a gateway that drops all packets leaves time for another one. */
+/**
+ * Half of the time that callers wait, so that a gateway that drops all packets leaves time for
+ * another one.
+ */
 const ATTEMPT_MS = 5000;
 /** For so long after a failure, a gateway is tried after the others. */
 const AVOID_MS = 60_000;
@@ -41,7 +44,9 @@ export interface GatewayDialerOptions {
 export class GatewayDialer {
   readonly #options: GatewayDialerOptions;
   readonly #random: Random;
-  /** The time of the last failure, by gateway and by whether it was to reach the primary datacenter. */
+  /**
+   * The time of the last failure, by gateway and by whether it was to reach the primary datacenter.
+   */
   readonly #failedAt = new Map<string, number>();
   #configured: { readonly at: number; readonly addresses: readonly string[] } | undefined;
   /** Set by the server, which starts after the pools. */
@@ -53,7 +58,8 @@ export class GatewayDialer {
   }
 
   /**
-   * @param member the server's name in the WAN pool: `node.datacenter`; `*.datacenter` for any server
+   * @param member the server's name in the WAN pool: `node.datacenter`; `*.datacenter` for any
+   *   server
    * @param protocol for ALPN
    * @throws {RollcallError} `net/dial` with the reason of each gateway; the signal's reason
    */
@@ -110,7 +116,8 @@ export class GatewayDialer {
     const { primaryGateways, discoveryIntervalMs } = config.gatewayFederation;
     const at = platform.clock.now();
     if (this.#configured === undefined || this.#configured.at + discoveryIntervalMs <= at) {
-      // Other connections use the previous result meanwhile, which also remains if the cloud does not respond.
+      // Other connections use the previous result meanwhile, which also remains if the cloud does
+      // not respond.
       const previous = this.#configured?.addresses ?? [];
       this.#configured = { at, addresses: previous };
       const found = await discoverAddresses(primaryGateways, this.#options, signal);

@@ -1,4 +1,7 @@
-/** WAN federation through mesh gateways, in complete agents on a simulated network. The gateways only copy bytes. */
+/**
+ * WAN federation through mesh gateways, in complete agents on a simulated network. The gateways
+ * only copy bytes.
+ */
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
@@ -117,7 +120,8 @@ test("connect.enable_mesh_gateway_wan_federation and primary_gateways: gossip an
 test.each([
   // The early attempts to join are at 1, 3, 7 and 15 s.
   { gatewaysAtMs: 10_000, reportedAtMs: 17_000 },
-  // The secondary server joins at 121 s, when the pauses between its reports have grown to their maximum.
+  // The secondary server joins at 121 s, when the pauses between its reports have grown to their
+  // maximum.
   { gatewaysAtMs: 100_000, reportedAtMs: 123_000 },
 ])(
   "a secondary datacenter reports its gateways once it has joined, if the gateways start after $gatewaysAtMs ms",
@@ -126,7 +130,8 @@ test.each([
     const { clock, get, listen, register } = federation;
     const startedAt = clock.now();
     await clock.run(gatewaysAtMs);
-    // The gateway of dc1 passes nothing on to dc2, because it has no endpoints there before the report.
+    // The gateway of dc1 passes nothing on to dc2, because it has no endpoints there before the
+    // report.
     await listen("10.0.9.1", "dc1");
     await register("dc1", "10.0.1.8");
     await register("dc2", "10.0.2.7");

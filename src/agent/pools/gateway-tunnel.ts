@@ -1,7 +1,8 @@
 /**
- * The network of the WAN pool in a federation through mesh gateways (Consul: agent/consul/wanfed). Gossip with other datacenters
- * travels in TLS connections to the RPC ports of their servers: each stream in one of its own, and the packets for a member in a
- * shared one, each after its length in four bytes. Members are addressed by name, because datacenters can use the same addresses.
+ * The network of the WAN pool in a federation through mesh gateways (Consul: agent/consul/wanfed).
+ * Gossip with other datacenters travels in TLS connections to the RPC ports of their servers: each
+ * stream in one of its own, and the packets for a member in a shared one, each after its length in
+ * four bytes. Members are addressed by name, because datacenters can use the same addresses.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
@@ -13,9 +14,15 @@ import type { GatewayRoutes, KnownGateways } from "../../server/index.ts";
 import { GatewayDialer, type GatewayDialerOptions } from "./gateway-dialer.ts";
 
 const LENGTH_BYTES = 4;
-/** Of a UDP datagram. So many bytes can also wait for a connection; further packets are dropped, as by a network. */
+/**
+ * Of a UDP datagram. So many bytes can also wait for a connection; further packets are dropped, as
+ * by a network.
+ */
 const PACKET_BYTES = 65_535;
-/** Consul's servers close a connection that is idle for two minutes. A new one also replaces one whose gateway has vanished. */
+/**
+ * Consul's servers close a connection that is idle for two minutes. A new one also replaces one
+ * whose gateway has vanished.
+ */
 const LIFETIME_MS = 100_000;
 
 /** A ping names the member that gets the ack, and without a gossip key anybody can send one. */
@@ -138,8 +145,9 @@ export class GatewayTunnel implements GatewayRoutes, Disposable {
 
   #receivePackets(stream: Duplex, gateway: IpAddress): void {
     const { platform, memory } = this.#options;
-    if (!new StreamMemory(memory, stream, gateway.host).add(CONNECTION_BYTES + PACKET_BYTES))
+    if (!new StreamMemory(memory, stream, gateway.host).add(CONNECTION_BYTES + PACKET_BYTES)) {
       return;
+    }
     const closeIfIdle = () => platform.clock.after(2 * LIFETIME_MS, () => stream.destroy());
     let idle = closeIfIdle();
     let rest = Buffer.alloc(0);

@@ -1,7 +1,7 @@
 /**
- * Joins this agent to a gossip pool: the settings, tags, admission rules and encryption keys of Consul on top of
- * Serf. Every agent is in the LAN pool of its datacenter. Servers are also in the WAN pool, which spans all
- * datacenters.
+ * Joins this agent to a gossip pool: the settings, tags, admission rules and encryption keys of
+ * Consul on top of Serf. Every agent is in the LAN pool of its datacenter. Servers are also in the
+ * WAN pool, which spans all datacenters.
  */
 import { join } from "node:path";
 import type { RuntimeConfig } from "../../config/index.ts";
@@ -54,7 +54,10 @@ const SNAPSHOTS: Readonly<Record<PoolName, string>> = {
   wan: "remote.snapshot",
 };
 
-/** Returns the labels of all metrics of a pool. Consul 1.8 has none, and in statsd a label becomes a part of the name. */
+/**
+ * Returns the labels of all metrics of a pool. Consul 1.8 has none, and in statsd a label becomes a
+ * part of the name.
+ */
 export const poolLabels = (config: Pick<RuntimeConfig, "http">, pool: PoolName): Labels =>
   config.http.apiCompatibility === "1.8" ? [] : [["network", pool]];
 
@@ -119,9 +122,10 @@ export async function startPool(
     reconnectTimeoutMsOf,
     leavePropagateDelayMs: LEAVE_PROPAGATE_MS,
     queueDepthMin: QUEUE_DEPTH_MIN,
-    // Consul's clients resolve conflicts by a vote. A client that restarted with another address before it was marked
-    // as failed would lose the vote against its old address, and stay out of the pool until a restart. Here it waits
-    // instead, and gets its name 30 s after the old address was marked as dead.
+    // Consul's clients resolve conflicts by a vote. A client that restarted with another address
+    // before it was marked as failed would lose the vote against its old address, and stay out of
+    // the pool until a restart. Here it waits instead, and gets its name 30 s after the old address
+    // was marked as dead.
     resolveNameConflicts: false,
     disableCoordinates: config.disableCoordinates,
     compilePattern: regexMatcher,
@@ -152,7 +156,9 @@ export async function startPool(
 
 const PROFILES: Readonly<Record<PoolName, GossipProfile>> = { lan: LAN_PROFILE, wan: WAN_PROFILE };
 
-/** Returns memberlist's profile for LAN or WAN, with the values of Consul and of the configuration. */
+/**
+ * Returns memberlist's profile for LAN or WAN, with the values of Consul and of the configuration.
+ */
 export function poolProfile({ gossip }: RuntimeConfig, pool: PoolName): GossipProfile {
   const settings = gossip[pool];
   return {
@@ -186,7 +192,9 @@ function reconnectTimeoutTag({ gossip }: RuntimeConfig): Tags {
   return ms > 0 ? { [RECONNECT_TIMEOUT_TAG]: formatDuration(ms * MILLISECOND) } : {};
 }
 
-/** Returns the reconnect timeout that a member advertises; undefined if it is missing or invalid. */
+/**
+ * Returns the reconnect timeout that a member advertises; undefined if it is missing or invalid.
+ */
 export function reconnectTimeoutMsOf(tags: Tags): number | undefined {
   const ns = parseDuration(tags[RECONNECT_TIMEOUT_TAG] ?? "");
   return ns === undefined || ns <= 0 ? undefined : ns / MILLISECOND;
@@ -225,8 +233,8 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName, 
     NonVoter: config.isReadReplica,
     // Consul before 1.8 calls only servers with this tag with TLS.
     UseTLS: config.tls.rpc.caFile !== "" || config.tls.rpc.caPath !== "",
-    // As in Consul, fs: federation states, si: service-intentions. en: monitors external nodes. pv: Raft pre-vote.
-    // qt: the query templates of Consul 1.16.
+    // As in Consul, fs: federation states, si: service-intentions. en: monitors external nodes. pv:
+    // Raft pre-vote. qt: the query templates of Consul 1.16.
     Features: {
       fs: 1,
       ...(config.http.apiCompatibility === "current" && { si: 1 }),

@@ -1,4 +1,7 @@
-/** The encryption keys of a gossip pool: the keyring file in the data directory, or the configured key. */
+/**
+ * The encryption keys of a gossip pool: the keyring file in the data directory, or the configured
+ * key.
+ */
 import { dirname, join } from "node:path";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { invalidConfig, messageOf } from "../../errors/index.ts";
@@ -9,7 +12,10 @@ import { verifiedText, withChecksum, type Disk, type Logger } from "../../platfo
 import { ExpectedFile } from "../start/expected-file.ts";
 
 const KEYRING_FILES = { lan: "local.keyring", wan: "remote.keyring" } as const;
-/** A copy of the first keyring file. It exists until the agent has found another member, which shows that the key is right. */
+/**
+ * A copy of the first keyring file. It exists until the agent has found another member, which shows
+ * that the key is right.
+ */
 const UNCONFIRMED_FILE = "unconfirmed.keyring";
 const KEYRING_FILE_MODE = 0o600;
 
@@ -21,10 +27,12 @@ interface PoolKeys {
 }
 
 /**
- * Returns the keys of the pool's keyring file, or the configured key. An existing file overrides the configuration,
- * because keys may have been rotated since.
+ * Returns the keys of the pool's keyring file, or the configured key. An existing file overrides
+ * the configuration, because keys may have been rotated since.
+ *
  * @returns no keyring if the pool is not encrypted; `isNew` if the file does not exist yet
- * @throws {RollcallError} `config/invalid` for invalid keys, or if a lost file would end the encryption; `disk/failed`
+ * @throws {RollcallError} `config/invalid` for invalid keys, or if a lost file would end the
+ *   encryption; `disk/failed`
  */
 export async function readKeyring(
   disk: Disk,
@@ -61,8 +69,9 @@ export async function readKeyring(
 }
 
 /**
- * Deletes the keyring files of an agent that has never found another member, if `encrypt` has changed since. Files that
- * `keyring` has changed are kept. Call it before `openKeyring`.
+ * Deletes the keyring files of an agent that has never found another member, if `encrypt` has
+ * changed since. Files that `keyring` has changed are kept. Call it before `openKeyring`.
+ *
  * @returns a function to call when the agent finds another member
  */
 export async function discardUnconfirmedKey(
@@ -82,8 +91,9 @@ export async function discardUnconfirmedKey(
   const isNewKey =
     encrypt !== "" && isUnchanged && (first === undefined || !sameBytes(first, configured));
   if (isNewKey) {
-    if (first !== undefined)
+    if (first !== undefined) {
       logger.info("Using the changed key in encrypt: the agent has never joined with the old one");
+    }
     for (const path of paths) await disk.remove(path);
     await disk.makeDirectory(directory);
     await disk.replace(marker, configured, { mode: KEYRING_FILE_MODE });
@@ -103,7 +113,10 @@ export async function discardUnconfirmedKey(
 /** Consul's format: a JSON list of base64 strings, the primary key first. */
 const initialContent = (key: string): Uint8Array => withChecksum(JSON.stringify([key]));
 
-/** Reads the keys of a pool as `readKeyring` does, and creates a missing keyring file with the configured key. */
+/**
+ * Reads the keys of a pool as `readKeyring` does, and creates a missing keyring file with the
+ * configured key.
+ */
 export async function openKeyring(
   disk: Disk,
   logger: Logger,
@@ -117,8 +130,9 @@ export async function openKeyring(
       mode: KEYRING_FILE_MODE,
     });
   }
-  if (keys.keyringFile !== undefined)
+  if (keys.keyringFile !== undefined) {
     await new ExpectedFile(disk, config.dataDir, keys.keyringFile).record(logger);
+  }
   return keys;
 }
 

@@ -32,8 +32,8 @@ export function toPoolMember(member: SerfMember, event?: MemberEventKind): PoolM
 }
 
 /**
- * Returns the names of the servers that monitor external nodes: this one, and those with the feature `en`. Consul's
- * servers do not have it.
+ * Returns the names of the servers that monitor external nodes: this one, and those with the
+ * feature `en`. Consul's servers do not have it.
  */
 export function externalNodeServers(
   members: readonly SerfMember[],

@@ -1,5 +1,6 @@
 /**
  * Two agents with one name. Complete agents in virtual time.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -16,7 +17,10 @@ const clientWith = (service: string, { hasAcls = true } = {}): string => `retry_
   service { name = "${service}" }
   check { id = "${service}-disk", name = "disk", ttl = "24h", status = "passing" }`;
 
-/** Starts a server, and the client `app` with the service `web` and a session. With ACLs, clients have the least token. */
+/**
+ * Starts a server, and the client `app` with the service `web` and a session. With ACLs, clients
+ * have the least token.
+ */
 async function startDatacenter({ hasAcls = true } = {}) {
   const dc = simulatedMachines("names");
   const acl = aclOf(`initial_management = "${ROOT}", agent = "${ROOT}"`);

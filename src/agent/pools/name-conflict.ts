@@ -1,9 +1,10 @@
 /**
- * Another agent with the name of this one, for example on a machine from the same image. Both would write the same node of
- * the catalog, which ignores the case of names.
+ * Another agent with the name of this one, for example on a machine from the same image. Both would
+ * write the same node of the catalog, which ignores the case of names.
  *
- * The node belongs to the agent that the leader has registered there, as long as its `serfHealth` passes. The leader takes
- * that agent from the pool. So an agent that has moved, or replaces a dead one, waits only until the former one has failed.
+ * The node belongs to the agent that the leader has registered there, as long as its `serfHealth`
+ * passes. The leader takes that agent from the pool. So an agent that has moved, or replaces a dead
+ * one, waits only until the former one has failed.
  */
 import { ipText } from "../../go/index.ts";
 import { addressOf } from "../../gossip/index.ts";
@@ -30,7 +31,10 @@ export class NameConflict {
   readonly #logger: Logger;
   readonly #name: string;
   #lan: Serf | undefined;
-  /** The last claim of the name. It can be outdated: the pool also reports the former address of this agent. */
+  /**
+   * The last claim of the name. It can be outdated: the pool also reports the former address of
+   * this agent.
+   */
   #claim: { readonly member: Claimant; readonly atMs: number } | undefined;
   #isPinging = false;
   #liveAddress = "";
@@ -52,7 +56,10 @@ export class NameConflict {
     return this.#owner;
   }
 
-  /** Returns false, and logs why, if the pool would apply a leave of this agent to the owner, whose node the leader would then deregister. */
+  /**
+   * Returns false, and logs why, if the pool would apply a leave of this agent to the owner, whose
+   * node the leader would then deregister.
+   */
   allowsLeave(): boolean {
     if (this.#owner?.Node !== this.#name) return true;
     this.#logger.warn(
@@ -62,7 +69,10 @@ export class NameConflict {
     return false;
   }
 
-  /** Whether the owner of the node can change at any time, so that each write needs a look at the catalog first. */
+  /**
+   * Whether the owner of the node can change at any time, so that each write needs a look at the
+   * catalog first.
+   */
   get isContested(): boolean {
     const isClaimed = this.#clock.now() - (this.#claim?.atMs ?? -Infinity) < CLAIM_MS;
     return isClaimed || this.#owner !== undefined || this.#liveAddress !== "";
@@ -131,8 +141,9 @@ export class NameConflict {
         "Another running agent has the name of this node, and only one of them can update the catalog. Stop the newer agent, and give it another node_name. If it is a clone, also delete node-id in its data directory.",
         { name: member.name, address },
       );
-      // The pool does not forward the messages of the second agent, so the first one learns of it only by this exchange.
-      // An agent of Consul is not told, because it would start a vote about the name, which can end its membership.
+      // The pool does not forward the messages of the second agent, so the first one learns of it
+      // only by this exchange. An agent of Consul is not told, because it would start a vote about
+      // the name, which can end its membership.
       if (member.name === this.#name && member.tags[ROLLCALL_TAG] !== undefined) {
         await lan.join([address], { oldEvents: "ignore" }).catch(() => {});
       }

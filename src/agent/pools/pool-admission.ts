@@ -1,6 +1,6 @@
 /**
- * Rules for the members of a pool (Consul: agent/consul/merge.go). They are checked for the member list of each
- * push/pull exchange, and for each single member that is reported as alive.
+ * Rules for the members of a pool (Consul: agent/consul/merge.go). They are checked for the member
+ * list of each push/pull exchange, and for each single member that is reported as alive.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { ipText, networkContains, parseCidr } from "../../go/index.ts";
@@ -25,7 +25,10 @@ export interface OwnNode {
   readonly hasId: (name: string, id: string) => boolean;
 }
 
-/** The members of a pool that have neither failed nor left, by their node IDs. A search for each new member would take seconds in a large pool. */
+/**
+ * The members of a pool that have neither failed nor left, by their node IDs. A search for each new
+ * member would take seconds in a large pool.
+ */
 export class NodeIds {
   readonly #nameOfId = new Map<string, string>();
   readonly #idOfName = new Map<string, string>();
@@ -49,7 +52,9 @@ export class NodeIds {
 const UNIQUE_IDS_SINCE = [0, 8, 5] as const;
 
 /**
- * Checks addresses against `serf_lan_allowed_cidrs` or `serf_wan_allowed_cidrs`. A node always accepts itself.
+ * Checks addresses against `serf_lan_allowed_cidrs` or `serf_wan_allowed_cidrs`. A node always
+ * accepts itself.
+ *
  * @throws {RollcallError} `gossip/refused`
  */
 export function admitAddresses(
@@ -65,7 +70,10 @@ export function admitAddresses(
   }
 }
 
-/** @throws {RollcallError} `gossip/refused` for a running server of a release before the previous one */
+/**
+ * @throws {RollcallError} `gossip/refused` for a running server of a release before the previous
+ *   one
+ */
 export function admitVersions(members: readonly JoiningMember[]): void {
   for (const { name, tags, state } of members) {
     const version = serverOf(tags)?.RollcallVersion ?? PREVIOUS_VERSION;
@@ -77,22 +85,27 @@ export function admitVersions(members: readonly JoiningMember[]): void {
 }
 
 /**
- * @throws {RollcallError} `gossip/refused`, with Consul's text, for the first member that must not be in the LAN pool
+ * @throws {RollcallError} `gossip/refused`, with Consul's text, for the first member that must not
+ *   be in the LAN pool
  */
 export function admitToLan(members: readonly JoiningMember[], own: OwnNode): void {
   const nameOfId = new Map<string, string>();
   for (const { name, tags, state } of members) {
     const { id = "", role, dc = "", segment = "" } = tags;
     if (id !== "" && state === "left") continue;
-    // Consul also compares dead members: a machine that crashed and was renamed could not rejoin for three days.
+    // Consul also compares dead members: a machine that crashed and was renamed could not rejoin
+    // for three days.
     if (id !== "" && state !== "dead") {
       const conflict = `Member '${name}' has conflicting node ID '${id}' with`;
-      if (id === own.nodeId && name !== own.nodeName)
+      if (id === own.nodeId && name !== own.nodeName) {
         throw refuse(`${conflict} this agent's ID${conflictHelp(own.nodeName, name)}`);
-      // Consul compares only the members of one exchange: a copied disk could join and take over the original's node.
+      }
+      // Consul compares only the members of one exchange: a copied disk could join and take over
+      // the original's node.
       const otherName = nameOfId.get(id) ?? (own.hasId(name, id) ? undefined : own.nodeWithId(id));
-      if (otherName !== undefined && otherName !== name)
+      if (otherName !== undefined && otherName !== name) {
         throw refuse(`${conflict} member '${otherName}'${conflictHelp(otherName, name)}`);
+      }
       if (hasUniqueId(tags)) nameOfId.set(id, name);
     }
     const isConsul = role === "node" || serverOf(tags) !== undefined;
@@ -118,8 +131,9 @@ export function admitBesideServer(
 ): void {
   for (const { name, tags, state } of members) {
     const server = serverOf(tags);
-    if (server?.RollcallVersion === undefined || state !== "alive" || name === own.nodeName)
+    if (server?.RollcallVersion === undefined || state !== "alive" || name === own.nodeName) {
       continue;
+    }
     // Only a development server lacks the feature of Raft pre-votes.
     if (!own.devMode && server.Features["pv"] !== undefined) continue;
     throw refuse(

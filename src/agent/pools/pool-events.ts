@@ -60,8 +60,9 @@ export function handlePoolEvents(
     pools.lan.subscribe((event) => {
       if (event.kind === "query") return tasks.notify(event.query);
       if (event.kind !== "user") {
-        for (const member of event.members)
+        for (const member of event.members) {
           role.memberChanged(pools.toLanMember(member, event.kind));
+        }
         const hasServers = event.members.some(({ tags }) => serverOf(tags));
         if (hasServers && event.kind === "join") antiEntropy.serversChanged();
         if (!hasServers) return;

@@ -1,4 +1,6 @@
-/** Joining configured addresses and rejoining after all servers are lost, with a simulated clock. */
+/**
+ * Joining configured addresses and rejoining after all servers are lost, with a simulated clock.
+ */
 import { expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";

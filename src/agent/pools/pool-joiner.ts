@@ -1,9 +1,9 @@
 /**
- * Joins the pools: once at startup (`start_join`), and repeatedly in the background until a member responds
- * (`retry_join`; Consul: agent/retry_join.go).
+ * Joins the pools: once at startup (`start_join`), and repeatedly in the background until a member
+ * responds (`retry_join`; Consul: agent/retry_join.go).
  *
- * Unlike Consul, it also rejoins after all servers were lost. Names are resolved and clouds are asked for each attempt, so that
- * servers with new addresses are found.
+ * Unlike Consul, it also rejoins after all servers were lost. Names are resolved and clouds are
+ * asked for each attempt, so that servers with new addresses are found.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf, refused } from "../../errors/index.ts";
@@ -21,7 +21,10 @@ export interface PoolJoinerOptions {
   readonly pools: Pools;
   /** Called after the last attempt that `retry_max` allows. */
   readonly onExhausted: (message: string) => void;
-  /** Called at once if the LAN pool has addresses to join. Its result is disposed when the first attempt has ended. */
+  /**
+   * Called at once if the LAN pool has addresses to join. Its result is disposed when the first
+   * attempt has ended.
+   */
   readonly markAsJoining: () => Disposable | undefined;
 }
 
@@ -44,7 +47,8 @@ export class PoolJoiner implements Disposable {
 
   /**
    * @returns the number of joined members; undefined if no addresses are configured
-   * @throws {RollcallError} if no member could be joined. As in Consul 1.16, the addresses are then retried in the background.
+   * @throws {RollcallError} if no member could be joined. As in Consul 1.16, the addresses are then
+   *   retried in the background.
    */
   async joinOnce(pool: PoolName): Promise<number | undefined> {
     const { config, pools } = this.#options;
@@ -92,7 +96,8 @@ export class PoolJoiner implements Disposable {
       cluster,
       intervalMs: retryIntervalMs,
       maxRetries: retryMax,
-      // Mesh gateways can only start after their servers, so the first attempt often comes a few seconds too early.
+      // Mesh gateways can only start after their servers, so the first attempt often comes a few
+      // seconds too early.
       startsFast: pool === "wan" && config.gatewayFederation.isEnabled && retryMax === 0,
       join: async (signal) => {
         using _firstJoin = this.#firstJoinOf(pool);
@@ -107,7 +112,8 @@ export class PoolJoiner implements Disposable {
     }
     const { datacenter, server: isServer } = config;
     const isSelected = createRejoinSampler(this.#random);
-    // `retry_join` usually lists the server itself, so the first join can succeed without reaching another server.
+    // `retry_join` usually lists the server itself, so the first join can succeed without reaching
+    // another server.
     let wasLost = pool === "lan" && (config.bootstrapExpect > 1 || config.isReadReplica);
     const shouldJoin = (): boolean => {
       const members = (pool === "lan" ? pools.lan : pools.wan)?.members() ?? [];
@@ -124,8 +130,9 @@ export class PoolJoiner implements Disposable {
 
 function retriedAddresses(config: RuntimeConfig, pool: PoolName): readonly string[] {
   const { gossip, gatewayFederation, datacenter, primaryDatacenter } = config;
-  if (pool === "lan" || !gatewayFederation.isEnabled)
+  if (pool === "lan" || !gatewayFederation.isEnabled) {
     return [...gossip[pool].retryJoin, ...gossip[pool].startJoin.filter(isDiscovery)];
+  }
   // A gateway selects any server by this name. The address is not used (RFC 5737).
   return datacenter === primaryDatacenter ? [] : [`*.${primaryDatacenter}/192.0.2.2`];
 }
@@ -164,15 +171,16 @@ export async function retryJoin(
 const REJOIN_INTERVAL_MIN_MS = 1000;
 
 /**
- * Expected number of agents that rejoin in one interval. It doubles with each interval, because some of them may have
- * no valid address.
+ * Expected number of agents that rejoin in one interval. It doubles with each interval, because
+ * some of them may have no valid address.
  */
 const REJOINERS_MIN = 3;
 const REJOINERS_MAX = 48;
 
 /**
- * Returns a function that decides at each interval whether this agent tries to rejoin. Only a few agents of a pool
- * do: the others receive the result by gossip, and thousands of push/pull exchanges would overload the joined member.
+ * Returns a function that decides at each interval whether this agent tries to rejoin. Only a few
+ * agents of a pool do: the others receive the result by gossip, and thousands of push/pull
+ * exchanges would overload the joined member.
  */
 export function createRejoinSampler(
   random: Random,
@@ -186,8 +194,9 @@ export function createRejoinSampler(
 }
 
 /**
- * Joins again at each interval at which `shouldJoin` returns true, until `signal` aborts. Serf reconnects to failed
- * members at their old addresses. If all of them have moved, as containers do, only the configured names find them.
+ * Joins again at each interval at which `shouldJoin` returns true, until `signal` aborts. Serf
+ * reconnects to failed members at their old addresses. If all of them have moved, as containers do,
+ * only the configured names find them.
  */
 export async function rejoinWhenLost(
   options: RetryJoinOptions,
@@ -233,9 +242,10 @@ export interface PoolView {
 }
 
 /**
- * Returns whether this agent should rejoin: a client if no server is alive, a server in the WAN pool if no server of
- * another datacenter is alive. A server in the LAN pool only until it has found another server: if the others were
- * replaced by a new cluster later, this one must not join it with its old log.
+ * Returns whether this agent should rejoin: a client if no server is alive, a server in the WAN
+ * pool if no server of another datacenter is alive. A server in the LAN pool only until it has
+ * found another server: if the others were replaced by a new cluster later, this one must not join
+ * it with its old log.
  */
 export function hasLostServers(view: PoolView): boolean {
   const { pool, members, datacenter, isServer, wasLost } = view;

@@ -32,7 +32,9 @@ import { NameConflict } from "./name-conflict.ts";
 
 /** The survey before a bootstrap. It asks all addresses, and outlasts the loss of a packet. */
 const BOOTSTRAP_SURVEY = { timeoutMs: 3000, addressCount: { min: 1, max: Infinity } };
-/** The survey before a first join. It is small, because each answer can have thousands of members. */
+/**
+ * The survey before a first join. It is small, because each answer can have thousands of members.
+ */
 const JOIN_SURVEY = { timeoutMs: 1000, addressCount: { min: 2, max: 5 } };
 
 export class Pools implements AsyncDisposable {
@@ -117,7 +119,10 @@ export class Pools implements AsyncDisposable {
     });
   }
 
-  /** Returns the coordinates of WAN members by name (`<node>.<datacenter>`). Empty if coordinates are disabled. */
+  /**
+   * Returns the coordinates of WAN members by name (`<node>.<datacenter>`). Empty if coordinates
+   * are disabled.
+   */
   wanCoordinates(): ReadonlyMap<string, WireCoordinate> {
     const { wan } = this;
     const coordinates = (wan?.members() ?? []).flatMap(({ name }) => {
@@ -166,6 +171,7 @@ export class Pools implements AsyncDisposable {
 
   /**
    * Forces a failed member into the `left` state, in both pools or only in the WAN pool.
+   *
    * @throws {RollcallError} `agent: No node found with name 'x'`
    */
   async forceLeave(
@@ -175,7 +181,8 @@ export class Pools implements AsyncDisposable {
     if (options.pools === "wan" && this.wan === undefined) {
       throw refused("Must be a server to force-leave a node from the WAN cluster");
     }
-    // With "wan", the name is that of the WAN pool, and can belong to any datacenter. Otherwise it is a node of this datacenter.
+    // With "wan", the name is that of the WAN pool, and can belong to any datacenter. Otherwise it
+    // is a node of this datacenter.
     const isWanName = options.pools === "wan" || node.endsWith(`.${this.#datacenter}`);
     const wanName = isWanName ? node : `${node}.${this.#datacenter}`;
     const isInLan = options.pools === "all" && this.lan.member(node) !== undefined;
@@ -203,7 +210,10 @@ export class Pools implements AsyncDisposable {
     return responses;
   }
 
-  /** Leaves both pools, and resolves when the leave has been propagated. Does nothing while another agent has this one's name. */
+  /**
+   * Leaves both pools, and resolves when the leave has been propagated. Does nothing while another
+   * agent has this one's name.
+   */
   async leave(): Promise<void> {
     if (!this.identity.nameConflict.allowsLeave()) return;
     await this.wan?.leave();

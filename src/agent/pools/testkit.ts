@@ -1,4 +1,6 @@
-/** Test fixture: complete agents on simulated machines, which tests start, stop and copy one by one. */
+/**
+ * Test fixture: complete agents on simulated machines, which tests start, stop and copy one by one.
+ */
 import { dirname } from "node:path";
 import type { Member } from "../../http/index.ts";
 import { readStream } from "../../http/testkit.ts";
@@ -28,7 +30,10 @@ export function simulatedMachines(seed: string | number) {
     await clock.until(Promise.resolve(agentAt(host)[Symbol.asyncDispose]()));
     agents.delete(host);
   };
-  /** @param request for example `GET /v1/agent/members` @throws if the status is not 200 */
+  /**
+   * @param request for example `GET /v1/agent/members`
+   * @throws if the status is not 200
+   */
   const send = async (host: string, request: string, body = "", token = ""): Promise<string> => {
     const [method = "", path = ""] = request.split(" ");
     const sent = { method, path, body, headers: { "X-Consul-Token": token } };
@@ -38,7 +43,11 @@ export function simulatedMachines(seed: string | number) {
   };
   const get = async <T>(host: string, path: string, token = ""): Promise<T> =>
     JSON.parse(await send(host, `GET ${path}`, "", token)) as T;
-  /** Sends and returns bytes, one in each character. @throws if the status is not 200 */
+  /**
+   * Sends and returns bytes, one in each character.
+   *
+   * @throws if the status is not 200
+   */
   const exchange = async (host: string, request: string): Promise<string> => {
     const { signal } = new AbortController();
     const stream = await clock.until(

@@ -116,8 +116,9 @@ test.each([
 test("the filters of an event apply to hidden services", async () => {
   await using agent = await startWith('event "e" { policy = "write" }');
   await agent.put("/v1/agent/service/register", { Name: "payroll" });
-  for (const start of ["pay", "tax"])
+  for (const start of ["pay", "tax"]) {
     await agent.send({ method: "PUT", path: `/v1/event/fire/e?service=${start}` });
+  }
   await agent.platform.clock.run(1000);
   expect(await agent.get("/v1/event/list")).toMatchObject([{ ServiceFilter: "pay" }]);
 });

@@ -1,4 +1,7 @@
-/** A recording covers the whole path of a program's requests: a client agent, the leader, and followers with stale reads. */
+/**
+ * A recording covers the whole path of a program's requests: a client agent, the leader, and
+ * followers with stale reads.
+ */
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startAgentCluster, startTestAgent, type ClusterAgent } from "../testkit.ts";

@@ -1,4 +1,7 @@
-/** Services and checks whose tokens cannot write the catalog. The agent's token may write only its node. */
+/**
+ * Services and checks whose tokens cannot write the catalog. The agent's token may write only its
+ * node.
+ */
 import { expect, test } from "vitest";
 import { startTestAgent } from "../testkit.ts";
 

@@ -1,5 +1,6 @@
 /**
  * One client cannot stop the synchronization of an agent's other services with the catalog.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -10,7 +11,10 @@ import { startTestAgent, type TestAgent } from "../testkit.ts";
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const LOW = "22222222-2222-4333-8444-555555555555";
 
-/** An agent with the service `victim`, whose check passes, and a token that may write services with the prefix `my`. */
+/**
+ * An agent with the service `victim`, whose check passes, and a token that may write services with
+ * the prefix `my`.
+ */
 class AttackedAgent implements AsyncDisposable {
   readonly #agent: TestAgent;
 

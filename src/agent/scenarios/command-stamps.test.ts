@@ -1,4 +1,7 @@
-/** The stamps that the stores of complete agents get, for calls that take several ways to the leader. */
+/**
+ * The stamps that the stores of complete agents get, for calls that take several ways to the
+ * leader.
+ */
 import { expect, test, vi } from "vitest";
 import type { Command } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";

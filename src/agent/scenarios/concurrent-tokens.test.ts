@@ -1,4 +1,7 @@
-/** Two tokens write the same record at once, on a complete server: the second write arrives before the first one is applied. */
+/**
+ * Two tokens write the same record at once, on a complete server: the second write arrives before
+ * the first one is applied.
+ */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startTestAgent, type TestAgent } from "../testkit.ts";

@@ -17,7 +17,10 @@ const registered = (records: unknown): unknown =>
       : value,
   );
 
-/** Without empty fields, the list of checks that Consul ignores, and the ID that Consul omits for the checks inside a service. */
+/**
+ * Without empty fields, the list of checks that Consul ignores, and the ID that Consul omits for
+ * the checks inside a service.
+ */
 const meaningOf = (json: string): unknown =>
   JSON.parse(json.replace(/("ChkType":\{)"CheckID":"[^"]*",/, "$1"), (key, value: unknown) =>
     key === "Output" ||

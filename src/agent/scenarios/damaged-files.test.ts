@@ -1,5 +1,6 @@
 /**
  * Each file of a data directory beside the Raft log and its snapshots, under each kind of damage.
+ *
  * @module-tag slow
  */
 import { dirname } from "node:path";
@@ -93,7 +94,9 @@ async function outcomeOf(platform: SimPlatform, argv = SERVER): Promise<string> 
   return `${changes.join(", ") || "unchanged"}${isLogged ? "; logged" : ""}`;
 }
 
-/** The flip changes the first character that `flipped` matches, so that the file keeps its syntax. */
+/**
+ * The flip changes the first character that `flipped` matches, so that the file keeps its syntax.
+ */
 function damageOf(kind: Damage["kind"], content: Uint8Array, flipped: RegExp): Damage {
   if (kind === "zeroed block") return { kind, offset: 0, sizeBytes: content.length };
   if (kind === "truncation") return { kind, sizeBytes: 5 };
@@ -217,10 +220,12 @@ test("a check that has moved to another service and was deregistered does not co
 
 test("checks that were deregistered while Consul used the directory do not count as lost", async () => {
   const platform = await copyOfOriginal();
-  for (const id of ["own", "memory", "added", "_node_maintenance"])
+  for (const id of ["own", "memory", "added", "_node_maintenance"]) {
     await platform.disk.remove(`/data/checks/${nameOf(id)}`);
-  for (const path of platform.disk.filesBelow("/data/services/configs").keys())
+  }
+  for (const path of platform.disk.filesBelow("/data/services/configs").keys()) {
     await platform.disk.remove(path);
+  }
   const removed = "-own passing, -memory passing, -added passing, -_node_maintenance critical";
   // The second start has the updated lists, and detects a loss again.
   expect((await outcomeOf(platform)).split(", ").toSorted()).toEqual(

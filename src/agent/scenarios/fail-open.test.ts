@@ -1,6 +1,7 @@
 /**
  * Services that fail open, on a client agent in virtual time. interop/cluster/fail-open.test.ts has
  * the table of the rule.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

@@ -1,5 +1,6 @@
 /**
  * `limits.request_limits` during a flood, through complete client agents, followers and the leader.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -14,7 +15,10 @@ const secretOf = (number: number): string =>
 const [ROOT, NOISY, QUIET] = [secretOf(0), secretOf(1), secretOf(2)];
 const WRITE_RATE = 2;
 const FLOOD_INTERVAL_MS = 1000 / (100 * WRITE_RATE);
-/** The other caller uses a quarter of the rate. With a prime, its writes do not coincide with the refills of the bucket. */
+/**
+ * The other caller uses a quarter of the rate. With a prime, its writes do not coincide with the
+ * refills of the bucket.
+ */
 const FLOOD_PER_WRITE = 397;
 const HCL = `
   acl { enabled = true default_policy = "allow" tokens { initial_management = "${ROOT}" } }

@@ -7,7 +7,10 @@ const SERVER = "10.0.0.1";
 const CLIENT = "10.0.0.2";
 const NO_SERVERS = "500 No known Consul servers";
 
-/** Starts a server with a key, and a client whose join has not started: only `joinConfigured` joins `start_join`. */
+/**
+ * Starts a server with a key, and a client whose join has not started: only `joinConfigured` joins
+ * `start_join`.
+ */
 async function setup(hcl: string) {
   const world = simPlatform({ seed: "first join", hostname: "s" });
   const server = await startTestAgent("", {

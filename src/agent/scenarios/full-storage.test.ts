@@ -1,5 +1,6 @@
 /**
  * A cluster whose storage is full, as its clients see it.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -19,8 +20,9 @@ test("limits.storage_max_bytes makes all agents refuse new data with status 507,
   const read = async (path: string) =>
     JSON.parse((await send(leader, "GET", path)).body) as unknown;
   const ttl = (CheckID: string) => ({ CheckID, TTL: "1h", Status: "passing" });
-  for (const Name of ["web", "db"])
+  for (const Name of ["web", "db"]) {
     await send(client, "PUT", "agent/service/register", { Name, Check: ttl(Name) });
+  }
   await send(client, "PUT", "agent/service/register", { Name: "moved", Port: 80 });
   expect(await read("operator/autopilot/health")).not.toHaveProperty("Storage");
 

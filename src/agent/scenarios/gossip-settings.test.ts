@@ -1,5 +1,6 @@
 /**
  * The effect of each setting of the gossip pools, in complete agents on a simulated network.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -179,7 +180,8 @@ test("encrypt rejects members with another key, or without one", async () => {
   expect(await joins(encrypt, encrypt)).toBe(true);
   expect(await joins(encrypt, `encrypt = "${OTHER_KEY}"`)).toBe(false);
   expect(await joins(encrypt, 'log_level = "INFO"')).toBe(false);
-  // The migration to encryption without downtime: first all accept both, then all send encrypted messages.
+  // The migration to encryption without downtime: first all accept both, then all send encrypted
+  // messages.
   const open = `${encrypt}, encrypt_verify_incoming = false`;
   expect(await joins(open, `${open}, encrypt_verify_outgoing = false`)).toBe(true);
   expect(await joins(encrypt, `${open}, encrypt_verify_outgoing = false`)).toBe(false);
@@ -227,7 +229,11 @@ test("disable_keyring_file does not write the key to disk", async () => {
   expect(await file(platform)).toEqual([KEY]);
 });
 
-/** Runs the client b once, on the disk of `machine`. @returns the error of its join, and its log */
+/**
+ * Runs the client b once, on the disk of `machine`.
+ *
+ * @returns the error of its join, and its log
+ */
 async function joinOnce(machine: SimPlatform, hcl: string): Promise<string> {
   await using b = await start("b", machine, `${hcl}\nstart_join = ["${HOSTS.a}"]`, "client");
   const outcome = await machine.clock.until(

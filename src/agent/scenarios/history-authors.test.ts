@@ -1,5 +1,6 @@
 /**
  * A caller cannot choose whether its changes are recorded, or whether they have an author.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -40,9 +41,11 @@ async function changesOf(at: TestAgent): Promise<string[]> {
 
 test("records a key whose TTL is longer than an hour, but not its renewal", async () => {
   await using agent = await startTestAgent(HCL);
-  for (const value of ["1", "2", "2"])
-    for (const path of ["long?ttl=87600h", "short?ttl=1h"])
+  for (const value of ["1", "2", "2"]) {
+    for (const path of ["long?ttl=87600h", "short?ttl=1h"]) {
       await send(agent, `PUT kv/${path}`, value);
+    }
+  }
   expect(await changesOf(agent)).toEqual(["created long by a token", "changed long by a token"]);
 });
 

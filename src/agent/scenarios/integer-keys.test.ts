@@ -1,4 +1,7 @@
-/** Maps with integer keys, for which V8 can allocate arrays of many kilobytes, on their way through a complete agent. */
+/**
+ * Maps with integer keys, for which V8 can allocate arrays of many kilobytes, on their way through
+ * a complete agent.
+ */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";

@@ -1,5 +1,6 @@
 /**
  * A complete agent refuses requests beyond the limits of requests and replies, and counts them.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

@@ -1,4 +1,7 @@
-/** The permissions for the services and checks of a complete agent, where those of the catalog are not enough. */
+/**
+ * The permissions for the services and checks of a complete agent, where those of the catalog are
+ * not enough.
+ */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { headerOf } from "../../http/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";

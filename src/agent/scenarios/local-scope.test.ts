@@ -1,4 +1,7 @@
-/** Requests that name a namespace, a partition or a peer never read or change local records by mistake. */
+/**
+ * Requests that name a namespace, a partition or a peer never read or change local records by
+ * mistake.
+ */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parseQuery } from "../../http/query-string.ts";
@@ -148,7 +151,10 @@ test("a peer has no instances of a local service", async () => {
   });
 });
 
-/** The parameters and headers that Consul 1.16.4 reads, by operation. It refuses each namespace and partition that it reads. */
+/**
+ * The parameters and headers that Consul 1.16.4 reads, by operation. It refuses each namespace and
+ * partition that it reads.
+ */
 const CONSUL_READS = new Map(
   readFileSync(
     new URL("../api-parameters/testdata/consul-1.16-parameters.txt", import.meta.url),
@@ -159,7 +165,10 @@ const CONSUL_READS = new Map(
 );
 const UUID = "00000000-0000-0000-0000-000000000009";
 
-/** The selectors that Consul ignores and Rollcall refuses: the answer or the write would concern other records than they name. */
+/**
+ * The selectors that Consul ignores and Rollcall refuses: the answer or the write would concern
+ * other records than they name.
+ */
 const KEPT = {
   namespace: /\/(txn|query|internal\/acl)/,
   partition: /\/(txn|query|internal\/acl|event|catalog-overview)/,

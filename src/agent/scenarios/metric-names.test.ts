@@ -1,4 +1,7 @@
-/** Names and labels that dashboards for Consul use. interop/consul-1.16/metrics-comparison.test.ts compares all with Consul's. */
+/**
+ * Names and labels that dashboards for Consul use. interop/consul-1.16/metrics-comparison.test.ts
+ * compares all with Consul's.
+ */
 import { expect, test } from "vitest";
 import { startTestAgent } from "../testkit.ts";
 

@@ -1,5 +1,6 @@
 /**
  * Tokens and permissions work as soon as their creation has returned.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

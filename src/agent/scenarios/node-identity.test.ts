@@ -1,6 +1,7 @@
 /**
  * Clients that restart with another address, disk or name can rejoin, and the catalog lists them
  * only once.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -12,7 +13,9 @@ const QUICK = `gossip_lan { probe_interval = "100ms", probe_timeout = "50ms", su
   retry_interval = "5s"`;
 const WEB = 'service { name = "web" }';
 
-/** Starts a server, and returns functions to start clients with a service and to read the catalog. */
+/**
+ * Starts a server, and returns functions to start clients with a service and to read the catalog.
+ */
 async function datacenter(acl: string = "", aclOf: (name: string) => string = () => "") {
   const world = simPlatform({ seed: "identity", hostname: "s" });
   const server = await startTestAgent(`${QUICK}\n${acl}`, {
@@ -30,7 +33,9 @@ async function datacenter(acl: string = "", aclOf: (name: string) => string = ()
         `-retry-join=${SERVER}`,
       ],
     });
-  /** Returns `node address` of each node except the server, then of each instance of the service. */
+  /**
+   * Returns `node address` of each node except the server, then of each instance of the service.
+   */
   const catalog = async (): Promise<readonly string[]> => {
     const get = async (path: string) =>
       JSON.parse((await server.send({ path }, SERVER)).body) as { Node: string; Address: string }[];

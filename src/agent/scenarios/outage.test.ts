@@ -1,5 +1,6 @@
 /**
  * Settings that exist for the time when servers are unreachable, with ACLs that deny.
+ *
  * @module-tag slow
  */
 import { describe, expect, test } from "vitest";
@@ -36,7 +37,10 @@ function connect({ world }: AgentCluster, agent: ClusterAgent, token: string) {
   };
 }
 
-/** Starts a server with the service `db`, and a client agent whose token may read the catalog and act as `db`. */
+/**
+ * Starts a server with the service `db`, and a client agent whose token may read the catalog and
+ * act as `db`.
+ */
 async function startDatacenter(hcl: string, downPolicy = "extend-cache") {
   const cluster = await startAgentCluster(1, acl(`tokens { initial_management = "${ROOT}" }`));
   const server = await cluster.leader();

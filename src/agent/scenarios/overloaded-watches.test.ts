@@ -1,4 +1,5 @@
-// Blocking queries on their whole path, while the server or the client agent has a long queue of other requests.
+// Blocking queries on their whole path, while the server or the client agent has a long queue of
+// other requests.
 import { expect, test } from "vitest";
 import { SimScheduler, simPlatform } from "../../platform/sim/index.ts";
 import { startTestAgent } from "../testkit.ts";
@@ -41,14 +42,16 @@ async function startAgents(slow: Name) {
     /** Sends many requests, and waits until they are queued. */
     async sendCrowd(name: Name, path: string) {
       const crowd = { answeredCount: 0, answered: [] as Promise<unknown>[] };
-      for (let i = 0; i < CROWD; i += 1)
+      for (let i = 0; i < CROWD; i += 1) {
         crowd.answered.push(send(name, `${path}&n=${i}`).then(() => (crowd.answeredCount += 1)));
+      }
       await clock.run(200);
       return crowd;
     },
     async [Symbol.asyncDispose]() {
-      for (const agent of [client, server])
+      for (const agent of [client, server]) {
         await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+      }
     },
   };
 }

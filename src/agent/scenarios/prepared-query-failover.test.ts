@@ -5,7 +5,10 @@ import { DisposableScope } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startTestAgent, type TestAgent } from "../testkit.ts";
 
-/** Datacenters by distance, which is not their alphabetical order. `ms` is the one-way latency from the first one. */
+/**
+ * Datacenters by distance, which is not their alphabetical order. `ms` is the one-way latency from
+ * the first one.
+ */
 const LOCATIONS = [
   { name: "m", host: "10.0.1.1", ms: 0 },
   { name: "z", host: "10.0.2.1", ms: 15 },

@@ -1,11 +1,15 @@
-/** After a purge, neither a file of the history nor a response of any server has an earlier value. */
+/**
+ * After a purge, neither a file of the history nor a response of any server has an earlier value.
+ */
 import { expect, test } from "vitest";
 import { startAgentCluster, type AgentCluster, type ClusterAgent } from "../testkit.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const HCL = `performance { raft_multiplier = 1 } disable_coordinates = true
   acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}" } }`;
-/** In a key, a config entry, an intention, the output of a check, and the description of an author. */
+/**
+ * In a key, a config entry, an intention, the output of a check, and the description of an author.
+ */
 const PLACES = ["key", "entry", "intention", "output", "author"];
 
 async function send(
@@ -49,26 +53,33 @@ async function leak(at: ClusterAgent, secret: string): Promise<void> {
   }
 }
 
-/** Returns the places of a secret that the files of a server have, and those that its responses have. */
+/**
+ * Returns the places of a secret that the files of a server have, and those that its responses
+ * have.
+ */
 async function find(at: ClusterAgent, secret: string) {
   const { disk } = at.platform;
   let [files, responses] = ["", ""];
-  for (const { name } of (await disk.list("/data/history")) ?? [])
+  for (const { name } of (await disk.list("/data/history")) ?? []) {
     files += new TextDecoder().decode(await disk.read(`/data/history/${name}`));
-  for (const path of ["history?values&limit=1000&stale", "kv/password?versions&stale"])
+  }
+  for (const path of ["history?values&limit=1000&stale", "kv/password?versions&stale"]) {
     responses += (await send(at, `GET ${path}`)).replaceAll(
       /"Value":"(.*?)"/g,
       (_, value: string) => atob(value),
     );
+  }
   return [files, responses].map((text) =>
     PLACES.filter((place) => text.includes(`${secret}-${place}`)),
   );
 }
 
 async function expectPurged({ agents }: AgentCluster, when: string): Promise<void> {
-  for (const agent of agents)
-    for (const secret of ["written", "queued"])
+  for (const agent of agents) {
+    for (const secret of ["written", "queued"]) {
       expect(await find(agent, secret), `${secret} at ${agent.name} ${when}`).toEqual([[], []]);
+    }
+  }
 }
 
 test(
@@ -82,10 +93,12 @@ test(
     await clock.run(5000);
     await leak(follower, "written");
     await clock.run(2000);
-    for (const agent of cluster.agents)
+    for (const agent of cluster.agents) {
       expect(await find(agent, "written")).toEqual([PLACES, PLACES]);
+    }
 
-    // One server misses the writes and the first purge. The second purge reaches it before the writes may have.
+    // One server misses the writes and the first purge. The second purge reaches it before the
+    // writes may have.
     const partition = network.links.partition([cut.host], [leader.host, follower.host]);
     await leak(leader, "queued");
     expect(JSON.parse(await send(follower, "DELETE history"))).toEqual({
@@ -104,8 +117,9 @@ test(
     await expectPurged(cluster, "after a restart");
     await leak(await cluster.leader(), "later");
     await clock.run(2000);
-    for (const agent of cluster.agents)
+    for (const agent of cluster.agents) {
       expect(await find(agent, "later")).toEqual([PLACES, PLACES]);
+    }
     await expectPurged(cluster, "after further writes");
   },
 );

@@ -1,4 +1,7 @@
-/** Consul's rate limits in complete agents. Statuses, texts, labels and log records are those of Consul 1.16.4. */
+/**
+ * Consul's rate limits in complete agents. Statuses, texts, labels and log records are those of
+ * Consul 1.16.4.
+ */
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startAgentCluster, startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
@@ -45,8 +48,9 @@ test("limits.rpc_rate and limits.rpc_max_burst limit the calls of an agent", asy
   await using server = await serverUnderTest();
   await server.reload("rpc_rate = 2 rpc_max_burst = 5");
   expect(await burst(server, READ, 8)).toEqual({ ok: 5, [OF_AGENT]: 3 });
-  for (const path of ["snapshot", "operator/keyring"])
+  for (const path of ["snapshot", "operator/keyring"]) {
     expect(await burst(server, `GET /v1/${path}`, 1)).toEqual({ [OF_AGENT]: 1 });
+  }
   expect(await burst(server, "GET /v1/agent/services", 1)).toEqual({ ok: 1 });
   expect(await server.metrics()).toContain("consul_client_rpc_exceeded 5\n");
   await server.platform.clock.run(1000);

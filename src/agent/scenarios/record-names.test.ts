@@ -1,4 +1,7 @@
-/** Names that a request body accepts, and that a path must therefore express. Consul redirects these paths to other names. */
+/**
+ * Names that a request body accepts, and that a path must therefore express. Consul redirects these
+ * paths to other names.
+ */
 import { expect, test } from "vitest";
 import { runScripted } from "../../cli/testkit.ts";
 import { startTestAgent } from "../testkit.ts";

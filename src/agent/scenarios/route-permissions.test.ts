@@ -1,6 +1,7 @@
 /**
- * Calls every operation of the HTTP API with an unknown token, and those that the agent answers itself also with a token
- * without permissions. What the other operations allow is tested with the RPC methods (server/access/access-rules.test.ts).
+ * Calls every operation of the HTTP API with an unknown token, and those that the agent answers
+ * itself also with a token without permissions. What the other operations allow is tested with the
+ * RPC methods (server/access/access-rules.test.ts).
  */
 import { expect, test } from "vitest";
 import type { Operation } from "../../http/route.ts";
@@ -32,7 +33,9 @@ import {
   type AclUnderTest,
 } from "../../server/access/testkit.ts";
 
-/** Part of every record of the agent, but of no request: a response with this text shows a record. */
+/**
+ * Part of every record of the agent, but of no request: a response with this text shows a record.
+ */
 const MARK = "needs-permission";
 const ID = "5e551011-0000-4000-8000-000000000001";
 const MEMBER = { Name: MARK, Addr: "", Port: 0, Tags: {}, Status: 1 };
@@ -196,7 +199,8 @@ type Named = readonly [name: string, operation: Operation];
 const OPERATIONS: readonly Named[] = ROUTES.flatMap(
   ({ path, operations }) =>
     [...operations].map(([method, operation]) => [`${method} ${path}`, operation] as const),
-  // Without a backend, it responds with 404 to every caller. metrics-proxy.test.ts has its permissions.
+  // Without a backend, it responds with 404 to every caller. metrics-proxy.test.ts has its
+  // permissions.
 ).filter(([name]) => !name.includes("metrics-proxy"));
 const isPublic = ([, { permission }]: Named): boolean => permission === "none";
 const ofMesh = ([name]: Named): boolean =>
@@ -259,8 +263,9 @@ async function outcomeOf(name: string, secret?: string): Promise<string> {
   const sent = server.send(requestOf(name, secret ?? denied));
   const { status, body } = await (name.endsWith("/top") ? platform.clock.until(sent) : sent);
   if (agent.log.length > 0) return "changed";
-  if (status === 403 && body.startsWith("Permission denied: token with AccessorID"))
+  if (status === 403 && body.startsWith("Permission denied: token with AccessorID")) {
     return "denied";
+  }
   if (status !== 200) return `failed: ${status} ${body}`;
   return body.includes(MARK) ? "shown" : "empty";
 }

@@ -1,5 +1,6 @@
 /**
  * The effect of each setting of servers, in complete agents on a simulated network.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -307,8 +308,9 @@ test("history.retention and history.exclude_prefixes also apply to what was reco
     );
   };
   const writeTwice = async (running: TestAgent): Promise<void> => {
-    for (const value of ["old", "new"])
+    for (const value of ["old", "new"]) {
       for (const key of ["a", "vault/a"]) await clock.until(running.put(`/v1/kv/${key}`, value));
+    }
   };
   expect(await run("", writeTwice)).toEqual(["a old", "a "]);
   expect(await run('history { exclude_prefixes = ["a"] }')).toEqual([]);

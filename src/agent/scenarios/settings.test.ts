@@ -1,6 +1,7 @@
 /**
- * The effect of each setting of a configuration file, in a complete agent. The settings of DNS are in
- * `src/dns/settings.test.ts`.
+ * The effect of each setting of a configuration file, in a complete agent. The settings of DNS are
+ * in `src/dns/settings.test.ts`.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

@@ -1,11 +1,17 @@
-/** Settings that the first leader stores. A later change of the files is reported, since it has no effect. */
+/**
+ * Settings that the first leader stores. A later change of the files is reported, since it has no
+ * effect.
+ */
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startTestAgent } from "../testkit.ts";
 
 const ARGV = ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"];
 
-/** Starts a server with each configuration in turn, on one data directory. Returns the last one's log and status of the CA. */
+/**
+ * Starts a server with each configuration in turn, on one data directory. Returns the last one's
+ * log and status of the CA.
+ */
 async function startInTurn(...configurations: readonly string[]) {
   const platform = simPlatform({ seed: 1, hostname: "n1" });
   let last = { warnings: "", roots: "" };

@@ -1,5 +1,6 @@
 /**
  * The effect of the `tls` block on each port of a complete agent.
+ *
  * @module-tag slow
  */
 import { once } from "node:events";

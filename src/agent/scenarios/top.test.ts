@@ -118,8 +118,9 @@ test("counts a forwarded call once, and needs no leader", { tags: "slow" }, asyn
   expect(top.BetweenServers.Calls).toBeGreaterThanOrEqual(2);
   expect(top).toMatchObject({ Agents: ["s1", "s2", "s3"], Missing: {}, DurationMs: 5000 });
 
-  for (const agent of [leader, other])
+  for (const agent of [leader, other]) {
     await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+  }
   await clock.run(10_000);
   const alone = await record(follower, "operator/top", async () => {});
   expect(alone.Agents).toEqual([follower.name]);
@@ -138,8 +139,9 @@ test.each(["operator", "agent"])("%s/top shows only what its token may read", as
     for (const key of ["app/db/password", "vault/a", `app/${"x".repeat(300)}`]) {
       await send(server, `GET /v1/kv/${key}`, reader.SecretID);
     }
-    for (const token of ["invented", "another"])
+    for (const token of ["invented", "another"]) {
       await send(server, "GET /v1/health/service/db", token);
+    }
   };
   const subjects = await record(server, `${path}?by=subject`, act, reader.SecretID);
   expect(callsOf(subjects)).toEqual({ "key app/db/": 1, "(hidden)": 4 });

@@ -1,5 +1,6 @@
 /**
  * `/v1/usage` in complete agents.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -55,12 +56,13 @@ async function createToken(at: At, Name: string, Rules: string, more = {}) {
 
 /** Creates records, and sets the clock so that these writes are before the default period. */
 async function fill(at: At, services: readonly string[], keys: readonly string[] = []) {
-  for (const Service of services)
+  for (const Service of services) {
     await send(at, "PUT /v1/catalog/register", ROOT, {
       Node: "x",
       Address: "10.0.8.1",
       Service: { Service },
     });
+  }
   for (const key of keys) await send(at, `PUT /v1/kv/${key}`);
   at.platform.clock.jumpWall(31 * DAY_MS);
 }
@@ -88,8 +90,9 @@ test("tells from which client agent a token has read which keys, also after its 
   const reader = await createToken(server, "reader", 'key_prefix "app/" { policy = "read" }');
   const idle = await createToken(server, "idle", READ_ALL);
   await fill(server, [], ["app/config/db/port", "app/old/port", "secret/a/b"]);
-  for (const key of ["app/config/db/port", "app/missing/port", "secret/a/b"])
+  for (const key of ["app/config/db/port", "app/missing/port", "secret/a/b"]) {
     await send(client, `GET /v1/kv/${key}`, reader.SecretID);
+  }
 
   const uses = ["c1 API", "c1 API key app/config/"];
   expect(usesOf(await ask(client, `token/${reader.AccessorID}`))).toEqual(uses);
@@ -135,8 +138,9 @@ test("a visit in the web UI is a use of its token, but not of what it reads", as
       ["GET", "/v1/kv/app/read/a"],
       ["GET", "/v1/kv/app/read/?keys"],
       ["PUT", "/v1/kv/app/written/a"],
-    ] as const)
+    ] as const) {
       await clock.until(at.send({ method, path, headers }, at.host));
+    }
   }
 
   expect(verdictsOf(await ask(server, "list"))).toMatchObject({
@@ -281,8 +285,9 @@ test("says unknown for a period before the record, for a missing name, and for a
   expect(await reasonOf("service/web?since=40d")).toMatch(/^The record begins only at /);
   expect(await reasonOf("service/none")).toMatch(/^It does not exist/);
   expect(await reasonOf("service/db")).toMatch(/other clusters/);
-  for (const path of ["list?since=91d", "list?since=x", "list?kind=node", "service/"])
+  for (const path of ["list?since=91d", "list?since=x", "list?kind=node", "service/"]) {
     expect((await send(server, `GET /v1/usage/${path}`)).status, path).toBe(400);
+  }
 });
 
 test("lists native services of the mesh, and no proxies", async () => {
@@ -291,8 +296,9 @@ test("lists native services of the mesh, and no proxies", async () => {
   for (const more of [
     { Name: "native", Connect: { Native: true } },
     { Name: "proxy", ...proxy },
-  ])
+  ]) {
     await send(server, "PUT /v1/agent/service/register", "", { Port: 1, ...more });
+  }
   await fill(server, ["web"]);
   expect(verdictsOf(await ask(server, "list"))).toEqual({ native: "unused", web: "unused" });
 });
@@ -316,8 +322,9 @@ test("needs the permission for the record, and hides tokens and nodes", async ()
     `token/${weak.AccessorID}`,
     `policy/${weak.policyId}`,
     "list?kind=token",
-  ])
+  ]) {
     expect((await send(server, `GET /v1/usage/${path}`, weak.SecretID)).status, path).toBe(403);
+  }
 });
 
 test("says unknown for a token that may write a registered service or node, and for its policy", async () => {

@@ -35,11 +35,14 @@ import { withRecoveryToken } from "../tokens.ts";
 
 export interface StartAgentOptions {
   readonly platform: Platform;
-  /** If the logger supports it, a reload sets its level, and `/v1/agent/monitor` returns its lines. */
+  /**
+   * If the logger supports it, a reload sets its level, and `/v1/agent/monitor` returns its lines.
+   */
   readonly logger: Logger & Partial<Pick<LineLogger, "setLevel" | "subscribe">>;
   readonly loaded: LoadedConfig;
   /**
    * Reads the configuration again for a reload.
+   *
    * @param received settings from the servers, to be passed to `loadConfig`
    */
   readonly readConfig: (received?: ReceivedSettings) => Promise<LoadedConfig>;
@@ -83,7 +86,10 @@ export interface Core {
   /** Calls the servers for DNS queries, with `acl.tokens.dns`. */
   readonly dnsDelegate: Delegate;
   readonly cache: AgentCache;
-  /** Resolves the tokens of requests that this agent answers; undefined if access control is disabled. */
+  /**
+   * Resolves the tokens of requests that this agent answers; undefined if access control is
+   * disabled.
+   */
   readonly permissions: PermissionSource | undefined;
   readonly describeToken: DescribeToken;
 }

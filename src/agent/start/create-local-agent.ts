@@ -23,7 +23,10 @@ export function createLocalAgent(
   }: Pick<LocalAgent, "reload" | "setToken" | "leave"> & MeshCertificates,
 ): LocalAgent {
   const { options, platform, config, nodeId, metrics, pools, role, tls } = core;
-  /** Staggers the responses of blocking queries: one change can end thousands, and each encodes its own. */
+  /**
+   * Staggers the responses of blocking queries: one change can end thousands, and each encodes its
+   * own.
+   */
   const staggerAfter = async (
     kind: string,
     wait: Promise<void>,
@@ -90,13 +93,15 @@ export function createLocalAgent(
     serverFault: () => {
       if (role.kind !== "server") return undefined;
       const { condition, isLeader, isStarved = false, leader, members } = role.consensus;
-      // A stalled server leads only if no other one can. A starved leader still answers, and as unready would block a rolling update.
+      // A stalled server leads only if no other one can. A starved leader still answers, and as
+      // unready would block a rolling update.
       const isUsable =
         condition.kind === "current" || isStarved || (condition.kind === "stalled" && isLeader);
       if (!isUsable) return `This server is ${condition.kind}: ${condition.reason}`;
       // Nobody gets a vote without a leader, and the caller reports that cause.
       if (leader === undefined || config().isReadReplica) return undefined;
-      // A rolling update stops the next server once this one is ready. The quorum then needs this vote.
+      // A rolling update stops the next server once this one is ready. The quorum then needs this
+      // vote.
       const isVoter = members.some((member) => member.id === nodeId && member.isVoter);
       return isVoter ? undefined : "This server has no vote yet";
     },

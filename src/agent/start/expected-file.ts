@@ -1,6 +1,6 @@
 /**
- * Detects the loss of a file without which an agent would be more open. Such a file has an empty one with its name in
- * `<data_dir>/expected/`. Other programs ignore that directory.
+ * Detects the loss of a file without which an agent would be more open. Such a file has an empty
+ * one with its name in `<data_dir>/expected/`. Other programs ignore that directory.
  */
 import { basename, dirname, join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
@@ -23,7 +23,9 @@ export class ExpectedFile {
     return (await this.#disk.read(this.marker)) !== undefined;
   }
 
-  /** Records that the file exists. A failure is only logged: an agent starts with a full disk too. */
+  /**
+   * Records that the file exists. A failure is only logged: an agent starts with a full disk too.
+   */
   async record(logger: Logger): Promise<void> {
     try {
       if (await this.hasExisted()) return;

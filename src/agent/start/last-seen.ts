@@ -1,6 +1,6 @@
 /**
- * Keeps a server that was stopped for long from rejoining (`server_rejoin_age_max`): its cluster may have been replaced in
- * the meantime. The file has the name and format of Consul's.
+ * Keeps a server that was stopped for long from rejoining (`server_rejoin_age_max`): its cluster
+ * may have been replaced in the meantime. The file has the name and format of Consul's.
  *
  * The only server of a cluster starts after any time if it has no addresses to join, because it is
  * the cluster.
@@ -25,7 +25,9 @@ type Machine = Pick<Platform, "clock" | "disk">;
 
 const pathOf = ({ dataDir }: RuntimeConfig): string => join(dataDir, "server_metadata.json");
 
-/** @throws {RollcallError} `config/invalid` if the server was stopped for too long; `disk/failed` */
+/**
+ * @throws {RollcallError} `config/invalid` if the server was stopped for too long; `disk/failed`
+ */
 export async function validateLastSeen(
   platform: Platform,
   logger: Logger,

@@ -1,4 +1,6 @@
-/** Invalid configurations: the agent does not start, and `rollcall validate` reports the same error. */
+/**
+ * Invalid configurations: the agent does not start, and `rollcall validate` reports the same error.
+ */
 import { expect, test } from "vitest";
 import { runCli } from "../../cli/run-cli.ts";
 import { createTestHost } from "../../cli/testkit.ts";

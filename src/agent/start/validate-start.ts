@@ -1,9 +1,10 @@
 /**
- * Validates a configuration beyond its syntax (config/validations.ts). The start, a reload and `rollcall validate` call
- * these functions, so that they refuse the same configurations with the same text, before anything has changed.
+ * Validates a configuration beyond its syntax (config/validations.ts). The start, a reload and
+ * `rollcall validate` call these functions, so that they refuse the same configurations with the
+ * same text, before anything has changed.
  *
- * Ports, sockets, the log file and the PID file are not checked, because `rollcall validate` can run on another machine than
- * the agent.
+ * Ports, sockets, the log file and the PID file are not checked, because `rollcall validate` can
+ * run on another machine than the agent.
  */
 import { join } from "node:path";
 import { validateDataFormat, type RuntimeConfig } from "../../config/index.ts";
@@ -26,6 +27,7 @@ import { parseWatches } from "../watches/index.ts";
 
 /**
  * Returns warnings about settings without effect.
+ *
  * @throws {RollcallError} `config/invalid`, or another code with the text of the failed start
  */
 export async function validateStart(
@@ -59,7 +61,9 @@ export async function validateStart(
 
 /**
  * Validates the settings that a reload changes.
- * @param readApiServices returns the services that were registered through the API: configured checks can belong to them
+ *
+ * @param readApiServices returns the services that were registered through the API: configured
+ *   checks can belong to them
  * @throws {RollcallError} `config/invalid`
  */
 export async function validateReload(
@@ -73,7 +77,10 @@ export async function validateReload(
   await validateRegistrations(platform, config, readApiServices);
 }
 
-/** The variable `HCP_RESOURCE_ID` makes Consul load this file, also without the key `cloud`. It enables ACLs, TLS and encryption. */
+/**
+ * The variable `HCP_RESOURCE_ID` makes Consul load this file, also without the key `cloud`. It
+ * enables ACLs, TLS and encryption.
+ */
 async function refuseHcpSettings(disk: Disk, dataDir: string): Promise<void> {
   const path = join(dataDir, "hcp-config", "server-config.json");
   if (((await disk.read(path))?.length ?? 0) === 0) return;

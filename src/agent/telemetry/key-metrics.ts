@@ -1,11 +1,13 @@
 /**
- * The metrics that Prometheus finds before their first measurement, on the same kinds of agents as in Consul 1.16: its key
- * metrics (Consul docs: "Telemetry"), and those of its published dashboards. A query for a missing metric has no result, so
- * an alert would miss the first event.
+ * The metrics that Prometheus finds before their first measurement, on the same kinds of agents as
+ * in Consul 1.16: its key metrics (Consul docs: "Telemetry"), and those of its published
+ * dashboards. A query for a missing metric has no result, so an alert would miss the first event.
  */
 import type { DeclaredMetric } from "../../platform/index.ts";
 
-/** Kind, names, and the value of gauges. An unknown expiry is NaN, with which no comparison holds. */
+/**
+ * Kind, names, and the value of gauges. An unknown expiry is NaN, with which no comparison holds.
+ */
 type Row = readonly [kind: DeclaredMetric["kind"], names: string, value?: number];
 
 const OF_ALL_AGENTS: readonly Row[] = [

@@ -1,4 +1,7 @@
-/** Names the agent's metrics, and sends them to StatsD, DogStatsD and statsite (Consul docs: "Telemetry"). */
+/**
+ * Names the agent's metrics, and sends them to StatsD, DogStatsD and statsite (Consul docs:
+ * "Telemetry").
+ */
 import type { RuntimeConfig } from "../../config/index.ts";
 import {
   DisposableScope,
@@ -20,7 +23,8 @@ import { DatagramSink, StreamSink, type MetricsSink, type MetricsSinkOptions } f
 export type TelemetryConfig = RuntimeConfig["telemetry"];
 
 /**
- * @param hostname added to the names of gauges if the metrics are exported, to distinguish the machines
+ * @param hostname added to the names of gauges if the metrics are exported, to distinguish the
+ *   machines
  */
 export function metricsNaming(config: TelemetryConfig, hostname: string): MetricsNaming {
   const { metricsPrefix, disableHostname, prefixFilter: rules, filterDefault } = config;
@@ -119,8 +123,8 @@ const cleanTag = (text: string): string => text.replace(/[|,\p{Cc}]/gu, "_");
 const float32 = (value: number): string => Math.fround(value).toFixed(6);
 
 /**
- * Formats a measurement for StatsD (github.com/statsd/statsd, docs/metric_types.md). StatsD has no labels: their
- * values are appended to the name.
+ * Formats a measurement for StatsD (github.com/statsd/statsd, docs/metric_types.md). StatsD has no
+ * labels: their values are appended to the name.
  */
 export function statsdLine({ kind, name, value, labels }: Measurement): string {
   const parts = [name, ...labels.map(([, label]) => label)];
@@ -129,6 +133,7 @@ export function statsdLine({ kind, name, value, labels }: Measurement): string {
 
 /**
  * Formats a measurement for DogStatsD (docs.datadoghq.com: "Datagram format").
+ *
  * @param tags `name:value` or `name`; they precede the measurement's labels
  */
 export function dogstatsdLine(
@@ -144,8 +149,8 @@ export function dogstatsdLine(
 /**
  * Returns whether a metric is allowed by `telemetry.prefix_filter` and `telemetry.filter_default`.
  *
- * @param rules `+prefix` or `-prefix`. The longest matching prefix wins; for equal prefixes, `-` wins. Invalid rules are
- *   ignored: the configuration loader has logged them.
+ * @param rules `+prefix` or `-prefix`. The longest matching prefix wins; for equal prefixes, `-`
+ *   wins. Invalid rules are ignored: the configuration loader has logged them.
  */
 export function prefixFilter(
   rules: readonly string[],
@@ -158,7 +163,10 @@ export function prefixFilter(
   return (name) => sorted.find(({ prefix }) => name.startsWith(prefix))?.allows ?? filterDefault;
 }
 
-/** Returns what the agent prints after SIGUSR1: one line for each gauge (`[G]`), counter (`[C]`) and sample (`[S]`). */
+/**
+ * Returns what the agent prints after SIGUSR1: one line for each gauge (`[G]`), counter (`[C]`) and
+ * sample (`[S]`).
+ */
 export function dumpMetrics(interval: MetricsInterval): string {
   const line = (kind: string, name: string, text: string): string =>
     `[${intervalTimestamp(interval)}][${kind}] '${name}': ${text}\n`;
@@ -169,7 +177,10 @@ export function dumpMetrics(interval: MetricsInterval): string {
   ].join("");
 }
 
-/** Appends the values of the labels. They can contain the input of clients, which must not start a line. */
+/**
+ * Appends the values of the labels. They can contain the input of clients, which must not start a
+ * line.
+ */
 const nameOf = ({ name, labels }: Aggregate): string =>
   [name, ...labels.map(([, value]) => value.replace(/[: \p{Cc}]/gu, "_"))].join(".");
 

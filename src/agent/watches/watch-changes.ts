@@ -1,4 +1,7 @@
-/** Polls the HTTP API of an agent with blocking queries, and yields each changed result. Retries after failures. */
+/**
+ * Polls the HTTP API of an agent with blocking queries, and yields each changed result. Retries
+ * after failures.
+ */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../../go/index.ts";
 import { pause, type Clock, type Logger } from "../../platform/index.ts";
@@ -27,7 +30,11 @@ export interface WatchChangesOptions {
   readonly logger: Logger;
   readonly type: string;
   readonly plan: WatchPlan;
-  /** Sends a GET request. @throws {RollcallError} without a response */
+  /**
+   * Sends a GET request.
+   *
+   * @throws {RollcallError} without a response
+   */
   readonly get: (
     path: string,
     query: WatchPlan["query"],
@@ -39,6 +46,7 @@ export interface WatchChangesOptions {
 
 /**
  * Yields the first result at once, then each changed one.
+ *
  * @throws {RollcallError} `request/aborted`, if `signal` aborts during a request
  */
 export async function* watchChanges(options: WatchChangesOptions): AsyncGenerator<WatchChange> {

@@ -1,4 +1,7 @@
-/** The fields of an entry of `watches`. The parser accepts the names in these tables, and the reference shows the meanings. */
+/**
+ * The fields of an entry of `watches`. The parser accepts the names in these tables, and the
+ * reference shows the meanings.
+ */
 import type { BlockFields } from "../../config/index.ts";
 
 /** The fields that every type of watch has. */

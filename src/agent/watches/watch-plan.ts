@@ -1,6 +1,7 @@
 /**
- * The types of watches: for each type its parameters, its request to the agent, and the conversion of the response
- * into the JSON that a handler receives (Consul docs: "Watches"). `watch-changes.ts` sends the requests.
+ * The types of watches: for each type its parameters, its request to the agent, and the conversion
+ * of the response into the JSON that a handler receives (Consul docs: "Watches").
+ * `watch-changes.ts` sends the requests.
  */
 import { invalidConfig } from "../../errors/index.ts";
 import {
@@ -34,11 +35,14 @@ type Query = readonly (readonly [key: string, value: string])[];
 export interface WatchPlan {
   readonly path: string;
   readonly query: Query;
-  /** Whether requests block on the hash of the last response: the agent's own services have no index. */
+  /**
+   * Whether requests block on the hash of the last response: the agent's own services have no
+   * index.
+   */
   readonly usesHash?: boolean;
   /**
-   * Converts a response to the handler's input, as compact JSON. `body` is undefined for status 404; `lastIndex` is the index of
-   * the previous response, or 0.
+   * Converts a response to the handler's input, as compact JSON. `body` is undefined for status
+   * 404; `lastIndex` is the index of the previous response, or 0.
    */
   convert(body: string | undefined, lastIndex: bigint): string;
 }
@@ -156,7 +160,9 @@ const decodeEntries = jsonDecoder(list(KeyValue), { unknown: "ignore" });
 const encodeEntry = jsonEncoder(KeyValue);
 const encodeEntries = jsonEncoder(list(KeyValue));
 
-/** A key without a path is watched through the entries below its longest path (model/key-path.ts). */
+/**
+ * A key without a path is watched through the entries below its longest path (model/key-path.ts).
+ */
 function keyPlan(given: string): WatchPlan {
   const key = withoutLeadingSlash(given);
   const path = longestKeyPath(key);
@@ -188,7 +194,10 @@ const entriesOf = (body: string | undefined): readonly Entry[] =>
 /** Like Consul's client. */
 const withoutLeadingSlash = (key: string): string => (key.startsWith("/") ? key.slice(1) : key);
 
-/** Returns the X-Consul-Index of an event list that ends with this event: the XOR of the two halves of its ID. */
+/**
+ * Returns the X-Consul-Index of an event list that ends with this event: the XOR of the two halves
+ * of its ID.
+ */
 export function eventIndex(id: string): bigint {
   const digits = id.replaceAll("-", "");
   if (!/^[0-9a-f]{32}$/i.test(digits)) return 0n;

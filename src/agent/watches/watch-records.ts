@@ -1,6 +1,6 @@
 /**
- * The JSON that a watch passes to its handler: the fields and their order are those of Consul's Go client, not of the
- * HTTP API. Handlers that compare text rely on it.
+ * The JSON that a watch passes to its handler: the fields and their order are those of Consul's Go
+ * client, not of the HTTP API. Handlers that compare text rely on it.
  */
 import {
   any,

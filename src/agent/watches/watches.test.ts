@@ -150,9 +150,9 @@ test("sends the change again if an HTTP handler redirects to another of its path
   const { platform } = machine();
   let received = "";
   const server = createServer((request, response) => {
-    if (request.url === "/hook/")
+    if (request.url === "/hook/") {
       request.on("data", (bytes: Buffer) => (received += String(bytes)));
-    else response.writeHead(307, { location: "/hook/" });
+    } else response.writeHead(307, { location: "/hook/" });
     response.end();
   });
   await platform.network.listen({ host: "127.0.0.9", port: 80 }, (stream) =>

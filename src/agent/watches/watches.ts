@@ -1,6 +1,6 @@
 /**
- * Runs the `watches` of the configuration: calls a program or a URL after each change. As in Consul, watches
- * send their requests to the agent's HTTP API, with the ACL token of the watch.
+ * Runs the `watches` of the configuration: calls a program or a URL after each change. As in
+ * Consul, watches send their requests to the agent's HTTP API, with the ACL token of the watch.
  */
 import type { Duplex } from "node:stream";
 import { hideSecrets, withoutSecretParts, type RuntimeConfig } from "../../config/index.ts";
@@ -50,8 +50,10 @@ export class Watches implements Disposable {
   }
 
   /**
-   * Starts new watches and stops removed ones. Unchanged watches continue, and do not call their handler again. Does
-   * nothing after disposal, because a reload can still be running when the agent stops.
+   * Starts new watches and stops removed ones. Unchanged watches continue, and do not call their
+   * handler again. Does nothing after disposal, because a reload can still be running when the
+   * agent stops.
+   *
    * @throws {RollcallError} `config/invalid` for an invalid watch; nothing has changed then
    */
   update(config: RuntimeConfig): void {

@@ -1,4 +1,7 @@
-/** Behavior of the ACL commands that the transcripts do not cover: intentional differences from Consul 1.8.7, and later additions. */
+/**
+ * Behavior of the ACL commands that the transcripts do not cover: intentional differences from
+ * Consul 1.8.7, and later additions.
+ */
 import { describe, expect, test } from "vitest";
 import { COMMANDS } from "../registry.ts";
 import { runScripted, type ScriptedResult } from "../testkit.ts";

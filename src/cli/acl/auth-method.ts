@@ -1,4 +1,7 @@
-/** `rollcall acl auth-method`: creates, reads, updates, lists and deletes auth methods, which verify logins. */
+/**
+ * `rollcall acl auth-method`: creates, reads, updates, lists and deletes auth methods, which verify
+ * logins.
+ */
 import { MILLISECOND, formatDuration } from "../../go/index.ts";
 import {
   AclAuthMethod,
@@ -140,7 +143,9 @@ const parseConfig = async (json: string): Promise<Config> => unmarshalJson(json,
 
 /**
  * Returns the settings in the flags.
- * @param current the settings of an existing auth method: flags replace single ones. Undefined: the flags must contain all
+ *
+ * @param current the settings of an existing auth method: flags replace single ones. Undefined: the
+ *   flags must contain all
  */
 async function readConfig(
   context: CommandContext,

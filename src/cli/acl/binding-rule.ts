@@ -1,4 +1,7 @@
-/** `rollcall acl binding-rule`: creates, reads, updates, lists and deletes the rules that give permissions to logins. */
+/**
+ * `rollcall acl binding-rule`: creates, reads, updates, lists and deletes the rules that give
+ * permissions to logins.
+ */
 import { AclBindingRule } from "../../model/index.ts";
 import type { Command } from "../command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";

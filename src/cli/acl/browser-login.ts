@@ -1,6 +1,6 @@
 /**
- * A login with the browser, for auth methods of type `oidc`: prints the page of the identity provider, and waits until the
- * provider redirects the browser to this program.
+ * A login with the browser, for auth methods of type `oidc`: prints the page of the identity
+ * provider, and waits until the provider redirects the browser to this program.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import {

@@ -1,4 +1,6 @@
-/** `rollcall login` and `rollcall logout`: exchange an identity for a token, and delete that token. */
+/**
+ * `rollcall login` and `rollcall logout`: exchange an identity for a token, and delete that token.
+ */
 import { jsonEncoder, map, omitEmpty, struct, text, type AclToken } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";

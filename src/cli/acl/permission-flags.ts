@@ -1,4 +1,7 @@
-/** The flags of tokens and roles for their permissions: policies, roles, identities and templated policies. */
+/**
+ * The flags of tokens and roles for their permissions: policies, roles, identities and templated
+ * policies.
+ */
 import type { AclLink, AclNodeIdentity, AclServiceIdentity } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
@@ -50,6 +53,7 @@ export const hasLinks = (flags: CommandFlags): boolean =>
 
 /**
  * Returns the links in the flags. IDs can be prefixes: `completeLinks` looks them up.
+ *
  * @throws {Failure} `Malformed -node-identity argument: "n1"`
  */
 export async function readLinks(context: CommandContext, prefix = ""): Promise<PermissionLinks> {
@@ -71,7 +75,11 @@ const readIdsAndNames = (flags: CommandFlags, name: string): readonly AclLink[] 
   ...flags.list(`${name}-id`).map((ID) => ({ ID, Name: "" })),
 ];
 
-/** Replaces prefixes of IDs by the IDs. @throws {Failure} `Error resolving policy ID : No such policy ID with prefix: x` */
+/**
+ * Replaces prefixes of IDs by the IDs.
+ *
+ * @throws {Failure} `Error resolving policy ID : No such policy ID with prefix: x`
+ */
 export const completeLinks = async (
   api: ApiClient,
   links: PermissionLinks,

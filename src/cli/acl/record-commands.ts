@@ -18,7 +18,11 @@ import { openAclApi, outputFlags, printList, printRecord } from "./record-output
 
 export const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 
-/** Prints an error and the help. @returns the exit code */
+/**
+ * Prints an error and the help.
+ *
+ * @returns the exit code
+ */
 export function failWithHelp(
   { stderr }: CommandContext,
   command: Command,

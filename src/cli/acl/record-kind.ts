@@ -77,7 +77,11 @@ export function requireSelector(
   }
 }
 
-/** Returns the ID of the record that the flags select. @throws {Failure} `Error determining role ID: …` */
+/**
+ * Returns the ID of the record that the flags select.
+ *
+ * @throws {Failure} `Error determining role ID: …`
+ */
 export async function selectedId(
   api: ApiClient,
   kind: RecordKind,
@@ -96,6 +100,7 @@ const ID_LENGTH = 36;
 
 /**
  * Returns the only ID that begins with `prefix`. Complete IDs are not looked up.
+ *
  * @throws {RollcallError} `No such role ID with prefix: x`
  */
 export async function completeId(
@@ -150,7 +155,11 @@ export async function readRecord<T extends TSchema>(
   return kind.decode(found);
 }
 
-/** Creates a record, or replaces the one with the ID or name `key`. @returns the stored record */
+/**
+ * Creates a record, or replaces the one with the ID or name `key`.
+ *
+ * @returns the stored record
+ */
 export async function writeRecord<T extends TSchema>(
   api: ApiClient,
   { path, encode, decode }: RecordKind<T>,

@@ -17,8 +17,8 @@ export const outputFlags: readonly CommandFlag[] = [
 ];
 
 /**
- * Connects to the agent, after a check of -format: a command must not create a token and then fail to print its secret, as
- * Consul 1.8 does.
+ * Connects to the agent, after a check of -format: a command must not create a token and then fail
+ * to print its secret, as Consul 1.8 does.
  *
  * @throws {Failure} `Unknown format: x`
  */
@@ -56,7 +56,7 @@ export function printList<S extends TSchema>(
 
 const LABEL_COLUMNS = 14;
 
-/** Returns `Name:         web`. */
+/** Returns `Name: web`. */
 export function formatField(
   label: string,
   value: string | number | boolean,

@@ -1,4 +1,7 @@
-/** The flags -templated-policy, -var and -templated-policy-file, and the file that the last one names. */
+/**
+ * The flags -templated-policy, -var and -templated-policy-file, and the file that the last one
+ * names.
+ */
 import { refused } from "../../errors/index.ts";
 import { parseHcl, toPlain, type Plain } from "../../hcl/index.ts";
 import type { AclTemplatedPolicy } from "../../model/index.ts";
@@ -66,7 +69,11 @@ export async function templatedPoliciesOf(
 
 type Variables = AclTemplatedPolicy["TemplateVariables"];
 
-/** Reads variables as `name:web`. @throws {Failure} `Malformed -var argument: "x"` */
+/**
+ * Reads variables as `name:web`.
+ *
+ * @throws {Failure} `Malformed -var argument: "x"`
+ */
 export function readVariables(texts: readonly string[], flagName: string): Variables {
   const pairs = texts.map((pair): readonly [string, string] => {
     const at = pair.indexOf(":");

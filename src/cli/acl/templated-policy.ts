@@ -1,4 +1,7 @@
-/** `rollcall acl templated-policy`: lists, reads and previews the policies that Consul has for common purposes. */
+/**
+ * `rollcall acl templated-policy`: lists, reads and previews the policies that Consul has for
+ * common purposes.
+ */
 import {
   type AclPolicy,
   jsonDecoder,
@@ -101,8 +104,9 @@ Usage: rollcall acl templated-policy preview [options]
   ],
   async run(context) {
     const templates = await templatedPoliciesOf(context, "name", "file");
-    if (templates.length === 0)
+    if (templates.length === 0) {
       throw new Failure("Must specify either the -name or -file parameters");
+    }
     using api = await openAclApi(context);
     for (const template of templates) {
       printRecord(context, policyKind, await preview(api, template));

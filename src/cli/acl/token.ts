@@ -150,7 +150,11 @@ const LINK_FLAGS = [
   { names: ["role-id", "role-name"], plural: "roles", merge: "merge-roles" },
 ];
 
-/** Prints Consul's warnings. @throws {Failure} if flags both replace links and add to them */
+/**
+ * Prints Consul's warnings.
+ *
+ * @throws {Failure} if flags both replace links and add to them
+ */
 function checkLinkFlags({ flags, stderr }: CommandContext): void {
   for (const { names, plural, merge } of LINK_FLAGS) {
     const appending = names.map((name) => `append-${name}`);
@@ -279,13 +283,16 @@ Usage: rollcall acl token list [options]
   flags: [flag("bool", "last-use", "Also print the time and the node of the last use.")],
 });
 
-/** The last use needs a flag, because scripts read the lines that Consul prints by their position. */
+/**
+ * The last use needs a flag, because scripts read the lines that Consul prints by their position.
+ */
 export const aclTokenList: Command = {
   ...plainList,
   async run(context) {
     if (!context.flags.bool("last-use")) return plainList.run(context);
-    if (isJson(context.flags))
+    if (isJson(context.flags)) {
       throw new Failure("For JSON, use: rollcall usage unused -kind=token -format=json");
+    }
     using api = await openAclApi(context);
     const tokens = await prefixErrors(
       "Failed to retrieve the token list",

@@ -187,8 +187,9 @@ test("the reload of the systemd unit has the agent's result, and needs no token"
     "utf8",
   );
   const platform = createPlatform();
-  for (const [, name = "", value = ""] of unit.matchAll(/^Environment=(\w+)=(.*)$/gm))
+  for (const [, name = "", value = ""] of unit.matchAll(/^Environment=(\w+)=(.*)$/gm)) {
     platform.host.setEnv(name, value);
+  }
   const acl = 'acl { enabled = true default_policy = "deny" }';
   const write = (text: string) =>
     platform.disk.replace("/etc/rollcall.d/a.hcl", Buffer.from(`data_dir = "/d" ${acl} ${text}`));

@@ -1,6 +1,7 @@
 /**
- * `rollcall agent`: runs an agent until a signal or a request to `/v1/agent/leave` stops it. The effect of each signal and
- * the exit codes are those of Consul (docs: "Agent", "Stopping an Agent").
+ * `rollcall agent`: runs an agent until a signal or a request to `/v1/agent/leave` stops it. The
+ * effect of each signal and the exit codes are those of Consul (docs: "Agent", "Stopping an
+ * Agent").
  */
 import { startAgent, type Agent } from "../../agent/index.ts";
 import {
@@ -39,7 +40,8 @@ function helpOf({ help = "", key = "" }: (typeof agentFlags)[number]): string {
   const row = keyRow(key);
   if (row?.meaning === undefined) return help;
   const { default: initial = "" } = row;
-  // For these keys, an empty value or 0 means that they are not set, and the help says what applies then.
+  // For these keys, an empty value or 0 means that they are not set, and the help says what applies
+  // then.
   const isShown = typeof initial !== "object" && Boolean(initial) && !help.includes("Default");
   return `${help}${isShown ? ` Default: ${String(initial)}.` : ""} Configuration key: ${key}.`;
 }
@@ -75,8 +77,9 @@ async function run(given: CommandContext): Promise<number> {
   const { config } = loaded;
   let file: LogFile | undefined;
   try {
-    if (config.logFile.path !== "")
+    if (config.logFile.path !== "") {
       file = await openLogFile({ ...config.logFile, mode: LOG_FILE_MODE }, platform);
+    }
   } catch (error) {
     context.stderr(`==> Failed to setup logging: ${messageOf(error)}\n`);
     return 1;
@@ -202,8 +205,9 @@ type StopReason = "graceful" | "leave request" | "immediate" | "failure";
 const LEAVES: ReadonlySet<StopReason> = new Set(["graceful", "leave request"]);
 
 /**
- * Whether a completed stop has the exit code 0. As in Consul, it has only if the agent left its cluster. A server stays a member, so
- * systemd would mark its unit as failed after each stop. The packaged unit therefore sets the variable.
+ * Whether a completed stop has the exit code 0. As in Consul, it has only if the agent left its
+ * cluster. A server stays a member, so systemd would mark its unit as failed after each stop. The
+ * packaged unit therefore sets the variable.
  */
 const isSuccess = (reason: StopReason, { host }: Platform): boolean =>
   LEAVES.has(reason) || (reason === "immediate" && host.env("ROLLCALL_STOP_IS_SUCCESS") === "1");
@@ -214,8 +218,9 @@ async function joinConfigured(running: Agent, output: AgentOutput): Promise<void
     output.print(pool === "lan" ? "==> Joining cluster..." : "==> Joining -wan cluster...");
     try {
       const joined = await running.joinConfigured(pool);
-      if (joined !== undefined)
+      if (joined !== undefined) {
         output.print(`    Join completed. Synced with ${joined} initial agents`);
+      }
     } catch (error) {
       output.print(`    Join failed, and is retried: ${messageOf(error)}`);
     }
@@ -236,8 +241,8 @@ async function reportReady({ platform, notifySystemd }: CliHost, log: LineLogger
 
 async function stop(running: Agent, reason: StopReason, log: LineLogger): Promise<void> {
   if (LEAVES.has(reason)) await running.leave();
-  // A leader hands over its leadership before it stops. Without that, the other servers would notice its loss only after seconds,
-  // and calls of clients would fail meanwhile.
+  // A leader hands over its leadership before it stops. Without that, the other servers would
+  // notice its loss only after seconds, and calls of clients would fail meanwhile.
   if (reason === "immediate") await running.handOver();
   if (reason === "graceful") log.info("Graceful exit completed");
   log.info("Requesting shutdown");
@@ -260,8 +265,8 @@ class StopRequest {
 }
 
 /**
- * Prints the banner, then the log. Log lines from before the banner are buffered until it is complete.
- * With `log_json` there is no banner, so that every line is JSON.
+ * Prints the banner, then the log. Log lines from before the banner are buffered until it is
+ * complete. With `log_json` there is no banner, so that every line is JSON.
  */
 class AgentOutput {
   readonly logger: LineLogger;

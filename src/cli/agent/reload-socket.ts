@@ -14,6 +14,7 @@ const OWNER_ONLY = { user: "", group: "", mode: "600" };
 /**
  * Listens at the path in `ROLLCALL_RELOAD_SOCKET`, if that variable is set. A failure is only
  * logged, because the agent works without the socket.
+ *
  * @param reload resolves with the text of its error, or with undefined after a success
  */
 export async function openReloadSocket(

@@ -1,6 +1,6 @@
 /**
- * Sends the agent's log to syslog (`enable_syslog`). Node has no Unix datagram sockets, so the log is written to the
- * standard input of the program `logger`, which runs as long as the agent.
+ * Sends the agent's log to syslog (`enable_syslog`). Node has no Unix datagram sockets, so the log
+ * is written to the standard input of the program `logger`, which runs as long as the agent.
  */
 import { syslogFacility } from "../../config/index.ts";
 import { invalidConfig } from "../../errors/index.ts";

@@ -1,8 +1,8 @@
 /**
  * Client of one agent's HTTP API, over the platform's network.
  *
- * Idle connections are reused: otherwise an import of many keys would exhaust the local ports. Failures are RollcallErrors
- * with the messages of Go's HTTP client.
+ * Idle connections are reused: otherwise an import of many keys would exhaust the local ports.
+ * Failures are RollcallErrors with the messages of Go's HTTP client.
  */
 import type { Duplex } from "node:stream";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
@@ -56,6 +56,7 @@ export class ApiClient implements Disposable {
 
   /**
    * Returns the response, whatever its status. Follows redirects on the same host.
+   *
    * @throws {RollcallError} if there is no response, or if a redirect would drop a write
    */
   async send(request: ApiRequest): Promise<ApiResponse> {
@@ -75,6 +76,7 @@ export class ApiClient implements Disposable {
 
   /**
    * Returns the chunks of a response as they arrive.
+   *
    * @throws {RollcallError} as `fetch` does
    */
   async stream(request: ApiRequest): Promise<AsyncIterable<Buffer>> {
@@ -100,7 +102,9 @@ export class ApiClient implements Disposable {
 
   /**
    * Returns the body of a response with status 200.
-   * @throws {RollcallError} for other statuses too: `Unexpected response code: 500 (No cluster leader)`
+   *
+   * @throws {RollcallError} for other statuses too: `Unexpected response code: 500 (No cluster
+   *   leader)`
    */
   async fetch(
     method: ApiRequest["method"],
@@ -206,7 +210,9 @@ export class ApiClient implements Disposable {
   }
 }
 
-/** Ends the body with `request/aborted` if the signal aborts, and removes the listener at its end. */
+/**
+ * Ends the body with `request/aborted` if the signal aborts, and removes the listener at its end.
+ */
 async function* withAbort(
   body: AsyncIterable<Buffer>,
   signal: AbortSignal | undefined,
@@ -239,8 +245,10 @@ const decodeSelf = jsonDecoder(
 const SELF_ERROR_PREFIX = "Error querying Consul agent";
 
 /**
- * Returns the body of `/v1/agent/self`; undefined if the token lacks `agent:read`, which most commands do not need. Commands that
- * retry their requests call it first, so that a wrong address or an unknown token ends them.
+ * Returns the body of `/v1/agent/self`; undefined if the token lacks `agent:read`, which most
+ * commands do not need. Commands that retry their requests call it first, so that a wrong address
+ * or an unknown token ends them.
+ *
  * @throws {Failure}
  */
 export function readSelfIfAllowed(api: ApiClient): Promise<string | undefined> {
@@ -252,7 +260,11 @@ export function readSelfIfAllowed(api: ApiClient): Promise<string | undefined> {
   return prefixErrors(SELF_ERROR_PREFIX, request);
 }
 
-/** Needs `agent:read`. @throws {Failure} with `errorPrefix` */
+/**
+ * Needs `agent:read`.
+ *
+ * @throws {Failure} with `errorPrefix`
+ */
 export async function readAgentSelf(
   api: ApiClient,
   errorPrefix = SELF_ERROR_PREFIX,
@@ -300,7 +312,8 @@ function requireRepeatable({ method, body }: ApiRequest, status: number, target:
 }
 
 /**
- * Agents redirect paths such as `/v1/kv/a//b`. Redirects to other hosts are refused: they would receive the ACL token.
+ * Agents redirect paths such as `/v1/kv/a//b`. Redirects to other hosts are refused: they would
+ * receive the ACL token.
  */
 function redirectTarget({ status, headers }: HttpResponse, origin: string): string {
   const given = headers.get("location");
@@ -316,10 +329,15 @@ function redirectTarget({ status, headers }: HttpResponse, origin: string): stri
 function withTlsAdvice(message: string, tls: ApiConfig["tls"]): string {
   const { ca, cert } = tls?.context ?? {};
   // Servers of Go send the alert "bad certificate" too if there is none.
-  if (cert === undefined && /tls: (certificate required|bad certificate|handshake f)/.test(message))
+  if (
+    cert === undefined &&
+    /tls: (certificate required|bad certificate|handshake f)/.test(message)
+  ) {
     return `${message}. If the agent requires a client certificate, set -client-cert and -client-key`;
-  if (ca === undefined && message.endsWith("certificate signed by unknown authority"))
+  }
+  if (ca === undefined && message.endsWith("certificate signed by unknown authority")) {
     return `${message}. Set -ca-file to the authority of the agent's certificate`;
+  }
   return message;
 }
 

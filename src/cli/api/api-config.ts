@@ -1,6 +1,6 @@
 /**
- * Reads the address of the agent, TLS settings and headers. Flags (`client-flags.ts`) override the environment, which
- * overrides the defaults.
+ * Reads the address of the agent, TLS settings and headers. Flags (`client-flags.ts`) override the
+ * environment, which overrides the defaults.
  */
 import { invalidConfig, RollcallError } from "../../errors/index.ts";
 import { parseBool, type Query } from "../../go/index.ts";
@@ -14,7 +14,10 @@ export interface ApiConfig {
   readonly pathPrefix: string;
   readonly remote: IpAddress | SocketPath;
   readonly tls: TlsOptions | undefined;
-  /** The certificates from the flags and environment variables. They are set even if the address does not use TLS. */
+  /**
+   * The certificates from the flags and environment variables. They are set even if the address
+   * does not use TLS.
+   */
   readonly certificates: TlsContext;
   readonly headers: Readonly<Record<string, string>>;
   /** Query parameters of every request, from `-datacenter`, `-namespace` and `-partition`. */
@@ -149,7 +152,11 @@ async function readTls(context: CommandContext, setting: Setting): Promise<TlsOp
   };
 }
 
-/** Returns the certificates of a file, or else of all files in a folder. @throws {RollcallError} */
+/**
+ * Returns the certificates of a file, or else of all files in a folder.
+ *
+ * @throws {RollcallError}
+ */
 export async function readAuthorities(file: string, folder: string, disk: Disk): Promise<string> {
   let paths = [file];
   if (file === "") {
@@ -162,8 +169,9 @@ export async function readAuthorities(file: string, folder: string, disk: Disk):
   for (const path of paths) {
     const bytes = await prefixed("Error loading CA File: ", readNamedFile(path, disk));
     const text = Buffer.from(bytes).toString("utf8");
-    if (!PEM.test(text))
+    if (!PEM.test(text)) {
       throw invalidConfig(`Error loading CA File: Couldn't parse PEM in: ${path}`);
+    }
     texts.push(text);
   }
   return texts.join("\n");

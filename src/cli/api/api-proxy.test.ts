@@ -11,7 +11,10 @@ const LISTENERS = {
 };
 const PROXY = "http://me:pw@10.0.0.9:3128";
 
-/** Returns the name of the listener that receives a request, followed by the first bytes that it receives. */
+/**
+ * Returns the name of the listener that receives a request, followed by the first bytes that it
+ * receives.
+ */
 async function receivedRequest(address: string, variables: object): Promise<string> {
   const platform = simPlatform({ seed: 1 });
   for (const [name, value] of Object.entries(variables)) platform.host.setEnv(name, String(value));

@@ -1,4 +1,6 @@
-/** The HTTP proxy through which a command reaches its agent, if the environment variables name one. */
+/**
+ * The HTTP proxy through which a command reaches its agent, if the environment variables name one.
+ */
 import type { Duplex } from "node:stream";
 import type { Platform } from "../../platform/index.ts";
 import type { ApiConfig } from "./api-config.ts";
@@ -20,7 +22,8 @@ export async function findApiProxy(
   if ("path" in remote || !(host.env(variable) || host.env(variable.toLowerCase()))) {
     return undefined;
   }
-  // Loaded only now, because Node's HTTP client takes as long to load as the rest of a short command.
+  // Loaded only now, because Node's HTTP client takes as long to load as the rest of a short
+  // command.
   const { connectThroughProxy, proxyHeaders, selectProxy, usesTunnel } =
     await import("../../http-client/index.ts");
   const scheme = tls === undefined ? "http" : "https";

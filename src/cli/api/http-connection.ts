@@ -1,5 +1,6 @@
 /**
- * An HTTP/1.1 connection to an agent (RFC 9112). Node's client takes as long to load as the rest of a short command.
+ * An HTTP/1.1 connection to an agent (RFC 9112). Node's client takes as long to load as the rest of
+ * a short command.
  *
  * Errors have the messages of Go's client.
  */
@@ -10,7 +11,10 @@ export interface HttpResponse {
   readonly status: number;
   /** By name in lower case. Of several headers with one name, the last one counts. */
   readonly headers: ReadonlyMap<string, string>;
-  /** Must be read to its end before the connection can be used again. Throws if the connection closes before. */
+  /**
+   * Must be read to its end before the connection can be used again. Throws if the connection
+   * closes before.
+   */
   readonly body: AsyncGenerator<Buffer, void>;
 }
 export interface HttpRequest {
@@ -37,7 +41,10 @@ export class HttpConnection implements Disposable {
   #next: Promise<IteratorResult<Buffer, void>> | undefined;
   /** Received bytes that were not used yet. */
   #rest: Buffer = Buffer.alloc(0);
-  /** Whether the last response was read to its end, and the agent has not closed the connection since. */
+  /**
+   * Whether the last response was read to its end, and the agent has not closed the connection
+   * since.
+   */
   #isReusable = false;
   #isUploading = false;
 
@@ -50,7 +57,11 @@ export class HttpConnection implements Disposable {
     return this.#stream.destroyed;
   }
 
-  /** Reserves the connection for another request. @returns false if it is in use or closed */
+  /**
+   * Reserves the connection for another request.
+   *
+   * @returns false if it is in use or closed
+   */
   reserve(): boolean {
     const wasReusable = this.#isReusable;
     this.#isReusable = false;
@@ -67,7 +78,8 @@ export class HttpConnection implements Disposable {
     });
     const head = Buffer.from(`${method} ${target} HTTP/1.1\r\n${fields.join("")}\r\n`, "latin1");
     if (body instanceof Uint8Array) this.#stream.write(Buffer.concat([head, body]));
-    // The agent can refuse a request before it has read the body, so the response is read at the same time.
+    // The agent can refuse a request before it has read the body, so the response is read at the
+    // same time.
     else this.#upload(head, body).catch((error: unknown) => this.#stream.destroy(error as Error));
     for (;;) {
       const response = parseHead(await this.#readUntil("\r\n\r\n", HEAD_MAX_BYTES));
@@ -103,8 +115,9 @@ export class HttpConnection implements Disposable {
       else if (length !== undefined) yield* this.#readBytes(parseLength(length));
       else if (!NO_BODY.has(status)) {
         staysOpen = false;
-        while (this.#rest.length > 0 || (await this.#receive()))
+        while (this.#rest.length > 0 || (await this.#receive())) {
           yield this.#take(this.#rest.length);
+        }
       }
       if (staysOpen && !this.#isUploading) this.#waitForClose();
     } finally {
@@ -155,7 +168,11 @@ export class HttpConnection implements Disposable {
     return text;
   }
 
-  /** Appends the next bytes to `#rest`. @returns false at the end of the stream */
+  /**
+   * Appends the next bytes to `#rest`.
+   *
+   * @returns false at the end of the stream
+   */
   async #receive(): Promise<boolean> {
     const next = this.#next ?? this.#chunks.next();
     this.#next = undefined;

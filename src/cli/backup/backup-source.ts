@@ -31,7 +31,10 @@ export interface BackupSource {
   readonly backups: readonly BackupName[];
 }
 
-/** @throws {Failure} if the servers make no backups and there is no flag, or if the storage does not respond */
+/**
+ * @throws {Failure} if the servers make no backups and there is no flag, or if the storage does not
+ *   respond
+ */
 export async function findBackups(context: CommandContext): Promise<BackupSource> {
   const location = context.flags.text("from") || (await configuredLocation(context));
   const { signal } = new AbortController();

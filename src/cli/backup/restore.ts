@@ -1,4 +1,7 @@
-/** `rollcall backup restore`: replaces the state of the servers with that of a backup, or restores the keys under a prefix. */
+/**
+ * `rollcall backup restore`: replaces the state of the servers with that of a backup, or restores
+ * the keys under a prefix.
+ */
 import type { DirEntry } from "../../model/index.ts";
 import { scanBackup } from "../../server/backup/index.ts";
 import { ReadView } from "../../server/state/index.ts";
@@ -33,7 +36,8 @@ Usage: rollcall backup restore [options] [NAME]
     using progress = new Progress(context, "Looking for the backup");
     const { name, read } = await selectBackup(context);
     const prefix = flags.text("key");
-    // The selected keys wait in memory, because none may be written before the checksums are verified.
+    // The selected keys wait in memory, because none may be written before the checksums are
+    // verified.
     const entries: DirEntry[] = [];
     const slices = progress.track("Verifying the backup", read());
     const scanning = scanBackup(slices, platform, (part) => {

@@ -10,7 +10,11 @@ const PATH = "/v1/connect/ca/configuration";
 
 const decodeConfiguration = jsonDecoder(CaConfiguration, { unknown: "ignore" });
 
-/** Returns the file's text, so that the agent reports unknown fields. @throws {RollcallError} if it is not JSON */
+/**
+ * Returns the file's text, so that the agent reports unknown fields.
+ *
+ * @throws {RollcallError} if it is not JSON
+ */
 async function toBody(file: Uint8Array, isForced: boolean): Promise<string> {
   const json = Buffer.from(file).toString("utf8");
   unmarshalJson(json, decodeConfiguration);

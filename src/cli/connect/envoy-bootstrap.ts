@@ -1,6 +1,6 @@
 /**
- * The configuration with which an Envoy starts: where it gets everything else, and what it reports (Consul docs: "Envoy
- * Proxy Configuration", "Bootstrap Configuration").
+ * The configuration with which an Envoy starts: where it gets everything else, and what it reports
+ * (Consul docs: "Envoy Proxy Configuration", "Bootstrap Configuration").
  */
 import { renderTemplate } from "../../address-template/index.ts";
 import { messageOf, refused } from "../../errors/index.ts";
@@ -10,13 +10,19 @@ type Json = Readonly<Record<string, unknown>>;
 
 export interface GrpcAddress {
   readonly address: { readonly host: string; readonly port: number } | { readonly path: string };
-  /** Authorities that the agent's certificate must come from: PEM. Undefined: the connection has no TLS. */
+  /**
+   * Authorities that the agent's certificate must come from: PEM. Undefined: the connection has no
+   * TLS.
+   */
   readonly authorities?: string;
   /** For an agent with `verify_incoming`: PEM. */
   readonly client?: { readonly cert: string; readonly key: string };
 }
 
-/** Paths of the files with which Envoy serves its metrics over TLS. One of `caFile` and `caPath` can be empty. */
+/**
+ * Paths of the files with which Envoy serves its metrics over TLS. One of `caFile` and `caPath` can
+ * be empty.
+ */
 export type MetricsTls = Readonly<Record<"cert" | "key" | "caFile" | "caPath", string>>;
 
 export interface BootstrapOptions {
@@ -32,7 +38,9 @@ export interface BootstrapOptions {
   readonly adminAccessLog: string;
   /** Address at which Envoy reports that it is ready. */
   readonly ready?: { readonly host: string; readonly port: number };
-  /** What `envoy_prometheus_bind_addr` serves. A `backendPort` of 0: the metrics of Envoy itself. */
+  /**
+   * What `envoy_prometheus_bind_addr` serves. A `backendPort` of 0: the metrics of Envoy itself.
+   */
   readonly prometheus: {
     readonly path: string;
     readonly backendPort: number;

@@ -1,4 +1,7 @@
-/** The tags that Envoy extracts from the names of its metrics. Dashboards for Consul's mesh rely on them. */
+/**
+ * The tags that Envoy extracts from the names of its metrics. Dashboards for Consul's mesh rely on
+ * them.
+ */
 
 /** The name of an upstream's cluster. Each word stands for one part without dots. */
 const CLUSTER =

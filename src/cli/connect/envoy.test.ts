@@ -145,7 +145,10 @@ test("a template can have conditions, and insert what the other keys produce", (
 
 const WEB = `service { name = "web", port = 8080, token = "root", connect { sidecar_service {} } }`;
 
-/** Runs the command for the sidecar of `web`, and returns the address from which Envoy gets its configuration. */
+/**
+ * Runs the command for the sidecar of `web`, and returns the address from which Envoy gets its
+ * configuration.
+ */
 async function findGrpcAddress({ platform }: TestAgent, ...flags: readonly string[]) {
   const { host, output } = createTestHost(platform);
   const args = ["connect", "envoy", "-sidecar-for=web", "-bootstrap", ...flags];

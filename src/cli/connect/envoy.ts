@@ -1,4 +1,7 @@
-/** `rollcall connect envoy`: runs Envoy as the proxy or gateway of the service mesh that is registered with the agent. */
+/**
+ * `rollcall connect envoy`: runs Envoy as the proxy or gateway of the service mesh that is
+ * registered with the agent.
+ */
 import { goQuote } from "../../go/index.ts";
 import {
   any,
@@ -29,9 +32,15 @@ import { GATEWAYS, parseGatewayAddress, registerGateway } from "./gateway-regist
 import { findGrpcAddress, resolveAddress } from "./grpc-address.ts";
 import { readProxySelection } from "./proxy-selection.ts";
 
-/** Interval at which the command checks whether Envoy has read its file, and the time after which it is removed anyway. */
+/**
+ * Interval at which the command checks whether Envoy has read its file, and the time after which it
+ * is removed anyway.
+ */
 const READ_CHECK = { everyMs: 100, forMs: 30_000 } as const;
-/** With `immediate`, a replaced listener closes each HTTP connection after its next response. By default, one can serve many more with the old filters. */
+/**
+ * With `immediate`, a replaced listener closes each HTTP connection after its next response. By
+ * default, one can serve many more with the old filters.
+ */
 const DRAIN_STRATEGY = "--drain-strategy";
 
 const Service = struct("AgentService", {
@@ -214,8 +223,9 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
   }
   const gateway = flags.bool("mesh-gateway") ? "mesh" : flags.text("gateway");
   if (flags.bool("expose-servers")) {
-    if (gateway !== "mesh")
+    if (gateway !== "mesh") {
       throw new Failure("'-expose-servers' can only be used for mesh gateways");
+    }
     if (!flags.bool("register")) throw new Failure("'-expose-servers' requires '-register'");
   }
   if (gateway === "" && flags.bool("register")) {
@@ -228,13 +238,14 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
       throw new Failure("Gateway must be one of: api, terminating, mesh, or ingress");
     }
     if (flags.bool("register")) id = await registerGateway(context, api, kind);
-    else if (id === "")
+    else if (id === "") {
       id = await findId(
         api,
         ({ Kind }) => Kind === kind,
         `No ${kind} services registered with this agent`,
         `Failed looking up ${kind} instances`,
       );
+    }
   } else if (sidecarFor !== "") {
     const isSidecar = ({ Kind, Proxy }: ServiceRecord): boolean =>
       Kind === "connect-proxy" && foldCase(Proxy.DestinationServiceID) === foldCase(sidecarFor);
@@ -275,7 +286,11 @@ async function readInstance(api: ApiClient, node: string, id: string): Promise<S
   return { ...service, Datacenter: Node.Datacenter };
 }
 
-/** Returns the ID of the only service that matches. @throws {Failure} with Consul's text */
+/**
+ * Returns the ID of the only service that matches.
+ *
+ * @throws {Failure} with Consul's text
+ */
 async function findId(
   api: ApiClient,
   matches: (service: ServiceRecord) => boolean,
@@ -343,7 +358,10 @@ async function readDatacenter(api: ApiClient): Promise<string> {
   return decodeSelf((await readSelfIfAllowed(api)) ?? "{}").Config.Datacenter;
 }
 
-/** Returns "" if Envoy serves no `/ready`. An ingress gateway always does: its health check needs a listener. */
+/**
+ * Returns "" if Envoy serves no `/ready`. An ingress gateway always does: its health check needs a
+ * listener.
+ */
 async function readyAddress(context: CommandContext): Promise<string> {
   const { flags } = context;
   if (flags.text("gateway") === "ingress" && flags.text("address") !== "") {
@@ -358,7 +376,9 @@ async function readyAddress(context: CommandContext): Promise<string> {
   return host === "" ? "" : hostPort({ host, port });
 }
 
-/** Resolves when Envoy's admin interface accepts connections: then it has read its configuration. */
+/**
+ * Resolves when Envoy's admin interface accepts connections: then it has read its configuration.
+ */
 async function waitUntilListening(
   { clock, network }: Platform,
   admin: BootstrapOptions["admin"],
@@ -389,7 +409,8 @@ async function runEnvoy(
   try {
     using interrupted = abortOnSignal(context);
     let running: Child | undefined;
-    // Consul replaces its process with Envoy, which ignores SIGHUP, and reopens its access logs after SIGUSR1.
+    // Consul replaces its process with Envoy, which ignores SIGHUP, and reopens its access logs
+    // after SIGUSR1.
     using _hangup = context.onSignal("SIGHUP", () => running?.kill("SIGHUP"));
     using _reopen = context.onSignal("SIGUSR1", () => running?.kill("SIGUSR1"));
     // Envoy refuses a flag that is given twice.

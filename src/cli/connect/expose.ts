@@ -1,4 +1,7 @@
-/** `rollcall connect expose`: adds a service to an ingress gateway, and allows the gateway to connect to it. */
+/**
+ * `rollcall connect expose`: adds a service to an ingress gateway, and allows the gateway to
+ * connect to it.
+ */
 import { goQuote } from "../../go/index.ts";
 import { jsonDecoder, struct, text } from "../../model/index.ts";
 import { createApiClient, unexpectedStatus, type ApiClient } from "../api/api-client.ts";
@@ -57,13 +60,18 @@ Usage: rollcall connect expose [options]
   },
 };
 
-/** Accepts the prefixes `default/` for the partition and the namespace. @throws {Failure} */
+/**
+ * Accepts the prefixes `default/` for the partition and the namespace.
+ *
+ * @throws {Failure}
+ */
 function readName({ flags }: CommandContext, name: string, noun: string, subject: string): string {
   const parts = flags.text(name).split("/");
   const last = parts.pop() ?? "";
   if (last === "") throw new Failure(`${subject} must be given via the -${name} flag.`);
-  if (parts.length > 2)
+  if (parts.length > 2) {
     throw new Failure(`Invalid ${noun} name: input can contain at most two '/'`);
+  }
   if (parts.some((part) => part !== "default")) {
     throw new Failure(`Invalid ${noun} name: namespaces and partitions are not supported`);
   }

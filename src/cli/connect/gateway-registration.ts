@@ -73,7 +73,11 @@ export async function registerGateway(
   return id;
 }
 
-/** Parses `host:port`, where each part is optional, after expanding its address templates. @throws {Failure} */
+/**
+ * Parses `host:port`, where each part is optional, after expanding its address templates.
+ *
+ * @throws {Failure}
+ */
 export async function parseGatewayAddress(
   context: CommandContext,
   given: string,

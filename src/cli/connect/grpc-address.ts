@@ -31,8 +31,9 @@ export async function findGrpcAddress(
   const [, scheme = "", rest = url] = /^(\w+):\/\/(.*)$/.exec(url) ?? [];
   const ofGrpc = await findAuthorities(context);
   // The address of a socket cannot request TLS.
-  if (scheme === "unix")
+  if (scheme === "unix") {
     return { address: { path: rest }, ...(ofGrpc === "" ? {} : { authorities: ofGrpc }) };
+  }
   const address = await resolveAddress(context, rest);
   if (scheme !== "https") return { address };
   const { ca = "", cert, key } = certificates;
@@ -43,13 +44,15 @@ export async function findGrpcAddress(
     );
   }
   // Schedulers call -bootstrap with their own key, and pass the output to the service.
-  if (cert === undefined || key === undefined || flags.bool("bootstrap"))
+  if (cert === undefined || key === undefined || flags.bool("bootstrap")) {
     return { address, authorities };
+  }
   return { address, authorities, client: { cert, key } };
 }
 
 /**
  * Returns the URL of a gRPC listener. One without TLS comes first, since it needs no certificates.
+ *
  * @param host of the agent's HTTP API
  */
 async function askAgent({ stderr }: CommandContext, api: ApiClient, host: string): Promise<string> {

@@ -1,5 +1,6 @@
 /**
  * `rollcall connect proxy` beside a complete agent, on a simulated machine.
+ *
  * @module-tag slow
  */
 import type { Duplex } from "node:stream";
@@ -118,7 +119,8 @@ test("connects services with TLS, over healthy instances, and closes what an int
   const other = program.received() === "one: hello" ? "two" : "one";
   // The instance with fewer connections is preferred.
   expect(await ask(platform, 9191)).toBe(`${other}: hi`);
-  // Without that one, its connections go to the instance that is left, although the catalog still contains both.
+  // Without that one, its connections go to the instance that is left, although the catalog still
+  // contains both.
   await (other === "one" ? one : two).stop();
   expect(await ask(platform, 9191)).toBe(`${other === "one" ? "two" : "one"}: hi`);
 

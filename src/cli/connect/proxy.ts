@@ -38,7 +38,10 @@ import {
 import { flag } from "../flags.ts";
 import { readProxySelection } from "./proxy-selection.ts";
 
-/** Durations of the check of `-register`: if the proxy is killed, the check fails, and then the agent deregisters the proxy. */
+/**
+ * Durations of the check of `-register`: if the proxy is killed, the check fails, and then the
+ * agent deregisters the proxy.
+ */
 const TTL = { check: "30s", deregister: "1m0s", refreshMs: 10_000 } as const;
 
 const decodeServices = jsonDecoder(
@@ -112,8 +115,9 @@ Usage: rollcall connect proxy [options]
     using client = await createApiClient(context);
     const api = agentApi(client, platform, logger);
     stdout("==> Consul Connect proxy starting...\n");
-    if (flags.has("pprof-addr"))
+    if (flags.has("pprof-addr")) {
       context.stderr("==> -pprof-addr has no effect: use -metrics-addr for metrics\n");
+    }
     const configuration = await configure(context, api, signal).catch((error: unknown) => {
       throw new Failure(`Error preparing configuration: ${messageOf(error)}`);
     });
@@ -140,10 +144,11 @@ Usage: rollcall connect proxy [options]
 function createLogger({ platform, flags, stdout }: CommandContext): Logger {
   const name = flags.text("log-level") || "info";
   const level = parseLogLevel(name);
-  if (level === undefined)
+  if (level === undefined) {
     throw new Failure(
       `Invalid log level: ${name}. Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]`,
     );
+  }
   return lineLogger({
     clock: platform.clock,
     level,
@@ -376,7 +381,10 @@ const METRICS = [
   ["sent_bytes_total", "counter", "Bytes to clients of the listener.", "sentBytes"],
 ] as const;
 
-/** Returns the metrics in the text format of Prometheus. The public listener has no label `upstream`. */
+/**
+ * Returns the metrics in the text format of Prometheus. The public listener has no label
+ * `upstream`.
+ */
 function trafficText(traffic: TrafficTable): string {
   return METRICS.map(([metric, type, help, field]) => {
     const name = `rollcall_proxy_${metric}`;

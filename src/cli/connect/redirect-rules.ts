@@ -1,4 +1,7 @@
-/** The iptables rules that redirect the TCP connections of a network namespace through its proxy. The chains have Consul's names. */
+/**
+ * The iptables rules that redirect the TCP connections of a network namespace through its proxy.
+ * The chains have Consul's names.
+ */
 
 export interface Redirection {
   /** The user that Envoy runs as. Its connections are not redirected. */
@@ -23,7 +26,10 @@ const DNS_PORT = 53;
 /** The arguments of one iptables command for the table `nat`. */
 type Rule = readonly string[];
 
-/** Returns the rules in the order of their execution. The last ones enable the chains, so that a failure leaves all traffic as it was. */
+/**
+ * Returns the rules in the order of their execution. The last ones enable the chains, so that a
+ * failure leaves all traffic as it was.
+ */
 export function redirectRules(redirection: Redirection): readonly Rule[] {
   const { proxyUid, inboundPort, outboundPort, dns } = redirection;
   const exclude = (chain: string, match: Rule, values: readonly string[]): readonly Rule[] =>
@@ -57,7 +63,9 @@ export function redirectRules(redirection: Redirection): readonly Rule[] {
   ];
 }
 
-/** With another port than 53, only queries to the server's own address are redirected, as in Consul. */
+/**
+ * With another port than 53, only queries to the server's own address are redirected, as in Consul.
+ */
 function redirectDns({
   host,
   port,

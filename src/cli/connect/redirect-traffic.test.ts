@@ -1,4 +1,7 @@
-/** IPv6 in `rollcall connect redirect-traffic`. interop/mesh/transparent-proxy.test.ts runs its rules. */
+/**
+ * IPv6 in `rollcall connect redirect-traffic`. interop/mesh/transparent-proxy.test.ts runs its
+ * rules.
+ */
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { runCli } from "../run-cli.ts";

@@ -1,4 +1,7 @@
-/** `rollcall connect redirect-traffic`: redirects the connections of a network namespace through a transparent proxy, with iptables. */
+/**
+ * `rollcall connect redirect-traffic`: redirects the connections of a network namespace through a
+ * transparent proxy, with iptables.
+ */
 import { goQuote } from "../../go/index.ts";
 import {
   any,
@@ -116,12 +119,17 @@ Usage: rollcall connect redirect-traffic [options]
   },
 };
 
-/** Warns if IPv6 connections would bypass the proxy. @throws {Failure} for IPv6 in a flag, before iptables applies a part of the rules */
+/**
+ * Warns if IPv6 connections would bypass the proxy.
+ *
+ * @throws {Failure} for IPv6 in a flag, before iptables applies a part of the rules
+ */
 function requireIpv4({ flags, platform, stderr }: CommandContext): void {
   const given = [flags.text("consul-dns-ip"), ...flags.list("exclude-outbound-cidr")];
   const refused = given.find((address) => address.includes(":"));
-  if (refused !== undefined)
+  if (refused !== undefined) {
     throw new Failure(`Transparent proxies do not support IPv6: ${refused}`);
+  }
   // The interfaces of another namespace are unknown.
   if (flags.text("netns") !== "") return;
   const routed = platform.network
@@ -146,8 +154,9 @@ async function portsOf(context: CommandContext): Promise<Ports> {
   const inboundPort = flags.int("proxy-inbound-port");
   const outboundPort = flags.int("proxy-outbound-port") || DEFAULT_OUTBOUND_PORT;
   if (id === "") {
-    if (inboundPort === 0)
+    if (inboundPort === 0) {
       throw new Failure("either -proxy-id or -proxy-inbound-port are required");
+    }
     return { inboundPort, outboundPort, excludedInboundPorts: [] };
   }
   if (inboundPort !== 0 || outboundPort !== DEFAULT_OUTBOUND_PORT) {
@@ -182,13 +191,17 @@ async function readProxy(
   throw new Failure(`${FAILED}: proxy service with ID ${goQuote(id)} not found`);
 }
 
-/** The other listeners of the proxy must stay reachable: those for metrics, exposed paths and checks. */
+/**
+ * The other listeners of the proxy must stay reachable: those for metrics, exposed paths and
+ * checks.
+ */
 async function registeredPorts(context: CommandContext, id: string): Promise<Ports> {
   using api = await createApiClient(context);
   const node = context.flags.text("node-name");
   const { Kind, Port, Proxy } = await readProxy(api, id, node);
-  if (Kind !== "connect-proxy")
+  if (Kind !== "connect-proxy") {
     throw new Failure(`${FAILED}: service ${id} is not a proxy service`);
+  }
   const checks =
     Proxy.Expose.Checks && node === ""
       ? Object.values(

@@ -53,7 +53,11 @@ function startDemo(flags: readonly string[], overrides: Partial<CliHost> = {}) {
       await clock.until(runCli(line.split(" "), other.host));
       return other.output.stdout + other.output.stderr;
     },
-    /** Expects that no file is left. @returns the exit code */
+    /**
+     * Expects that no file is left.
+     *
+     * @returns the exit code
+     */
     async end(): Promise<number> {
       const code = await clock.until(ended);
       expect(await disk.list("/tmp")).toEqual([]);

@@ -130,8 +130,9 @@ async function readPorts(context: CommandContext, host: string): Promise<typeof 
   for (const name of ["http", "dns", "shop"] as const) {
     if (flags.has(`${name}-port`)) ports[name] = flags.int(`${name}-port`);
     const port = ports[name];
-    if (port < 0 || port > PORT_MAX)
+    if (port < 0 || port > PORT_MAX) {
       throw new Failure(`-${name}-port must be from 0 to ${PORT_MAX}`);
+    }
     try {
       await listen(port);
       if (name === "dns") sockets.use(await network.bindDatagram({ host, port }, () => {}));

@@ -1,6 +1,8 @@
 /**
- * Each flag and variable of the commands of Consul 1.16.4 is in one of three classes. It is refused, it is harmless for a reason,
- * or it has an effect: two runs that differ only in it do different things.
+ * Each flag and variable of the commands of Consul 1.16.4 is in one of three classes. It is
+ * refused, it is harmless for a reason, or it has an effect: two runs that differ only in it do
+ * different things.
+ *
  * @module-tag slow
  */
 import { readdirSync, readFileSync } from "node:fs";
@@ -119,7 +121,10 @@ async function isShownByTranscript(command: string, name: string): Promise<boole
 
 const SHARED = [...clientFlags, ...serverFlags, ...scopeFlags].map(({ name }) => name);
 
-/** Flags that are given together, and what shows the effect of each. The token is unknown, so that nothing changes. */
+/**
+ * Flags that are given together, and what shows the effect of each. The token is unknown, so that
+ * nothing changes.
+ */
 const SHARED_EFFECTS: readonly Readonly<Record<string, readonly [value: string, RegExp]>>[] = [
   {
     "http-addr": ["https://127.0.0.9:1", /connect .*127\.0\.0\.9/],

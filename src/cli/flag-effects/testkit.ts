@@ -1,4 +1,7 @@
-/** Runs commands beside a complete agent in virtual time, and describes everything that they do as text. */
+/**
+ * Runs commands beside a complete agent in virtual time, and describes everything that they do as
+ * text.
+ */
 import { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { PUBLIC_KEY } from "../../agent/api-parameters/testkit.ts";
@@ -29,9 +32,12 @@ const FILES: Readonly<Record<string, string>> = {
 
 export interface CommandLab extends AsyncDisposable {
   /**
-   * Returns the connections and requests of the command, its programs, its output, the certificates that it saves, and its exit code.
-   * The program `false` fails. The program `outage` makes the agent unreachable, and runs until a signal.
-   * @param line words with spaces between them; `NAME=value` before the command sets a variable, `$name` is the ID of a record
+   * Returns the connections and requests of the command, its programs, its output, the certificates
+   * that it saves, and its exit code. The program `false` fails. The program `outage` makes the
+   * agent unreachable, and runs until a signal.
+   *
+   * @param line words with spaces between them; `NAME=value` before the command sets a variable,
+   *   `$name` is the ID of a record
    */
   run(line: string, input?: Input): Promise<string>;
 }

@@ -19,7 +19,10 @@ import { formatTable, printable } from "../output/table.ts";
 import { painterFor, styledTerminal, type Paint, type Style } from "../output/terminal.ts";
 import { readHealth, type HealthReport, type HealthResult } from "./read-health.ts";
 
-/** The wait time of blocking queries. It is short, because faults of agents and sidecars do not end them. */
+/**
+ * The wait time of blocking queries. It is short, because faults of agents and sidecars do not end
+ * them.
+ */
 const WAIT = "5s";
 const TIMEOUT_MS = 20_000;
 /** The least time between the queries of a watch, which limits its load on a busy cluster. */
@@ -72,7 +75,10 @@ Usage: rollcall health [options] [SERVICE]
   },
 };
 
-/** Reads the report with a timeout, so that a watch does not show the last table of a hung agent forever. */
+/**
+ * Reads the report with a timeout, so that a watch does not show the last table of a hung agent
+ * forever.
+ */
 async function readInTime(
   { args: [service], flags, platform }: CommandContext,
   api: ApiClient,
@@ -184,7 +190,10 @@ function formatReport(report: HealthReport, paint: Paint): readonly string[] {
   return [...lines, "", `Some entries are hidden. To see them, the token needs ${PERMISSIONS}.`];
 }
 
-/** Names both causes of an empty list, because an agent does not tell anonymous callers that it hides entries. */
+/**
+ * Names both causes of an empty list, because an agent does not tell anonymous callers that it
+ * hides entries.
+ */
 function explainEmpty(report: HealthReport): readonly string[] {
   return [
     "Services" in report

@@ -1,4 +1,6 @@
-/** Reads the health of all services, or of the instances of one service, by the rules of the web UI. */
+/**
+ * Reads the health of all services, or of the instances of one service, by the rules of the web UI.
+ */
 import type { CatalogSummary, CheckServiceNode, Member } from "@rollcall/client";
 import { refused } from "../../errors/index.ts";
 import type { Query } from "../../go/index.ts";
@@ -121,7 +123,9 @@ function verdictOf(instance: Instance, faults: MemberFaults): { status: Status; 
   return { status, reason: [...reasonsIn(record.Checks), ...ofSidecars].join("; ") };
 }
 
-/** Returns the faults that agents report through gossip, which are unknown for other datacenters. */
+/**
+ * Returns the faults that agents report through gossip, which are unknown for other datacenters.
+ */
 async function readFaults(request: HealthRequest): Promise<MemberFaults> {
   const { datacenter } = request;
   const query: Query = [["filter", FAULTS_FILTER]];

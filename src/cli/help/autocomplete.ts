@@ -1,6 +1,7 @@
 /**
- * Completion in bash and zsh. The shell runs this program (`complete -C`) with the line in COMP_LINE and the cursor
- * position in COMP_POINT, and reads one candidate per line from its output.
+ * Completion in bash and zsh. The shell runs this program (`complete -C`) with the line in
+ * COMP_LINE and the cursor position in COMP_POINT, and reads one candidate per line from its
+ * output.
  */
 import { basename, join } from "node:path";
 import { formatErrorList } from "../../errors/index.ts";
@@ -65,7 +66,11 @@ const SHELLS: readonly Shell[] = [
   },
 ];
 
-/** Adds completion to the startup files of the user's shells. @throws {Failure} with Consul's message */
+/**
+ * Adds completion to the startup files of the user's shells.
+ *
+ * @throws {Failure} with Consul's message
+ */
 export async function installCompletion({ platform, program }: CliHost): Promise<void> {
   await eachShell(platform.host.env("HOME") ?? "", platform.disk, async (file, path, shell) => {
     const lines = shell.lines(program);

@@ -15,7 +15,11 @@ export function formatCommandUsage({ usage, flags }: Command): string {
   return [`${usage.trim()}\n`, ...lists].join("\n");
 }
 
-/** Prints an error and the help. @returns the exit code */
+/**
+ * Prints an error and the help.
+ *
+ * @returns the exit code
+ */
 export function failWithUsage(
   { stderr }: CommandContext,
   command: Command,

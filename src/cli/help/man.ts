@@ -49,8 +49,8 @@ function flagItem(flag: CommandFlag): string {
 const item = (title: string, body: string): string => `.TP\n.B ${text(title)}\n${text(body)}`;
 
 /**
- * Escapes text for man(7), which would print hyphens as dashes, and execute lines that begin with a dot or a quote as
- * requests.
+ * Escapes text for man(7), which would print hyphens as dashes, and execute lines that begin with a
+ * dot or a quote as requests.
  */
 function text(plain: string): string {
   return plain.replaceAll("\\", "\\e").replaceAll("-", "\\-").replace(/^[.']/gm, "\\&$&");

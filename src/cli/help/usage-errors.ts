@@ -32,12 +32,16 @@ const UNSUPPORTED_FLAGS: Readonly<Record<string, string>> = {
   "login -aws-": "there is no auth method for AWS identities",
 };
 
-/** Adds advice to an error of the flag parser. That error stays a line of its own, because scripts match it. */
+/**
+ * Adds advice to an error of the flag parser. That error stays a line of its own, because scripts
+ * match it.
+ */
 export function explainFlagError({ name, flags }: Command, error: string, host: CliHost): string {
   const [, unknown] = /^flag provided but not defined: -(\S+)$/.exec(error) ?? [];
   for (const [start, reason] of Object.entries(UNSUPPORTED_FLAGS)) {
-    if (`${name} -${unknown}`.startsWith(start))
+    if (`${name} -${unknown}`.startsWith(start)) {
       return `The flag -${unknown} is not supported: ${reason}.`;
+    }
   }
   if (host.isCalledAsConsul === true) return `${error}\n${formatFlagList(flags).trimEnd()}`;
 

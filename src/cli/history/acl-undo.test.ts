@@ -1,6 +1,7 @@
 /**
  * Earlier versions and the undo of policies, roles and binding rules, with real agents and ACLs
  * that deny.
+ *
  * @module-tag slow
  */
 import { generateKeyPairSync } from "node:crypto";
@@ -34,8 +35,9 @@ beforeAll(async () => {
     "acl policy update",
     "acl role update",
     "acl token update",
-  ])
+  ]) {
     await runCli([...line.split(" "), "-h"], host);
+  }
 });
 
 function connect(agent: Pick<ClusterAgent, "send" | "host" | "platform">) {
@@ -166,8 +168,9 @@ test("names the tokens and roles that have lost the link, with commands that add
   await using lab = await startLab();
   const gone = await lab.call("PUT acl/token", { Policies: SHOP });
   const index = await lab.change(`DELETE acl/policy/${lab.policy.ID}`);
-  for (const { AccessorID } of [lab.token, lab.token, gone])
+  for (const { AccessorID } of [lab.token, lab.token, gone]) {
     await lab.call(`PUT acl/token/${AccessorID}`, { Description: "updated" });
+  }
   await lab.call(`DELETE acl/token/${gone.AccessorID}`);
   await lab.call(`PUT acl/token/${lab.member.AccessorID}`, { Roles: SHOP });
   await lab.call(`PUT acl/role/${lab.role.ID}`, { Name: "shop" });
@@ -265,8 +268,9 @@ test("a built-in policy gets its name back, but keeps its rules", async () => {
     [{ Policy: { ...lab.policy, Rules: "{{" }, Index: lab.policy.ModifyIndex }, "parse"],
     [{ Policy, Role: lab.role }, "set one of"],
     [{}, "set one of"],
-  ] as const)
+  ] as const) {
     expect((await lab.send("PUT acl/restore", request)).body).toContain(text);
+  }
   expect(await lab.run(`undo ${index}`)).toContain("Success");
   expect(await lab.call(`GET ${path}`)).toMatchObject({ Name: "global-management" });
 });
@@ -316,13 +320,15 @@ test("neither the files nor the responses have a secret of a token or an auth me
   await lab.cluster.world.clock.run(2000);
   const { disk } = lab.leader.platform;
   let files = "";
-  for (const { name } of (await disk.list("/data/history")) ?? [])
+  for (const { name } of (await disk.list("/data/history")) ?? []) {
     files += new TextDecoder().decode(await disk.read(`/data/history/${name}`));
+  }
   const { body } = await lab.send("GET history?values");
   for (const text of [files, body.replaceAll(/(?<="Value":")[^"]+/g, (value) => atob(value))]) {
     expect(text).toContain("the-rule");
-    for (const secret of [ROOT, lab.token.SecretID, lab.member.SecretID, Config.BoundIssuer])
+    for (const secret of [ROOT, lab.token.SecretID, lab.member.SecretID, Config.BoundIssuer]) {
       expect(text).not.toContain(secret);
+    }
   }
 });
 

@@ -36,9 +36,9 @@ export function formatDifference(before: readonly string[], after: readonly stri
     if (before[i] === after[j]) {
       marked.push(`  ${before[i++]}`);
       j += 1;
-    } else if (j === after.length || (i < before.length && isRemoved()))
+    } else if (j === after.length || (i < before.length && isRemoved())) {
       marked.push(`- ${before[i++]}`);
-    else marked.push(`+ ${after[j++]}`);
+    } else marked.push(`+ ${after[j++]}`);
   }
   const isShown = marked.map((_, at) =>
     marked

@@ -1,4 +1,7 @@
-/** One team floods the history, and a caller without a token the audit log, in a cluster whose ACLs deny by default. */
+/**
+ * One team floods the history, and a caller without a token the audit log, in a cluster whose ACLs
+ * deny by default.
+ */
 import { expect, test } from "vitest";
 import { startTestAgent } from "../../agent/testkit.ts";
 import { runCli } from "../run-cli.ts";
@@ -47,10 +50,11 @@ async function start(hcl = HCL) {
   await send(QUIET, "DELETE kv/prod/?recurse");
   const history = async (query: string, token = ROOT) => {
     const pages: Page[] = [];
-    for (let before = ""; pages.length === 0 || before !== ""; before = pages.at(-1)?.Next ?? "")
+    for (let before = ""; pages.length === 0 || before !== ""; before = pages.at(-1)?.Next ?? "") {
       pages.push(
         JSON.parse(await send(token, `GET history?limit=1000&${query}&before=${before}`)) as Page,
       );
+    }
     const gaps = pages.flatMap(({ Gaps }) => Gaps).filter(({ FromIndex }) => FromIndex > 0);
     const rows = pages.flatMap(({ Changes }) => Changes);
     return {
@@ -66,17 +70,19 @@ async function start(hcl = HCL) {
   };
   // The values use up the budget of the token, so that the names of the next request do not fit.
   const flood = async (token: string, prefix: string): Promise<void> => {
-    for (let at = 0; at < 66; at += 1)
+    for (let at = 0; at < 66; at += 1) {
       await send(token, `PUT kv/${prefix}large`, String(at).padEnd(512 * 1024));
+    }
     const sets = Array.from({ length: 128 }, (_, at) => ({
       KV: { Verb: "set", Key: `${prefix}${at}`.padEnd(1000, "x") },
     }));
-    for (const Verb of ["set", "delete", "set", "delete", "set"])
+    for (const Verb of ["set", "delete", "set", "delete", "set"]) {
       await send(
         token,
         "PUT txn",
         sets.map(({ KV }) => ({ KV: { ...KV, Verb } })),
       );
+    }
   };
   return {
     agent,

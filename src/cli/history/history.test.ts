@@ -235,8 +235,9 @@ test("kv restore -recurse reverts the last recursive delete, and nothing else", 
   }
   await lab.run("kv delete shop/gone");
   await lab.run("kv delete -recurse shop");
-  for (const line of ["kv put shop/7 later", "kv put shop/new x", "kv delete shop/new"])
+  for (const line of ["kv put shop/7 later", "kv put shop/new x", "kv delete shop/new"]) {
     await lab.run(line);
+  }
   expect(await lab.run("kv restore -recurse -yes shop/")).toEqual({
     exitCode: 1,
     output: expect.stringMatching(

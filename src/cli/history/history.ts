@@ -73,8 +73,9 @@ Usage: rollcall history [options] [PREFIX]
     checkFlagOrder(args);
     checkArgumentCount(args, 1);
     const format = flags.text("format") || "pretty";
-    if (format !== "pretty" && format !== "json")
+    if (format !== "pretty" && format !== "json") {
       throw new Failure("-format must be pretty or json");
+    }
     const query: Query = [
       ...FILTERS.filter(({ name }) => flags.has(name)).map(
         ({ name }) => [name, flags.text(name)] as const,
@@ -95,8 +96,9 @@ Usage: rollcall history [options] [PREFIX]
       ["Index", "Time", "Kind", "Action", "Name", "Author", "Details"],
       ...rows.map(cellsOf),
     ]);
-    for (const [at, line] of table.split("\n").entries())
+    for (const [at, line] of table.split("\n").entries()) {
       stdout(`${line.trimEnd()}\n${differences[at - 1] ?? ""}`);
+    }
     stdout(`\n${[...describeSource(found)].map(printable).join("\n")}\n`);
     return 0;
   },
@@ -141,8 +143,9 @@ export async function readHistory(
       query: [...query, ...cursor, ["limit", String(size)]],
     });
     const page = await prefixErrors("Error reading the history", request.then(decodePage));
-    if (page.Server === "")
+    if (page.Server === "") {
       throw new Failure("Error! The server that has responded runs Consul, which has no history");
+    }
     servers.add(page.Server);
     for (const gap of page.Gaps ?? []) gaps.set(JSON.stringify(gap), gap);
     Changes.push(...(page.Changes ?? []).filter(isWanted ?? (() => true)));
@@ -191,7 +194,10 @@ function* describeSource({ Server, Since, Gaps, Next }: HistoryPage): Generator<
   if (Next !== "") yield "There can be older changes: raise -limit, or set -until.";
 }
 
-/** Returns the difference of each row. A new value is the `Previous` of a later change, or the current record. */
+/**
+ * Returns the difference of each row. A new value is the `Previous` of a later change, or the
+ * current record.
+ */
 async function readDifferences(
   api: ApiClient,
   rows: readonly StateChange[],
@@ -213,10 +219,11 @@ async function readDifferences(
   const later = wanted.size === 0 ? [] : (await readHistory(api, query, { isWanted })).Changes;
   const replaced = new Map(later?.map((row) => [idOf(row, row.Previous?.Index), row.Previous]));
   const differences: string[] = [];
-  for (const row of rows)
+  for (const row of rows) {
     differences.push(
       hasValue(row) ? await formatRow(api, row, replaced.get(idOf(row, row.Index)) ?? null) : "",
     );
+  }
   return differences;
 }
 
@@ -224,8 +231,9 @@ const VALUE_KINDS: readonly string[] = ["key", "config-entry", "intention"];
 type Version = StateChange["Previous"];
 
 async function formatRow(api: ApiClient, row: StateChange, replaced: Version): Promise<string> {
-  if (row.Withheld === "permission")
+  if (row.Withheld === "permission") {
     return "  (the previous value needs the permission to write)\n";
+  }
   if (row.Withheld) return "  (the previous value was not kept)\n";
   const next = row.Action === "deleted" ? null : (replaced ?? (await readCurrent(api, row)));
   if (next !== null && next?.Index !== row.Index) return "  (the new value is not known)\n";

@@ -57,7 +57,11 @@ Usage: rollcall undo [options] INDEX
   },
 };
 
-/** Prints the plan, and runs it after a confirmation. @returns the exit code */
+/**
+ * Prints the plan, and runs it after a confirmation.
+ *
+ * @returns the exit code
+ */
 export async function runUndo(
   context: CommandContext,
   api: ApiClient,

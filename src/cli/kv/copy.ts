@@ -1,8 +1,9 @@
 /**
  * `rollcall kv cp` and `rollcall kv mv`: copy and rename keys.
  *
- * `kv mv` writes the new key and deletes the old one in one transaction, if neither has changed. So a key is never lost, and
- * never exists twice, even if the command is interrupted or another client writes at the same time.
+ * `kv mv` writes the new key and deletes the old one in one transaction, if neither has changed. So
+ * a key is never lost, and never exists twice, even if the command is interrupted or another client
+ * writes at the same time.
  */
 import type { DirEntry } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";

@@ -1,4 +1,7 @@
-/** Reads the entries under a prefix in portions, so that commands need little memory for any number of keys. */
+/**
+ * Reads the entries under a prefix in portions, so that commands need little memory for any number
+ * of keys.
+ */
 import { compareKeys } from "../../go/index.ts";
 import type { DirEntry } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";

@@ -1,4 +1,7 @@
-/** Client of Consul's HTTP API "KV Store", for the commands `kv`, `lock` and `exec`. Functions throw a RollcallError. */
+/**
+ * Client of Consul's HTTP API "KV Store", for the commands `kv`, `lock` and `exec`. Functions throw
+ * a RollcallError.
+ */
 import { RollcallError } from "../../errors/index.ts";
 import type { Query } from "../../go/index.ts";
 import {

@@ -1,6 +1,6 @@
 /**
- * Operations on keys that have no path (`isRedirectedKey`). The body of a transaction (Consul HTTP API, "Transactions") can
- * contain any key.
+ * Operations on keys that have no path (`isRedirectedKey`). The body of a transaction (Consul HTTP
+ * API, "Transactions") can contain any key.
  */
 import {
   ApiTxnOps,
@@ -41,7 +41,9 @@ export async function runKeyOperation(
 
 /**
  * Runs operations in one transaction.
- * @returns the entries in the results, and the positions of the operations whose conditions are not met: then none had an effect
+ *
+ * @returns the entries in the results, and the positions of the operations whose conditions are not
+ *   met: then none had an effect
  */
 export async function runKeyOperations(
   api: ApiClient,

@@ -1,4 +1,7 @@
-/** `rollcall kv` with keys whose paths agents redirect to other keys. Consul 1.8.7 reads, and does not write, the other key. */
+/**
+ * `rollcall kv` with keys whose paths agents redirect to other keys. Consul 1.8.7 reads, and does
+ * not write, the other key.
+ */
 import { expect, test } from "vitest";
 import { kvs } from "../../server/endpoints/testkit.ts";
 import { startCommandFixture, type CommandFixture } from "../testkit.ts";

@@ -1,4 +1,6 @@
-/** `rollcall kv restore`: writes an earlier version of a key again, or reverts a recursive delete. */
+/**
+ * `rollcall kv restore`: writes an earlier version of a key again, or reverts a recursive delete.
+ */
 import { formatTime } from "../../go/index.ts";
 import { isRedirectedKey, sameBytes, type DirEntry, type KeyVersion } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
@@ -86,8 +88,9 @@ Usage: rollcall kv restore [options] KEY
 };
 
 /**
- * Returns the last value before the current entry. The history lacks some deletions, such as that of an expired key.
- * So the first version is skipped only if it has the content of the current entry.
+ * Returns the last value before the current entry. The history lacks some deletions, such as that
+ * of an expired key. So the first version is skipped only if it has the content of the current
+ * entry.
  */
 function previousVersionOf(
   current: DirEntry | undefined,

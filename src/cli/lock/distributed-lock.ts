@@ -1,6 +1,6 @@
 /**
- * The interface of the locks that `rollcall lock` acquires: `key-lock.ts` has one holder, `semaphore.ts` several.
- * Also limits the time of an acquisition, and monitors an acquired lock.
+ * The interface of the locks that `rollcall lock` acquires: `key-lock.ts` has one holder,
+ * `semaphore.ts` several. Also limits the time of an acquisition, and monitors an acquired lock.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
@@ -10,7 +10,10 @@ import type { SessionFields } from "./session.ts";
 /** Wait of one blocking query during an acquisition without a timeout. */
 const QUERY_WAIT_MS = 15_000;
 const RETRY_MS = 1000;
-/** Errors that may be temporary: the agent responds with an error, or is unreachable during a restart. */
+/**
+ * Errors that may be temporary: the agent responds with an error, or is unreachable during a
+ * restart.
+ */
 const TEMPORARY = new Set(["request/refused", "net/dial"]);
 
 export interface LockOptions {
@@ -42,11 +45,18 @@ export interface DistributedLock {
     signal: AbortSignal,
   ): Promise<{ readonly isHeld: boolean; readonly lastIndex: bigint }>;
   release(session: string): Promise<void>;
-  /** Deletes the lock's key. @returns false if the lock is in use */
+  /**
+   * Deletes the lock's key.
+   *
+   * @returns false if the lock is in use
+   */
   removeUnused(): Promise<boolean>;
 }
 
-/** Returns the wait of the next blocking query in whole milliseconds, or undefined after the timeout. */
+/**
+ * Returns the wait of the next blocking query in whole milliseconds, or undefined after the
+ * timeout.
+ */
 export type NextWait = () => number | undefined;
 
 /** @param timeoutMs undefined: no timeout */
@@ -78,8 +88,8 @@ export interface LockMonitor extends Disposable {
 }
 
 /**
- * Detects the loss of an acquired lock: its session has ended, or its key was deleted.
- * The lock also counts as lost after more than `retryMax` consecutive temporary errors.
+ * Detects the loss of an acquired lock: its session has ended, or its key was deleted. The lock
+ * also counts as lost after more than `retryMax` consecutive temporary errors.
  */
 export function monitorLock(
   lock: Pick<DistributedLock, "waitForChange">,

@@ -1,6 +1,7 @@
 /**
- * A lock with one holder: the key `<prefix>/.lock`, acquired by the holder's session. A constant in the key's flags
- * distinguishes locks from other keys (Consul docs: "Application Leader Elections").
+ * A lock with one holder: the key `<prefix>/.lock`, acquired by the holder's session. A constant in
+ * the key's flags distinguishes locks from other keys (Consul docs: "Application Leader
+ * Elections").
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import type { DirEntry } from "../../model/index.ts";
@@ -14,7 +15,11 @@ const LOCK_FLAGS = 3304740253564472344n;
 const LOCK_DELAY_RETRY_MS = 5000;
 const UNKNOWN_RETRY_MS = 250;
 
-/** Returns "unknown" if a server has failed while the request waited for the lock. @throws all other errors */
+/**
+ * Returns "unknown" if a server has failed while the request waited for the lock.
+ *
+ * @throws all other errors
+ */
 function asUnknown(error: unknown): "unknown" {
   if (messageOf(error).includes("the write may have taken effect")) return "unknown";
   throw error;
@@ -64,7 +69,8 @@ export function createKeyLock({ api, clock, prefix, nextWaitMs }: LockOptions): 
           lastIndex = 0n;
           continue;
         }
-        // Servers of Consul do not wait. Those of a cluster that elects another leader end the wait.
+        // Servers of Consul do not wait. Those of a cluster that elects another leader end the
+        // wait.
         const now = await prefixMessage("failed to read lock", readKey(api, key, { signal }));
         lastIndex = now.index;
         if (holderOf(now.entry) === "") {

@@ -1,6 +1,7 @@
 /**
- * Limits the time for which a holder uses its lock without a confirmation, on its own clock. An agent that does not respond
- * reports no error, while the servers give the lock to the next session.
+ * Limits the time for which a holder uses its lock without a confirmation, on its own clock. An
+ * agent that does not respond reports no error, while the servers give the lock to the next
+ * session.
  *
  *     renewal sent ─ LEASE_MS ─▶ SIGTERM ─ GRACE_MS ─▶ SIGKILL ─ 1 s ─▶ another holder can start
  */
@@ -20,7 +21,10 @@ export interface Lease extends Disposable {
   readonly expired: AbortSignal;
 }
 
-/** Renews the session until disposed. Resolves after the first confirmed renewal, or with an expired lease. */
+/**
+ * Renews the session until disposed. Resolves after the first confirmed renewal, or with an expired
+ * lease.
+ */
 export function startLease(session: KeySession, clock: Clock): Promise<Lease> {
   return new Promise((resolve) => {
     const expired = new AbortController();

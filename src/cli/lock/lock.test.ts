@@ -1,5 +1,6 @@
 /**
  * `rollcall lock` over time: session renewal, temporary errors, and lost locks.
+ *
  * @module-tag slow
  */
 import { beforeAll, expect, test } from "vitest";

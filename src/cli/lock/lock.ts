@@ -1,6 +1,6 @@
 /**
- * `rollcall lock`: runs a program while holding a lock or a semaphore. If the lock is lost, the program is stopped,
- * so that it does not run concurrently with the next holder's.
+ * `rollcall lock`: runs a program while holding a lock or a semaphore. If the lock is lost, the
+ * program is stopped, so that it does not run concurrently with the next holder's.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { pause } from "../../platform/index.ts";
@@ -125,8 +125,9 @@ Usage: rollcall lock [options] prefix child...
         );
       }
       await prefixErrors("Lock release failed", distributedLock.release(session.id));
-      if (isStopped)
+      if (isStopped) {
         throw new Failure("Shutdown triggered or lock lost before the program started");
+      }
       return code;
     })();
     const isRemoved = await prefixErrors("Lock cleanup failed", distributedLock.removeUnused());

@@ -1,11 +1,12 @@
 /**
- * A lock with up to `limit` holders (Consul docs: "Semaphore"). Each contender acquires a key of its own,
- * `<prefix>/<session>`, which is deleted when the session ends. `<prefix>/.lock` lists the holders, and is changed only
- * by check-and-set. Holders without a contender key do not count.
+ * A lock with up to `limit` holders (Consul docs: "Semaphore"). Each contender acquires a key of
+ * its own, `<prefix>/<session>`, which is deleted when the session ends. `<prefix>/.lock` lists the
+ * holders, and is changed only by check-and-set. Holders without a contender key do not count.
  *
- * The value of a contender key tells that its session waits. Only the first waiting session watches the semaphore, each other one
- * watches the session before it. So a free slot wakes one or two sessions, not all. Consul's contenders have no value: each change
- * wakes them, and they can get a slot first.
+ * The value of a contender key tells that its session waits. Only the first waiting session watches
+ * the semaphore, each other one watches the session before it. So a free slot wakes one or two
+ * sessions, not all. Consul's contenders have no value: each change wakes them, and they can get a
+ * slot first.
  */
 import { refused } from "../../errors/index.ts";
 import {
@@ -81,7 +82,8 @@ export function createSemaphore(
 
   return {
     announcement: `Setting up semaphore (limit ${limit}) at prefix: ${prefix}`,
-    // A semaphore has no lock delay. So a failed check of the node must not end the session before its TTL.
+    // A semaphore has no lock delay. So a failed check of the node must not end the session before
+    // its TTL.
     session: { Behavior: "delete", Checks: [], TTL: `${EXCLUSIVE_MS / 1000}s` },
 
     async acquire(session, signal) {

@@ -1,4 +1,7 @@
-/** The session of `lock` and `exec`, which holds their keys: created with a TTL, renewed until disposed, then destroyed (Consul docs: "Sessions"). */
+/**
+ * The session of `lock` and `exec`, which holds their keys: created with a TTL, renewed until
+ * disposed, then destroyed (Consul docs: "Sessions").
+ */
 import { RollcallError } from "../../errors/index.ts";
 import { jsonDecoder, struct, text } from "../../model/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";

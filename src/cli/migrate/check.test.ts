@@ -1,6 +1,7 @@
 /**
  * The steps, the output and the errors of `migrate check`. differences/table.test.ts has its
  * findings.
+ *
  * @module-tag slow
  */
 import { buffer } from "node:stream/consumers";
@@ -121,8 +122,9 @@ test("says which sources it has not read", async () => {
   const server = config("server = true");
   expect(await sources({ ...server, tags })).toEqual([]);
   // The answers of Rollcall, and of an earlier version of Consul.
-  for (const gates of [ok([]), { status: 404, body: "" }])
+  for (const gates of [ok([]), { status: 404, body: "" }]) {
     expect(await sources({ ...server, tags, gates })).toEqual(["The feature gates"]);
+  }
   const files = { ...server.files, "a.snap": SNAPSHOT.toString("latin1") };
   expect(await sources({ files, args: ["-snapshot=a.snap", "/etc/a.hcl"] })).toEqual([
     "The running cluster",

@@ -1,4 +1,6 @@
-/** The sources that `migrate check` reads, and the functions with which detectors select from them. */
+/**
+ * The sources that `migrate check` reads, and the functions with which detectors select from them.
+ */
 import type { RuntimeConfig } from "../../config/index.ts";
 import {
   isAtLeast,
@@ -24,8 +26,8 @@ export interface CheckedConfig {
   /** Undefined if the files cannot be loaded. */
   readonly settings: RuntimeConfig | undefined;
   /**
-   * The memory limit of this process. An agent on this machine has the same limit, unless its container or systemd unit sets
-   * another.
+   * The memory limit of this process. An agent on this machine has the same limit, unless its
+   * container or systemd unit sets another.
    */
   readonly memoryLimitBytes: number;
 }
@@ -58,7 +60,10 @@ export const agents = (matches: (agent: ClusterAgent, facts: Facts) => boolean):
     cluster.agents.filter((agent) => matches(agent, facts)).map(({ name }) => name),
   );
 
-/** Returns the versions of the agents that run Consul, from `first` to before `end`. A snapshot has only those of the servers. */
+/**
+ * Returns the versions of the agents that run Consul, from `first` to before `end`. A snapshot has
+ * only those of the servers.
+ */
 export function versionsBetween(
   { cluster, snapshot }: Facts,
   first: string,
@@ -105,7 +110,9 @@ export const all =
 export const counted = (count: number | undefined, one: string, many = `${one}s`): string[] =>
   count ? [`${count} ${count === 1 ? one : many}`] : [];
 
-/** Read replicas do not count for a quorum, and a Consul leader always reports them as unhealthy. */
+/**
+ * Read replicas do not count for a quorum, and a Consul leader always reports them as unhealthy.
+ */
 export const votingServers = ({ servers }: Cluster): Cluster["servers"] =>
   servers.filter(({ role }) => role !== "replica");
 

@@ -3,7 +3,10 @@ import type { Detection, Detector, Detectors } from "./differences/row.ts";
 import { ROWS } from "./differences/table.ts";
 import type { Facts } from "./facts.ts";
 
-/** A blocker needs a change by the user. A wait ends when the servers are ready. A difference does not prevent the move. */
+/**
+ * A blocker needs a change by the user. A wait ends when the servers are ready. A difference does
+ * not prevent the move.
+ */
 export type Severity = "blocker" | "wait" | "difference";
 
 export interface Finding {

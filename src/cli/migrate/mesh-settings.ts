@@ -1,4 +1,7 @@
-/** The longer detectors of the service mesh: they find the settings with which Envoy passes other traffic than with Consul. */
+/**
+ * The longer detectors of the service mesh: they find the settings with which Envoy passes other
+ * traffic than with Consul.
+ */
 import { announcesGateways, mergedEntriesOf, privilegedSettingsOf } from "../../acl/index.ts";
 import { isHttpLike, protocolOf } from "../../connect/discovery-chain/index.ts";
 import { WILDCARD } from "../../connect/intentions/index.ts";
@@ -66,7 +69,10 @@ const upperCaseProtocols = withConfig(
 export const authorizedConnections: Find = (facts) =>
   isEmpty(authorizers(facts)) ? [] : all(upperCaseProtocols, customListeners)(facts);
 
-/** Names the connections for which an intention from `*` with this action replaces a contrary one to `*`. */
+/**
+ * Names the connections for which an intention from `*` with this action replaces a contrary one to
+ * `*`.
+ */
 export const overriddenByWildcards =
   (action: "allow" | "deny") =>
   (facts: Facts): string[] => {
@@ -172,7 +178,10 @@ export const sharedClusters = proxies(({ Proxy }) => {
   );
 });
 
-/** Returns the records with settings for which their writers can lack the permission. Other kinds of entries always need it. */
+/**
+ * Returns the records with settings for which their writers can lack the permission. Other kinds of
+ * entries always need it.
+ */
 export function privilegedRecords(facts: Facts): string[] {
   const { find } = facts.snapshot.state.configEntries;
   const describe = (record: string, ...args: Parameters<typeof privilegedSettingsOf>): string[] =>

@@ -1,4 +1,7 @@
-/** Finds the decisions of intentions and ACL rules that change because Rollcall ignores the case of names. */
+/**
+ * Finds the decisions of intentions and ACL rules that change because Rollcall ignores the case of
+ * names.
+ */
 import {
   createAuthorizer,
   policiesOfToken,
@@ -114,7 +117,9 @@ const withExactNames = (policy: NamedPolicy): NamedPolicy => ({
   },
 });
 
-/** Returns the different combinations of policies. Roles count too, since later logins can get them. */
+/**
+ * Returns the different combinations of policies. Roles count too, since later logins can get them.
+ */
 function policySets(state: ReadView): Iterable<readonly NamedPolicy[]> {
   const datacenter = state.nodes()[0]?.Datacenter ?? "";
   const ofRoles = state.acl
@@ -126,8 +131,8 @@ function policySets(state: ReadView): Iterable<readonly NamedPolicy[]> {
       const policies = policiesOfToken(state.acl, token, datacenter);
       sets.set(policies.map(({ id }) => id).join(), policies);
     } catch (error) {
-      // A token whose policies cannot be loaded has no permissions, so it is skipped. The rows `policies` and `acl_rules_size`
-      // report it.
+      // A token whose policies cannot be loaded has no permissions, so it is skipped. The rows
+      // `policies` and `acl_rules_size` report it.
       if (!(error instanceof RollcallError)) throw error;
     }
   }

@@ -1,4 +1,7 @@
-/** Reads the agents of a datacenter and the state of its servers, with requests that Consul 1.8 to 2.1 and Rollcall answer. */
+/**
+ * Reads the agents of a datacenter and the state of its servers, with requests that Consul 1.8 to
+ * 2.1 and Rollcall answer.
+ */
 import { refused, RollcallError } from "../../errors/index.ts";
 import {
   bool,
@@ -39,7 +42,10 @@ export interface Cluster {
   /** Alive and failed ones, by name. */
   readonly agents: readonly ClusterAgent[];
   readonly servers: readonly ClusterServer[];
-  /** The feature gates of Consul 2.1 that are enabled. Undefined if the agent that was asked does not know them. */
+  /**
+   * The feature gates of Consul 2.1 that are enabled. Undefined if the agent that was asked does
+   * not know them.
+   */
   readonly enabledGates: readonly string[] | undefined;
 }
 
@@ -66,7 +72,8 @@ const UNHEALTHY = 429;
 
 /**
  * @throws {RollcallError} that names the permission, if the token lacks it
- * @throws {Failure} with the exit code 2 between a change of the servers and the next write, when Consul takes no snapshot
+ * @throws {Failure} with the exit code 2 between a change of the servers and the next write, when
+ *   Consul takes no snapshot
  */
 export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
   try {
@@ -86,7 +93,8 @@ export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
 }
 
 /**
- * @param aliveNodes the agents that the catalog lists as alive. The list of members omits those that the token may not read, without an error.
+ * @param aliveNodes the agents that the catalog lists as alive. The list of members omits those
+ *   that the token may not read, without an error.
  * @throws {RollcallError} that names the permission, if the token lacks it
  */
 export async function readCluster(api: ApiClient, aliveNodes: readonly string[]): Promise<Cluster> {
@@ -141,7 +149,10 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
   };
 }
 
-/** Consul 2.1 lists its disabled gates too. Rollcall lists none, and earlier versions lack the endpoint. */
+/**
+ * Consul 2.1 lists its disabled gates too. Rollcall lists none, and earlier versions lack the
+ * endpoint.
+ */
 async function readEnabledGates(api: ApiClient): Promise<Cluster["enabledGates"]> {
   const { status, body } = await api.send({ method: "GET", path: "/v1/operator/features" });
   if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);

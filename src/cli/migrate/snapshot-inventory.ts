@@ -131,8 +131,9 @@ function addRecord(inventory: SnapshotInventory, record: SnapshotRecord): void {
   else if (type === "ConfigEntry") {
     const entry = CONFIG_ENTRY_REQUEST.read(from)["Entry"] as OpaqueRecord &
       Record<"Kind" | "Name", string>;
-    if (!isConfigEntryKind(entry.Kind))
+    if (!isConfigEntryKind(entry.Kind)) {
       inventory.unknownEntries.push(`${entry.Kind} ${entry.Name}`);
+    }
   }
 }
 
@@ -143,8 +144,9 @@ function addUnknownRecord(inventory: SnapshotInventory, code: number, from: Msgp
   const value = codecOfType(any).read(from);
   const isStruct = typeof value === "object" && value !== null && !("length" in value);
   // The keys of a map can be data. Fields of Go's structs start with a capital.
-  for (const name of isStruct ? Object.keys(value) : [])
+  for (const name of isStruct ? Object.keys(value) : []) {
     if (/^[A-Z][A-Za-z\d]{0,63}$/.test(name)) known.fields.add(name);
+  }
 }
 
 function addRegistration(inventory: SnapshotInventory, request: RegisterRequest): void {

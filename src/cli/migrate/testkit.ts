@@ -1,4 +1,7 @@
-/** Runs `migrate check` with the responses of a cluster of Consul 1.16.4 that has ACLs, three servers and a client. */
+/**
+ * Runs `migrate check` with the responses of a cluster of Consul 1.16.4 that has ACLs, three
+ * servers and a client.
+ */
 // oxlint-disable-next-line no-restricted-imports -- reads recordings
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
@@ -27,7 +30,10 @@ export const meta = await readArchive([SNAPSHOT], { write: async () => {} });
 const parts: Uint8Array[] = [];
 await readArchive([SNAPSHOT], { write: async (part) => void parts.push(Uint8Array.from(part)) });
 
-/** Returns the recorded snapshot with further records. It also gets a `MinQuorum`, so that only those records cause findings. */
+/**
+ * Returns the recorded snapshot with further records. It also gets a `MinQuorum`, so that only
+ * those records cause findings.
+ */
 export function snapshotWith(...records: readonly Uint8Array[]): Promise<Buffer> {
   const autopilot = record(9, { CleanupDeadServers: true, MinQuorum: 3n });
   const state = Buffer.concat([...parts, autopilot, ...records]);

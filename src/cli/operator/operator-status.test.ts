@@ -1,4 +1,7 @@
-/** The formats are those in the documentation of Consul 1.22, since 1.8.7 does not have these commands. */
+/**
+ * The formats are those in the documentation of Consul 1.22, since 1.8.7 does not have these
+ * commands.
+ */
 import { expect, test } from "vitest";
 import { runScripted } from "../testkit.ts";
 

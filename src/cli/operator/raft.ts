@@ -19,7 +19,9 @@ const decodePeers = jsonDecoder(struct("RaftConfiguration", { Servers: list(Raft
   unknown: "ignore",
 });
 
-/** The servers report their indexes at different times, so that of a follower can be the higher one. */
+/**
+ * The servers report their indexes at different times, so that of a follower can be the higher one.
+ */
 function formatLag(leaderIndex: number, index: number): string {
   const count = Math.max(0, leaderIndex - index);
   return `${count} commit${count === 1 ? "" : "s"}`;

@@ -1,4 +1,7 @@
-/** `rollcall operator usage instances`: prints how many nodes, services and instances datacenters have. */
+/**
+ * `rollcall operator usage instances`: prints how many nodes, services and instances datacenters
+ * have.
+ */
 import { sortedEntries } from "../../collections/index.ts";
 import { jsonDecoder, map, ServiceUsage, struct } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";

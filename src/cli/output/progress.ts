@@ -27,6 +27,7 @@ export class Progress implements Disposable {
 
   /**
    * Passes a stream on, and shows how much of it has been read.
+   *
    * @param totalBytes 0 if the size is unknown
    */
   async *track(

@@ -1,10 +1,12 @@
 /**
- * Text in columns, in Consul's format. `formatTable` takes rows of the same length. `alignTabs` aligns text with tabs, as
- * Go's text/tabwriter does: tabs and newlines inside values change the alignment there too.
+ * Text in columns, in Consul's format. `formatTable` takes rows of the same length. `alignTabs`
+ * aligns text with tabs, as Go's text/tabwriter does: tabs and newlines inside values change the
+ * alignment there too.
  */
 
 /**
  * Aligns cells to the left, with two spaces between columns, and without a newline at the end.
+ *
  * @param style adds escape sequences to a cell, which do not count for its width
  */
 export function formatTable(
@@ -30,15 +32,18 @@ export function formatTable(
     .join("\n");
 }
 
-/** Replaces control characters. Other users choose names and outputs of checks, and must not control the terminal. */
+/**
+ * Replaces control characters. Other users choose names and outputs of checks, and must not control
+ * the terminal.
+ */
 export const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Cf}]/gu, "?");
 
 /** Spaces after the widest cell of a column. */
 const TAB_PADDING = 6;
 
 /**
- * A cell is text that ends with a tab; the text after a line's last tab is not a cell. Cells in the same position of
- * adjacent lines form a column.
+ * A cell is text that ends with a tab; the text after a line's last tab is not a cell. Cells in the
+ * same position of adjacent lines form a column.
  */
 export function alignTabs(text: string): string {
   const lines = text.split("\n").map((line) => line.split("\t"));

@@ -1,4 +1,7 @@
-/** `rollcall secure add-client`: creates the token of one more client agent, and writes the file that contains it. */
+/**
+ * `rollcall secure add-client`: creates the token of one more client agent, and writes the file
+ * that contains it.
+ */
 import { IDENTITY_NAME, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { policyKind } from "../acl/policy-kind.ts";
@@ -72,7 +75,9 @@ ${tokensConfig(tokens)}
 const readAgentConfig = async (disk: Disk, directory: string): Promise<string> =>
   Buffer.from((await disk.read(`${directory}/agent.hcl`)) ?? "").toString("utf8");
 
-/** @throws {Failure} unless the clients' configuration exists, and has no token that writes nodes */
+/**
+ * @throws {Failure} unless the clients' configuration exists, and has no token that writes nodes
+ */
 async function readDatacenter(disk: Disk, root: string): Promise<string> {
   const config = await readAgentConfig(disk, `${root}/client`);
   const datacenter = /^datacenter *= "(.*)"$/m.exec(config)?.[1];
@@ -97,7 +102,10 @@ async function requireUnusedByServers(disk: Disk, root: string, node: string): P
   }
 }
 
-/** Creates a policy with the rules of a node identity, whose name cannot contain the dots of a host name. */
+/**
+ * Creates a policy with the rules of a node identity, whose name cannot contain the dots of a host
+ * name.
+ */
 async function createPolicy(
   api: ApiClient,
   node: string,

@@ -1,4 +1,7 @@
-/** `rollcall secure add-server` with the files of `secure init`. interop/docs/runbooks.test.ts starts such a server. */
+/**
+ * `rollcall secure add-server` with the files of `secure init`. interop/docs/runbooks.test.ts
+ * starts such a server.
+ */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
 import { loadConfigFiles } from "../../config/index.ts";

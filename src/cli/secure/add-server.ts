@@ -1,4 +1,6 @@
-/** `rollcall secure add-server`: writes the certificate and the configuration of one more server. */
+/**
+ * `rollcall secure add-server`: writes the certificate and the configuration of one more server.
+ */
 import { createAgentCertificate } from "../../connect/ca/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { parseHcl, parseJson, toPlain, type Value } from "../../hcl/index.ts";

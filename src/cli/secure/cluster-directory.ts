@@ -1,4 +1,7 @@
-/** Reads the directory that `rollcall secure init` has written, for the commands that issue further certificates. */
+/**
+ * Reads the directory that `rollcall secure init` has written, for the commands that issue further
+ * certificates.
+ */
 import { X509Certificate } from "node:crypto";
 import type { AgentCertificateRequest, KeyPair } from "../../connect/ca/index.ts";
 import { secondsTimestamp, type Disk } from "../../platform/index.ts";
@@ -35,7 +38,10 @@ export interface IssuedCertificate {
 const DAY_MS = 86_400_000;
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
-/** @throws {Failure} if a file is missing, or if agents would refuse the certificates of the authority */
+/**
+ * @throws {Failure} if a file is missing, or if agents would refuse the certificates of the
+ *   authority
+ */
 export async function readClusterDirectory(
   { flags, platform: { disk, clock }, stderr }: CommandContext,
   root: string,

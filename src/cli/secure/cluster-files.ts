@@ -1,5 +1,6 @@
 /**
- * The files of a cluster in which all connections are encrypted and verified and all requests need a token.
+ * The files of a cluster in which all connections are encrypted and verified and all requests need
+ * a token.
  *
  *     authority/   signs further certificates; no agent needs it
  *     operator/    certificate and token for commands
@@ -7,8 +8,8 @@
  *     client/      configuration and certificate of all client agents
  *     nodes/NAME/  name and tokens of one client agent, from `secure add-client`
  *
- * Certificates are in a directory of their own, because agents warn about other files beside their configuration.
- * Consul's agents can use the configuration without its last section.
+ * Certificates are in a directory of their own, because agents warn about other files beside their
+ * configuration. Consul's agents can use the configuration without its last section.
  */
 import {
   createAgentAuthority,
@@ -91,7 +92,9 @@ export interface CertificateOptions {
   readonly servers: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Returns a new authority, and the certificates of operators, servers and clients, by their paths. */
+/**
+ * Returns a new authority, and the certificates of operators, servers and clients, by their paths.
+ */
 export function createCertificateFiles(
   platform: Pick<Platform, "clock" | "random">,
   { datacenter, domain, servers }: CertificateOptions,
@@ -118,7 +121,11 @@ export function createCertificateFiles(
 export const createGossipKey = ({ random }: Pick<Platform, "random">): string =>
   encodeBase64(random.bytes(GOSSIP_KEY_BYTES));
 
-/** Only the owner can read the files. @throws {Failure} unless the directory is new or empty */
+/**
+ * Only the owner can read the files.
+ *
+ * @throws {Failure} unless the directory is new or empty
+ */
 export async function writeNewDirectory(
   disk: Disk,
   output: string,
@@ -295,7 +302,10 @@ rollcall acl policy create -name=read-services -rules='node_prefix "" { policy =
 rollcall acl token create -description='Requests without a token, such as DNS queries' -policy-name=read-services -secret=${dnsToken}
 `;
 
-/** Returns the line of a script that creates the token with which a server writes its own node, and no other. */
+/**
+ * Returns the line of a script that creates the token with which a server writes its own node, and
+ * no other.
+ */
 export function nodeTokenCommand({
   node,
   datacenter,

@@ -9,8 +9,9 @@
  *     step-2.hcl     encrypt connections to others
  *     step-3.hcl     refuse connections without encryption
  *
- * Every agent must have completed a step before the next one: each step only needs what the previous one allows.
- * A cluster that already uses TLS gets only the certificates, with which it replaces its authority.
+ * Every agent must have completed a step before the next one: each step only needs what the
+ * previous one allows. A cluster that already uses TLS gets only the certificates, with which it
+ * replaces its authority.
  */
 import { bool, jsonDecoder, list, map, struct, text } from "../../model/index.ts";
 import type { Platform } from "../../platform/index.ts";
@@ -61,7 +62,11 @@ const decodeMembers = jsonDecoder(
 );
 const decodeDatacenters = jsonDecoder(list(text()), { unknown: "ignore" });
 
-/** Reads what the files depend on from the agent of the command line. @throws {Failure} if it does not respond */
+/**
+ * Reads what the files depend on from the agent of the command line.
+ *
+ * @throws {Failure} if it does not respond
+ */
 export async function readExistingCluster(context: CommandContext): Promise<ExistingCluster> {
   using api = await createApiClient(context);
   const read = <T>(path: string, decode: (json: string) => T): Promise<T> =>

@@ -1,4 +1,7 @@
-/** `rollcall secure init`: its arguments and output. interop/security/secure-cluster.test.ts starts a cluster with the files. */
+/**
+ * `rollcall secure init`: its arguments and output. interop/security/secure-cluster.test.ts starts
+ * a cluster with the files.
+ */
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -1,4 +1,7 @@
-/** `rollcall secure init`: writes the configuration, certificates and keys of a new or an existing cluster. */
+/**
+ * `rollcall secure init`: writes the configuration, certificates and keys of a new or an existing
+ * cluster.
+ */
 import { clientFlags } from "../client-flags.ts";
 import { Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
@@ -84,8 +87,9 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
       stdout(describeNewCluster(options));
       return 0;
     }
-    if (args.length > 0)
+    if (args.length > 0) {
       throw new Failure("-existing reads the servers from an agent: omit their addresses");
+    }
     const cluster = await readExistingCluster(context);
     const [createFiles, describe] = cluster.usesTls
       ? [createReplacementFiles, describeReplacement]

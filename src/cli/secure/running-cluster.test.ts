@@ -1,4 +1,7 @@
-/** A server and two client agents with the unchanged files of `secure init` and `secure add-client`, in virtual time. */
+/**
+ * A server and two client agents with the unchanged files of `secure init` and `secure add-client`,
+ * in virtual time.
+ */
 import { describe, expect, test } from "vitest";
 import { startTestAgent, writeFile, type TestAgent } from "../../agent/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
@@ -160,8 +163,9 @@ describe("a cluster from secure init", { tags: "slow" }, () => {
       const { exitCode, stderr } = await command("app-11", root, name);
       expect([exitCode, stderr], name).toEqual([1, expect.stringMatching(reason)]);
     }
-    for (const path of ["agent/metrics", "agent/services", "agent/checks"])
+    for (const path of ["agent/metrics", "agent/services", "agent/checks"]) {
       expect((await cluster.send("app-11", root, path)).body, path).toMatch(reason);
+    }
     for (const name of ["info", "reload", "members"]) {
       const result = await command("app-11", cluster.tokenOf("app-11", "agent_recovery"), name);
       expect(result, name).toMatchObject({ exitCode: 0, stderr: "" });
@@ -188,8 +192,9 @@ test.each<[readonly string[], Record<string, string>, string]>([
   [["a"], {}, "Error creating the token, which needs a running cluster"],
 ])("add-client %j with %j writes nothing: %s", async (args, files, error) => {
   const { platform, secure, readAll } = await initCluster("10.0.0.1");
-  for (const [path, text] of Object.entries(files))
+  for (const [path, text] of Object.entries(files)) {
     await writeFile(platform, `secure/${path}`, text);
+  }
   const before = await readAll();
   const { exitCode, stderr } = await secure("add-client", ...args);
   expect([exitCode, stderr]).toEqual([1, expect.stringContaining(error)]);

@@ -1,4 +1,7 @@
-/** `rollcall services export` and `services exported-services`: add a service to the entry `exported-services`, and list its services. */
+/**
+ * `rollcall services export` and `services exported-services`: add a service to the entry
+ * `exported-services`, and list its services.
+ */
 import { goQuote } from "../../go/index.ts";
 import {
   CONFIG_ENTRIES,
@@ -51,8 +54,9 @@ Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers
       ...kind,
       text: context.flags.text(kind.flag),
     })).filter(({ text }) => text !== "");
-    if (given.length === 0)
+    if (given.length === 0) {
       throw new Failure("Missing the required -consumer-peers or -consumer-partitions flag");
+    }
     const empty = given.find(({ text }) => text.split(",").includes(""));
     if (empty !== undefined) throw new Failure(`Invalid ${empty.field.toLowerCase()} ""`);
     using api = await createApiClient(context);

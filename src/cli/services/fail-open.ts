@@ -1,4 +1,7 @@
-/** `rollcall services fail-open`: sets or removes `fail-open` in the `Meta` of a service's `service-defaults`. */
+/**
+ * `rollcall services fail-open`: sets or removes `fail-open` in the `Meta` of a service's
+ * `service-defaults`.
+ */
 import { FAIL_OPEN } from "../../model/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
@@ -51,7 +54,11 @@ Usage: rollcall services fail-open [options] SERVICE
   },
 };
 
-/** Deletes an entry that has nothing else. @returns false if the entry has changed since it was read */
+/**
+ * Deletes an entry that has nothing else.
+ *
+ * @returns false if the entry has changed since it was read
+ */
 async function write(
   api: ApiClient,
   { name, dc }: Readonly<Record<"name" | "dc", string>>,

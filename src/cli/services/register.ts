@@ -1,4 +1,7 @@
-/** `rollcall services register`: registers services with the local agent, from flags or configuration files. */
+/**
+ * `rollcall services register`: registers services with the local agent, from flags or
+ * configuration files.
+ */
 import { atoi, splitHostPort } from "../../go/index.ts";
 import type { ServiceAddress } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";

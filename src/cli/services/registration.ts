@@ -25,8 +25,8 @@ import {
 import { Failure, type CommandContext } from "../command.ts";
 
 /**
- * Returns the services in configuration files, in the order in which an agent registers them. The other settings must be
- * valid, and are ignored. Prints the files that it skips to stderr.
+ * Returns the services in configuration files, in the order in which an agent registers them. The
+ * other settings must be valid, and are ignored. Prints the files that it skips to stderr.
  *
  * @throws {Failure} `Error: failed to parse web.hcl: At 2:2: …`
  */

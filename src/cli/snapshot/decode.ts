@@ -16,7 +16,8 @@ Usage: rollcall snapshot decode FILE
   flags: [],
   async run(context) {
     await using file = await openSnapshotFile(context);
-    // Nothing is printed before the checksums are verified, so the archive is read twice. Only that of a pipe is kept in memory for this.
+    // Nothing is printed before the checksums are verified, so the archive is read twice. Only that
+    // of a pipe is kept in memory for this.
     const piped: Uint8Array[] = [];
     if (file.sizeBytes === 0) for await (const slice of slicesOfFile(file)) piped.push(slice);
     const read = () => (file.sizeBytes === 0 ? piped : slicesOfFile(file));

@@ -1,4 +1,7 @@
-/** `rollcall snapshot inspect`: verifies a snapshot file, and prints its metadata and the size of its content. */
+/**
+ * `rollcall snapshot inspect`: verifies a snapshot file, and prints its metadata and the size of
+ * its content.
+ */
 import { slicesOfFile } from "../../platform/index.ts";
 import { Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";

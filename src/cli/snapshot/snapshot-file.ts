@@ -1,4 +1,7 @@
-/** The file that the snapshot commands name. They read it in slices, because they often share the memory limit of a server. */
+/**
+ * The file that the snapshot commands name. They read it in slices, because they often share the
+ * memory limit of a server.
+ */
 import type { DiskFile } from "../../platform/index.ts";
 import { readArchive } from "../../server/snapshot/index.ts";
 import { snapshotRecords, type SnapshotRecord } from "../../server/state/index.ts";
@@ -9,7 +12,11 @@ type SnapshotMeta = Awaited<ReturnType<typeof readArchive>>;
 
 export const READ_ERROR = "Error reading snapshot";
 
-/** Returns the only argument of the snapshot commands. @throws {Failure} if it is missing */
+/**
+ * Returns the only argument of the snapshot commands.
+ *
+ * @throws {Failure} if it is missing
+ */
 export function readFileArgument(args: readonly string[]): string {
   checkArgumentCount(args, 1);
   const [file] = args;
@@ -17,19 +24,28 @@ export function readFileArgument(args: readonly string[]): string {
   return file;
 }
 
-/** Opens the file that the only argument names. @throws {Failure} */
+/**
+ * Opens the file that the only argument names.
+ *
+ * @throws {Failure}
+ */
 export function openSnapshotFile({ args, platform }: CommandContext): Promise<DiskFile> {
   const opening = platform.disk.open(readFileArgument(args), { isReadOnly: true });
   return prefixErrors("Error opening snapshot file", opening);
 }
 
-/** Returns the metadata. @throws {RollcallError} if the archive is incomplete or a checksum is wrong */
+/**
+ * Returns the metadata.
+ *
+ * @throws {RollcallError} if the archive is incomplete or a checksum is wrong
+ */
 export function verifySnapshot(archive: Archive): Promise<SnapshotMeta> {
   return readArchive(archive, { write: () => Promise.resolve() });
 }
 
 /**
  * Calls `visit` for each record, and then verifies the checksums. Returns the metadata.
+ *
  * @throws {Failure} if the archive is invalid
  */
 export async function readSnapshot(
@@ -37,7 +53,8 @@ export async function readSnapshot(
   visit: (record: SnapshotRecord) => void,
 ): Promise<SnapshotMeta> {
   const records = snapshotRecords(visit);
-  // Damage can look like an invalid record. So the error of a record skips all later ones, and counts only if the checksums match.
+  // Damage can look like an invalid record. So the error of a record skips all later ones, and
+  // counts only if the checksums match.
   let extracted = Promise.resolve();
   const write = (slice: Uint8Array): Promise<void> => {
     // The archive's buffer can change after the write.

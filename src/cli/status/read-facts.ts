@@ -1,4 +1,7 @@
-/** Reads what `rollcall status` needs from the HTTP API, within one deadline. Each request can fail on its own. */
+/**
+ * Reads what `rollcall status` needs from the HTTP API, within one deadline. Each request can fail
+ * on its own.
+ */
 import type {
   BackupStatus,
   CatalogSummary,
@@ -64,9 +67,10 @@ export async function readFacts(context: CommandContext, timeoutMs: number): Pro
   const health = readFromLeader<OperatorHealthReply>("operator/autopilot/health");
   const backup = readFromLeader<BackupStatus>("operator/backup");
   const storage = readFromLeader<StorageUsage>("operator/storage");
-  // An agent does not mark a filtered list for an anonymous caller, so the report of the servers decides too. We assume
-  // a filter if that report is denied, or if a working cluster that may have ACLs gives none, as with Consul servers.
-  // A list without any node also shows a filter, because the servers are nodes.
+  // An agent does not mark a filtered list for an anonymous caller, so the report of the servers
+  // decides too. We assume a filter if that report is denied, or if a working cluster that may have
+  // ACLs gives none, as with Consul servers. A list without any node also shows a filter, because
+  // the servers are nodes.
   const report = await reports;
   const isAnonymous = config.headers["X-Consul-Token"] === undefined;
   const isDenied = report.error !== undefined && report.httpStatus === 403;

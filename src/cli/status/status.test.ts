@@ -231,8 +231,9 @@ test("the least policy sees all topics, and each missing rule is named", async (
   expect((await runWith(LEAST_RULES)).unknown).toEqual([]);
   const { text, exitCode, unknown } = await runWith("");
   expect([exitCode, unknown.length]).toEqual([3, 7]);
-  for (const permission of ["operator:read", "node:read", "service:read"])
+  for (const permission of ["operator:read", "node:read", "service:read"]) {
     expect(text).toContain(permission);
+  }
 });
 
 test("does not call the services healthy if an anonymous caller sees only a part", async () => {
@@ -273,8 +274,9 @@ async function checkRandomPolicies(count: number): Promise<void> {
     `output ${nodes.indexOf(node)}/${services.indexOf(service)}`;
   // Each service fails on one node, so that each output is the reason of its service.
   const pairs = nodes.map((node, at) => [node, services[at] ?? ""] as const);
-  for (const [node, service] of pairs)
+  for (const [node, service] of pairs) {
     await register(agent, node, service, "critical", outputOf(node, service));
+  }
   await put(agent, "catalog/register", {
     Node: "host-b1",
     Address: "10.0.9.9",

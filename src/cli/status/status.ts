@@ -1,4 +1,7 @@
-/** `rollcall status`: says on one screen whether the cluster is healthy, and names the runbook of each problem. */
+/**
+ * `rollcall status`: says on one screen whether the cluster is healthy, and names the runbook of
+ * each problem.
+ */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { clientFlags } from "../client-flags.ts";
 import { Failure, type Command } from "../command.ts";
@@ -52,8 +55,9 @@ Usage: rollcall status [options]
     const { args, flags, stdout } = context;
     const format = flags.text("format") || "pretty";
     if (args.length > 0) throw new Failure("The command takes no arguments", EXIT_CODES.unknown);
-    if (format !== "pretty" && format !== "json")
+    if (format !== "pretty" && format !== "json") {
       throw new Failure("-format must be pretty or json", EXIT_CODES.unknown);
+    }
     const timeoutMs = flags.has("timeout") ? flags.durationMs("timeout") : DEFAULT_TIMEOUT_MS;
     const facts = await readFacts(context, timeoutMs).catch((error: unknown) => {
       if (!(error instanceof RollcallError)) throw error;
@@ -62,9 +66,9 @@ Usage: rollcall status [options]
     const [Topics, Servers] = [topicsOf(facts), serversOf(facts)];
     const Ignored = ignoredNames(Topics, flags.list("ignore"));
     const Status = worstLevel(Topics.filter(({ Name }) => !Ignored.includes(Name)));
-    if (format === "json")
+    if (format === "json") {
       stdout(`${JSON.stringify({ Status, Ignored, Topics, Servers }, null, 2)}\n`);
-    else {
+    } else {
       const max = flags.bool("all") ? Infinity : SHOWN_PROBLEMS_MAX;
       const paint = painterFor(context, "stdout");
       const topics = Topics.flatMap((topic) => formatTopic(topic, max, paint));
@@ -77,7 +81,11 @@ Usage: rollcall status [options]
   },
 };
 
-/** Returns the names of the topics that the values of `-ignore` select. @throws {Failure} for an unknown name, or if no topic remains */
+/**
+ * Returns the names of the topics that the values of `-ignore` select.
+ *
+ * @throws {Failure} for an unknown name, or if no topic remains
+ */
 function ignoredNames(topics: readonly Topic[], values: readonly string[]): string[] {
   const given = new Set(values.flatMap((value) => value.toLowerCase().split(",")));
   const names = topics.map(({ Name }) => Name);

@@ -1,12 +1,15 @@
 /**
- * Turns the facts about a cluster into the topics of `rollcall status`. The verdicts that the web UI also shows come from
- * `health-rules`, and the thresholds are those of packaging/monitoring/prometheus-alerts.yml.
+ * Turns the facts about a cluster into the topics of `rollcall status`. The verdicts that the web
+ * UI also shows come from `health-rules`, and the thresholds are those of
+ * packaging/monitoring/prometheus-alerts.yml.
  */
 import * as rules from "../../health-rules/index.ts";
 import { DATA_SHARE, hasTemporaryData, type ServerReport } from "../../model/index.ts";
 import type { Fact, Facts } from "./read-facts.ts";
 
-/** Worst first. An unknown topic can hide a critical problem, so it counts as worse than a warning. */
+/**
+ * Worst first. An unknown topic can hide a critical problem, so it counts as worse than a warning.
+ */
 const LEVELS = ["critical", "unknown", "warning", "ok"] as const;
 export type Level = (typeof LEVELS)[number];
 export const worstLevel = (all: readonly { readonly Status: Level }[]): Level =>
@@ -91,7 +94,9 @@ const SERVER_RUNBOOKS: Readonly<Record<string, string>> = {
   different: "docs/runbooks/different-data.md#a-server-differs",
 };
 
-/** Adds the live servers that follow another leader, and so accept writes that this cluster lacks. */
+/**
+ * Adds the live servers that follow another leader, and so accept writes that this cluster lacks.
+ */
 function withOtherClusters({ reports }: Facts, findings: Findings): Findings {
   const problems = (reports.value?.Servers ?? []).flatMap(({ Name, Address, OtherLeader }) => {
     if (!OtherLeader) return [];
@@ -243,7 +248,10 @@ function judgeQuota({ storage }: Facts): Findings {
   return { Summary: text, Problems: isNearlyFull ? [full] : [] };
 }
 
-/** Judges the reports of the servers. A server that runs, but gave no report, makes the topic unknown. */
+/**
+ * Judges the reports of the servers. A server that runs, but gave no report, makes the topic
+ * unknown.
+ */
 function judgeReports(
   facts: Facts,
   judge: (reports: readonly ServerReport[]) => Findings,
@@ -263,7 +271,10 @@ function judgeReports(
 }
 
 const DAY_S = 86_400;
-/** For each kind of certificate: its name, the days before its expiry from which it is a problem, and its runbook. */
+/**
+ * For each kind of certificate: its name, the days before its expiry from which it is a problem,
+ * and its runbook.
+ */
 const CERTIFICATES = {
   agent: ["certificate", 14, "docs/runbooks/renew-certificates.md"],
   "agent-ca": ["authority", 30, "docs/runbooks/replace-agent-ca.md"],
@@ -299,7 +310,10 @@ function judgeCertificates(reports: readonly ServerReport[]): Findings {
   };
 }
 
-/** A server needs room for two more copies of its data, for a snapshot and a backup, and this reserve for its log. */
+/**
+ * A server needs room for two more copies of its data, for a snapshot and a backup, and this
+ * reserve for its log.
+ */
 const DISK_RESERVE_BYTES = 1e9;
 /** The log of the demo stays small, and so may the file system for temporary files. */
 const DEMO_RESERVE_BYTES = 1e8;

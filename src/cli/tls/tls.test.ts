@@ -1,4 +1,7 @@
-/** `rollcall tls`. interop/security/certificates.test.ts compares its certificates with those of `consul tls`. */
+/**
+ * `rollcall tls`. interop/security/certificates.test.ts compares its certificates with those of
+ * `consul tls`.
+ */
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -1,6 +1,7 @@
 /**
- * Verifies that tests show the effect of configuration keys. With `KEY_EFFECTS=1`, which the part `key-effects` of the scheduled suite sets,
- * a test in a file of `TESTED_IN` that sets one of the file's keys runs again without that key, until one fails for each key.
+ * Verifies that tests show the effect of configuration keys. With `KEY_EFFECTS=1`, which the part
+ * `key-effects` of the scheduled suite sets, a test in a file of `TESTED_IN` that sets one of the
+ * file's keys runs again without that key, until one fails for each key.
  */
 import { afterAll, afterEach, beforeEach, expect, TestRunner, type RunnerTask } from "vitest";
 import type { Plain } from "../../hcl/index.ts";
@@ -219,7 +220,10 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Fails the current file unless, for each of its keys in `TESTED_IN`, one of its tests fails without this key. */
+/**
+ * Fails the current file unless, for each of its keys in `TESTED_IN`, one of its tests fails
+ * without this key.
+ */
 export function requireEffects(file: string): void {
   const unproven = new Set(TESTED_IN[file]);
   const used = new Set<string>();
@@ -255,8 +259,9 @@ export function requireEffects(file: string): void {
       const ended = new AbortController();
       if (
         !(await Promise.race([passes(), pause(clock, timeoutMs, ended.signal).then(() => false)]))
-      )
+      ) {
         needed.push(omitted);
+      }
       ended.abort();
     }
     omitted = undefined;
@@ -274,7 +279,11 @@ export function requireEffects(file: string): void {
 const hasPassed = (task: RunnerTask): boolean =>
   task.type === "suite" ? task.tasks.every(hasPassed) : task.result?.state === "pass";
 
-/** Calls `change` with the values of each configuration, before the first one is read. @returns a function that ends this */
+/**
+ * Calls `change` with the values of each configuration, before the first one is read.
+ *
+ * @returns a function that ends this
+ */
 function interceptSettings(change: (given: Map<string, Plain>) => void): () => void {
   const { prototype } = Settings;
   const original = Object.getOwnPropertyDescriptors(prototype);
@@ -290,7 +299,11 @@ function interceptSettings(change: (given: Map<string, Plain>) => void): () => v
   return () => void Object.defineProperties(prototype, original);
 }
 
-/** Removes a key of the table, or a key in the blocks of one. @returns whether it was set */
+/**
+ * Removes a key of the table, or a key in the blocks of one.
+ *
+ * @returns whether it was set
+ */
 function removeKey(given: Map<string, Plain>, name: string): boolean {
   // The singular keys are merged into the lists.
   const key = name.replace(/^(service|check)(?=\.|$)/, "$1s");

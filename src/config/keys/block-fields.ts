@@ -1,6 +1,7 @@
 /**
- * The fields of the blocks that the table of keys treats as one value. Their parsers accept the names in these tables, and the
- * reference shows the meanings. The fields of `service` and `check` have theirs in model/catalog/definitions.ts.
+ * The fields of the blocks that the table of keys treats as one value. Their parsers accept the
+ * names in these tables, and the reference shows the meanings. The fields of `service` and `check`
+ * have theirs in model/catalog/definitions.ts.
  */
 import type { KeyType } from "./key-row.ts";
 
@@ -32,7 +33,10 @@ export const AUDIT_SINK_FIELDS = {
   mode: ["text", "The permissions of the files, which are always `0600`. Another value causes a warning."],
 } as const satisfies BlockFields;
 
-/** The settings in `connect.ca_config` that all providers have, by their names in the API. Files can also have them in snake_case. */
+/**
+ * The settings in `connect.ca_config` that all providers have, by their names in the API. Files can
+ * also have them in snake_case.
+ */
 // oxfmt-ignore
 export const CA_FIELDS = {
   ClusterID: ["text", "The UUID from which the trust domain in all certificates of a new cluster is formed. Default: a random one."],

@@ -82,7 +82,10 @@ export interface KeyRow {
   readonly meaning: string | undefined;
   /** The settings that a reload takes from the key. Without them, a change needs a restart. */
   readonly reloads: readonly ReloadedPath[] | undefined;
-  /** Consul's name of the value in `DebugConfig` of `/v1/agent/self`, if it is shown there as it was given. */
+  /**
+   * Consul's name of the value in `DebugConfig` of `/v1/agent/self`, if it is shown there as it was
+   * given.
+   */
   readonly debugName: string | undefined;
 }
 

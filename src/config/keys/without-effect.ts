@@ -1,6 +1,7 @@
 /**
- * The configuration keys that the agent refuses, or accepts without an effect.
- * A key is refused only if Consul refuses it too, or if ignoring it would grant access, lose data or select other records.
+ * The configuration keys that the agent refuses, or accepts without an effect. A key is refused
+ * only if Consul refuses it too, or if ignoring it would grant access, lose data or select other
+ * records.
  */
 import {
   derived,

@@ -1,4 +1,7 @@
-/** The ports of an API gateway, with the routes and certificates that the leader has bound to their listeners. */
+/**
+ * The ports of an API gateway, with the routes and certificates that the leader has bound to their
+ * listeners.
+ */
 import { groupBy } from "../../collections/index.ts";
 import type {
   ApiGateway,
@@ -24,7 +27,10 @@ export interface ApiListener extends Pick<
   /** Sorted by name. Exactly one for TCP. */
   readonly routes: readonly Route[];
   readonly tls: GatewayTlsConfig;
-  /** Without these and without `sds`, a listener with TLS presents the gateway's certificate of the mesh. */
+  /**
+   * Without these and without `sds`, a listener with TLS presents the gateway's certificate of the
+   * mesh.
+   */
   readonly certificates: readonly CertificateEntry[];
   /** Certificates from other servers: those of the listeners, then those of the services. */
   readonly sds: readonly SdsConfig[];
@@ -55,7 +61,9 @@ const distinct = <T>(items: readonly T[], keyOf: (item: T) => string): readonly 
 const keyOf = ({ Kind, Name }: ResourceReference): string => `${Kind}/${Name}`;
 
 /**
- * Omits a port that lacks routes or one of its certificates, or that has a restriction which Rollcall cannot apply.
+ * Omits a port that lacks routes or one of its certificates, or that has a restriction which
+ * Rollcall cannot apply.
+ *
  * @param find returns undefined for an entry that does not exist
  */
 export function apiListenersOf(

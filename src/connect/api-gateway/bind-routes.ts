@@ -1,6 +1,7 @@
 /**
- * Computes which routes are bound to which listeners, and the status of gateways and routes. The result depends only on the entries that
- * users write. It is the one at which the controller of Consul arrives (Consul: agent/consul/gateways/controller_gateways.go).
+ * Computes which routes are bound to which listeners, and the status of gateways and routes. The
+ * result depends only on the entries that users write. It is the one at which the controller of
+ * Consul arrives (Consul: agent/consul/gateways/controller_gateways.go).
  */
 import { RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
@@ -29,7 +30,10 @@ export type BindingWrite =
   | Readonly<{ op: "status"; entry: ApiGateway | Route; status: Status }>
   | Readonly<{ op: "upsert-cas" | "delete"; entry: BoundApiGateway }>;
 
-/** The type and the status of a condition, by its reason. Routes and gateways share the reason `Accepted`. */
+/**
+ * The type and the status of a condition, by its reason. Routes and gateways share the reason
+ * `Accepted`.
+ */
 const REASONS = {
   Accepted: ["Accepted", "True"],
   InvalidCertificates: ["Accepted", "False"],
@@ -67,7 +71,9 @@ interface Binding {
 }
 
 /**
- * Returns the writes after which the stored entries have that result. Yields after each route and gateway, so that the caller can pause.
+ * Returns the writes after which the stored entries have that result. Yields after each route and
+ * gateway, so that the caller can pause.
+ *
  * @param now the time of conditions that change
  */
 export function* bindRoutes(
@@ -94,8 +100,9 @@ export function* bindRoutes(
     writes.push(...statusWrites(binding.gateway, conditionsOf(binding), now));
     const stored = entries.find("bound-api-gateway", binding.gateway.Name);
     const entry = { ...boundEntryOf(binding), ModifyIndex: stored?.ModifyIndex ?? 0 };
-    if (stored === undefined || contentOf(stored) !== contentOf(entry))
+    if (stored === undefined || contentOf(stored) !== contentOf(entry)) {
       writes.push({ op: "upsert-cas", entry });
+    }
     yield;
   }
   for (const entry of entries.list("bound-api-gateway")) {
@@ -128,8 +135,9 @@ function acceptanceOf(entries: ConfigEntries, route: Route): Condition {
   const invalid = validatePatternsOfEntry(route);
   if (invalid !== undefined) return condition("InvalidDiscoveryChain", invalid);
   try {
-    if (hasProtocol(entries, route, compileChain(entries.find, service).Protocol))
+    if (hasProtocol(entries, route, compileChain(entries.find, service).Protocol)) {
       return condition("Accepted", "route is valid");
+    }
     const text = "route protocol does not match targeted service protocol";
     return condition("InvalidDiscoveryChain", text);
   } catch (error) {
@@ -138,7 +146,10 @@ function acceptanceOf(entries: ConfigEntries, route: Route): Condition {
   }
 }
 
-/** An HTTP route can lead to a service with `http2` or `grpc` if one of its gateways has such a listener. */
+/**
+ * An HTTP route can lead to a service with `http2` or `grpc` if one of its gateways has such a
+ * listener.
+ */
 function hasProtocol(entries: ConfigEntries, route: Route, protocol: string): boolean {
   if (route.Kind === "tcp-route") return protocol === "tcp";
   const isServedBy = ({ Name }: ResourceReference): boolean =>
@@ -153,7 +164,10 @@ interface Candidate {
   readonly isAccepted: boolean;
 }
 
-/** Binds a route to the listeners that a parent names. An error of one listener is reported even if others have the route. */
+/**
+ * Binds a route to the listeners that a parent names. An error of one listener is reported even if
+ * others have the route.
+ */
 function bind(binding: Binding, candidate: Candidate, parent: ResourceReference): Condition {
   const { route, reference } = candidate;
   const { Name: gateway } = binding.gateway;
@@ -169,13 +183,16 @@ function bind(binding: Binding, candidate: Candidate, parent: ResourceReference)
     else if ((listener.Protocol === "tcp") === (protocol === "tcp")) {
       routes.add(reference);
       isBound = true;
-    } else if (section !== "")
+    } else if (section !== "") {
       error = `${failure}: listener ${section} is not a ${protocol} listener`;
+    }
   }
-  if (!isBound)
+  if (!isBound) {
     return condition("FailedToBind", error ?? `${failure} with listener '${section}'`, parent);
-  for (const { Name } of servicesOf(route))
+  }
+  for (const { Name } of servicesOf(route)) {
     binding.services.set(Name, (binding.services.get(Name) ?? new Set()).add(reference));
+  }
   return error === undefined
     ? condition("Bound", "successfully bound route", parent)
     : condition("FailedToBind", error, parent);
@@ -215,7 +232,10 @@ function conditionsOf({ gateway, isAccepted, listeners }: Binding): readonly Con
 const keyOf = ({ Type, Resource: to, Status, Reason, Message }: Condition): string =>
   [Type, to?.Kind, to?.Name, to?.SectionName, Status, Reason, Message].join("\0");
 
-/** Returns no write if the entry has these conditions in any order. A condition that stays keeps its time. */
+/**
+ * Returns no write if the entry has these conditions in any order. A condition that stays keeps its
+ * time.
+ */
 function statusWrites(
   entry: ApiGateway | Route,
   conditions: readonly Condition[],

@@ -1,5 +1,6 @@
 /**
- * The certificates with which agents verify each other, as `consul tls` creates them (Consul: tlsutil/generate.go).
+ * The certificates with which agents verify each other, as `consul tls` creates them (Consul:
+ * tlsutil/generate.go).
  *
  * They are not those of the service mesh, which the servers issue.
  */
@@ -26,7 +27,10 @@ export interface KeyPair {
   readonly privateKey: string;
 }
 
-/** "cli" is for commands that connect to an agent with `verify_incoming_https`. It cannot be used by agents. */
+/**
+ * "cli" is for commands that connect to an agent with `verify_incoming_https`. It cannot be used by
+ * agents.
+ */
 export type AgentCertificateKind = "server" | "client" | "cli";
 
 export interface AgentCertificateRequest {
@@ -138,8 +142,9 @@ function checkAcceptance(
   const authority = issuer.certificate;
   const limits = readAuthorityLimits(authority);
   for (const name of dnsNames) {
-    if (!/^[!-~]+$/.test(name))
+    if (!/^[!-~]+$/.test(name)) {
       throw invalidConfig(`x509: cannot parse dnsName ${JSON.stringify(name)}`);
+    }
   }
   for (const endMs of [notAfterMs, limits.notAfterMs]) {
     // The clock omits fractions of a millisecond, which are after the end in Go.
@@ -172,7 +177,9 @@ function checkAcceptance(
   }
 }
 
-/** RFC 5280 §4.2.1.10: a domain contains itself and all names below it, and "" contains all names. */
+/**
+ * RFC 5280 §4.2.1.10: a domain contains itself and all names below it, and "" contains all names.
+ */
 function isInAny(domains: readonly string[], name: string): boolean {
   return domains.some(
     (domain) => domain === "" || `.${name}`.toLowerCase().endsWith(`.${domain}`.toLowerCase()),
@@ -200,8 +207,9 @@ const toPem = (privateKey: KeyObject): string =>
   privateKey.export({ type: "sec1", format: "pem" }).toString();
 
 function readCertificate(pem: string): X509Certificate {
-  if (firstLabel(pem) !== "CERTIFICATE")
+  if (firstLabel(pem) !== "CERTIFICATE") {
     throw invalidConfig("first PEM-block should be CERTIFICATE type");
+  }
   return parseWith((text) => new X509Certificate(text), pem);
 }
 

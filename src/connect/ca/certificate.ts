@@ -1,8 +1,8 @@
 /**
  * X.509 certificates (RFC 5280): encodes, signs and reads them.
  *
- * Keys and signatures are from OpenSSL, which takes its random numbers from the operating system: two runs of a simulation
- * issue different certificates.
+ * Keys and signatures are from OpenSSL, which takes its random numbers from the operating system:
+ * two runs of a simulation issue different certificates.
  */
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import {
@@ -98,7 +98,9 @@ export function issueCertificate(content: CertificateContent, issuer: Issuer): s
 }
 
 /**
- * Signs the key and the names of an authority with another one, so that those who trust only the other accept it too.
+ * Signs the key and the names of an authority with another one, so that those who trust only the
+ * other accept it too.
+ *
  * @returns a certificate in PEM format
  */
 export function crossSign(

@@ -1,6 +1,6 @@
 /**
- * The certificates of the service mesh, with the names, lifetimes and usages that Consul gives them (Consul:
- * agent/connect/ca/provider_consul.go).
+ * The certificates of the service mesh, with the names, lifetimes and usages that Consul gives them
+ * (Consul: agent/connect/ca/provider_consul.go).
  */
 import {
   createHash,
@@ -34,7 +34,9 @@ import {
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 const CROSS_SIGNED_DAYS = 7;
-/** Certificates are valid from a moment before their creation, for callers whose clocks are slow. */
+/**
+ * Certificates are valid from a moment before their creation, for callers whose clocks are slow.
+ */
 const CLOCK_TOLERANCE_MS = MINUTE_MS;
 
 /** An authority that signs: a root, or the intermediate of a secondary datacenter. */
@@ -70,7 +72,11 @@ export async function createAuthorityKey({ type, bits }: KeySettings): Promise<s
   return privateKey.export({ type: "sec1", format: "pem" }).toString();
 }
 
-/** Returns a new common name of an authority. @param role "pri" for roots, "sec" for intermediates of secondary datacenters */
+/**
+ * Returns a new common name of an authority.
+ *
+ * @param role "pri" for roots, "sec" for intermediates of secondary datacenters
+ */
 export function authorityName(
   role: "pri" | "sec",
   random: Pick<Random, "bytes">,
@@ -104,7 +110,9 @@ export function issueRoot(
   return issueCertificate(content, { certificate: undefined, privateKey });
 }
 
-/** Issues the certificate of a secondary datacenter's authority, which cannot create further ones. */
+/**
+ * Issues the certificate of a secondary datacenter's authority, which cannot create further ones.
+ */
 export function issueIntermediate(
   signer: Signer,
   request: CertificateRequest,
@@ -147,12 +155,19 @@ export function issueLeaf(
   return issueCertificate(content, signer);
 }
 
-/** Signs a new root with the previous one: services that do not know the new one yet accept its certificates. */
+/**
+ * Signs a new root with the previous one: services that do not know the new one yet accept its
+ * certificates.
+ */
 export function crossSignRoot(root: X509Certificate, previous: Signer, issue: Issue): string {
   return crossSign(root, previous, issuedNow(issue, previous, CROSS_SIGNED_DAYS * DAY_MS));
 }
 
-/** A certificate does not outlive its authority. @throws {RollcallError} `request/refused` if the authority has expired */
+/**
+ * A certificate does not outlive its authority.
+ *
+ * @throws {RollcallError} `request/refused` if the authority has expired
+ */
 function issuedNow(
   { serialNumber, nowMs }: Issue,
   { certificate }: Signer,

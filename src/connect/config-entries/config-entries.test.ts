@@ -19,8 +19,9 @@ const cases = JSON.parse(
 
 test.each(cases)("$title", (recorded) => {
   const entries = new EntryList();
-  for (const entry of recorded.existing)
+  for (const entry of recorded.existing) {
     expect(entries.put(entry)).toEqual({ status: 200, body: "true" });
+  }
   const [, , , kind = "", name = ""] = recorded.delete?.split("/") ?? [];
   const response =
     recorded.put === undefined

@@ -1,6 +1,7 @@
 /**
- * Decodes config entries from JSON as Consul does: names of fields in CamelCase or snake_case, and scalars of other types
- * are converted. An unknown field is an error, since an entry without it could permit more than its author intended.
+ * Decodes config entries from JSON as Consul does: names of fields in CamelCase or snake_case, and
+ * scalars of other types are converted. An unknown field is an error, since an entry without it
+ * could permit more than its author intended.
  */
 import { formatErrorList, RollcallError } from "../../errors/index.ts";
 import { parseDuration, parseTime } from "../../go/index.ts";
@@ -41,7 +42,11 @@ export function decodeConfigEntry(text: string): ConfigEntry {
   return decodeRecord<TSchema>(CONFIG_ENTRIES[kind], body) as ConfigEntry;
 }
 
-/** Decodes parsed JSON by the rules of config entries. @throws {RollcallError} `request/bad` */
+/**
+ * Decodes parsed JSON by the rules of config entries.
+ *
+ * @throws {RollcallError} `request/bad`
+ */
 export function decodeRecord<T extends TSchema>(schema: T, json: unknown): Static<T> {
   const decoder = new Decoder();
   const record = decoder.decode(schema, json as JsonValue, "") as Static<T>;
@@ -88,7 +93,10 @@ class Decoder {
   readonly #errors: string[] = [];
   readonly #unknownNames: string[] = [];
 
-  /** @throws {RollcallError} `request/bad` for values of the wrong type; if there is none, for unknown fields */
+  /**
+   * @throws {RollcallError} `request/bad` for values of the wrong type; if there is none, for
+   *   unknown fields
+   */
   requireNoErrors(): void {
     const count = this.#errors.length;
     if (count > 0) {
@@ -216,8 +224,9 @@ const isSingleList = (value: JsonValue): value is readonly [JsonValue] =>
   Array.isArray(value) && value.length === 1;
 
 /**
- * Replaces each field that is a list with one item by the item, at any depth. Tools write a block of HCL as such a list.
- * Consul does so before it stores a value without a type, and its proxies skip an extension whose arguments are still lists.
+ * Replaces each field that is a list with one item by the item, at any depth. Tools write a block
+ * of HCL as such a list. Consul does so before it stores a value without a type, and its proxies
+ * skip an extension whose arguments are still lists.
  */
 function unwrapFields(value: JsonValue): JsonValue {
   if (Array.isArray(value)) return (value as readonly JsonValue[]).map(unwrapFields);

@@ -1,4 +1,7 @@
-/** Finds the parts of a config entry that this version cannot apply, or that servers of Consul would not know. */
+/**
+ * Finds the parts of a config entry that this version cannot apply, or that servers of Consul would
+ * not know.
+ */
 import {
   CONFIG_ENTRIES,
   fieldKind,
@@ -27,7 +30,10 @@ export const KINDS_OF_CONSUL_1_8: readonly string[] = [
 
 const GATEWAY_JWT = "JWTs at API gateways, a feature of Consul Enterprise";
 
-/** The features that Rollcall does not have, by kind of entry, and by name of field. Servers keep what Consul has written. */
+/**
+ * The features that Rollcall does not have, by kind of entry, and by name of field. Servers keep
+ * what Consul has written.
+ */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ["Listeners.Override", GATEWAY_JWT],
   ["Listeners.Default", GATEWAY_JWT],
@@ -43,7 +49,10 @@ export const unsupportedFeatureOf = (name: string, parent = ""): string | undefi
 export const extensionsOfEntry = (entry: ConfigEntry): readonly EnvoyExtension[] =>
   ("EnvoyExtensions" in entry && entry.EnvoyExtensions) || [];
 
-/** Returns the first part of an entry that Rollcall keeps but does not apply, with its feature in parentheses. */
+/**
+ * Returns the first part of an entry that Rollcall keeps but does not apply, with its feature in
+ * parentheses.
+ */
 export function unsupportedPartOf(entry: ConfigEntry): string | undefined {
   const describe = (name: string, feature: string | undefined): string | undefined =>
     feature && `${name} (${feature})`;
@@ -59,20 +68,25 @@ export function unsupportedPartOf(entry: ConfigEntry): string | undefined {
 
 /**
  * Returns an error for a number that the state machine of Consul would panic at.
+ *
  * @throws {RollcallError} `request/bad` for another namespace or partition
  */
 export const validateScopesAndRanges = (entry: ConfigEntry): string | undefined =>
   findInFields(entry, ({ name, parent, schema, value }) => {
     // A consumer in a partition gets nothing.
-    if (isScopeField(name) && name !== "Peer" && parent !== "Consumers")
+    if (isScopeField(name) && name !== "Peer" && parent !== "Consumers") {
       requireLocalScope({ [name]: value });
+    }
     const isUint32 = schema["x-bits"] === 32 && fieldKind(schema) === "int";
     return isUint32 && (value as number) >>> 0 !== value
       ? `${name} ${value as number} is out of range`
       : undefined;
   });
 
-/** Returns the kind, or the name of a field that is set; undefined if Consul 1.8 knows everything. Its servers would stop, or ignore it. */
+/**
+ * Returns the kind, or the name of a field that is set; undefined if Consul 1.8 knows everything.
+ * Its servers would stop, or ignore it.
+ */
 export function laterFieldOf(entry: ConfigEntry): string | undefined {
   if (entry.Kind === "service-intentions") return undefined;
   if (!KINDS_OF_CONSUL_1_8.includes(entry.Kind)) return entry.Kind;

@@ -1,4 +1,7 @@
-/** Regular expressions that Envoy refuses. interop/mesh/envoy-filters.test.ts sends traffic with a stored one. */
+/**
+ * Regular expressions that Envoy refuses. interop/mesh/envoy-filters.test.ts sends traffic with a
+ * stored one.
+ */
 import { expect, test } from "vitest";
 import type { ConfigEntry } from "../../model/index.ts";
 import { bindRoutes } from "../api-gateway/index.ts";

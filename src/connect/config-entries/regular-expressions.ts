@@ -1,4 +1,7 @@
-/** Validates the regular expressions of config entries. Envoy would refuse all routes or intentions of a listener because of one. */
+/**
+ * Validates the regular expressions of config entries. Envoy would refuse all routes or intentions
+ * of a listener because of one.
+ */
 import { validateEnvoyRegex } from "../../model/filter/index.ts";
 import type { ConfigEntry, HttpRouteRule } from "../../model/index.ts";
 import { validatePatterns, validatePermissionPatterns } from "../intentions/index.ts";
@@ -6,8 +9,9 @@ import { firstError } from "./validate-api-gateway.ts";
 
 /** Returns the first invalid expression, with the name of its field. */
 export function validatePatternsOfEntry(entry: ConfigEntry): string | undefined {
-  if ("Rules" in entry)
+  if ("Rules" in entry) {
     return firstError(entry.Rules, (rule) => firstError(rule.Matches, ofMatch, "Match"), "Rule");
+  }
   for (const [i, { Permissions }] of (("Sources" in entry && entry.Sources) || []).entries()) {
     const error = validatePermissionPatterns(Permissions ?? []);
     if (error !== undefined) return `Sources[${i}].${error}`;

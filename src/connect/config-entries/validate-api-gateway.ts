@@ -28,7 +28,10 @@ function normalizeListener({ Protocol, TLS, ...listener }: Listener): Listener {
   return { ...listener, Protocol: Protocol.toLowerCase(), TLS: { ...TLS, Certificates } };
 }
 
-/** Returns the TLS settings of a listener with the defaults of its gateway. Each own setting enables TLS. */
+/**
+ * Returns the TLS settings of a listener with the defaults of its gateway. Each own setting enables
+ * TLS.
+ */
 export function apiListenerTls(gateway: ApiGateway, { TLS }: Listener): GatewayTlsConfig {
   const { Certificates, MinVersion, MaxVersion, CipherSuites } = TLS;
   const defaults = gateway.TLS?.SDS;
@@ -60,8 +63,9 @@ export function validateApiGateway(entry: ApiGateway): string | undefined {
   const byPort = new Map<number, Listener>();
   for (const listener of listeners) {
     const { Name, Hostname, Protocol } = byPort.get(listener.Port) ?? listener;
-    if (Hostname !== listener.Hostname || Protocol !== listener.Protocol)
+    if (Hostname !== listener.Hostname || Protocol !== listener.Protocol) {
       return `listeners "${Name}" and "${listener.Name}" cannot be merged`;
+    }
     byPort.set(listener.Port, listener);
   }
   return (
@@ -70,7 +74,11 @@ export function validateApiGateway(entry: ApiGateway): string | undefined {
   );
 }
 
-/** Returns the error of the first item that has one. @param label names the item with its index: `Rule[0], …` */
+/**
+ * Returns the error of the first item that has one.
+ *
+ * @param label names the item with its index: `Rule[0], …`
+ */
 export function firstError<T>(
   items: readonly T[] | null | undefined,
   validate: (item: T) => string | undefined,
@@ -90,26 +98,31 @@ export const validateLimits = (limits: ApiGateway["Defaults"]): string | undefin
 
 function validateListener(listener: Listener, tls: GatewayTlsConfig): string | undefined {
   const { Protocol, Hostname, Port, TLS, MaxRequestHeadersKB: headersKb } = listener;
-  if (Protocol !== "tcp" && !isHttpLike(Protocol))
+  if (Protocol !== "tcp" && !isHttpLike(Protocol)) {
     return `unsupported listener protocol ${goQuote(Protocol)}, must be one of 'tcp', or 'http'`;
-  if (Protocol === "tcp" && Hostname !== "")
+  }
+  if (Protocol === "tcp" && Hostname !== "") {
     return "hostname specification is not supported when using TCP";
+  }
   if (Port <= 0 || Port > 65_535) return `listener port ${Port} not in the range 1-65535`;
   if (Hostname.replace(/^\*\./, "").includes("*")) {
     return `host ${goQuote(Hostname)} is not valid, a wildcard specifier is only allowed as the left-most label`;
   }
   for (const { Kind, Name } of TLS.Certificates ?? []) {
-    if (Kind !== "inline-certificate" && Kind !== "file-system-certificate")
+    if (Kind !== "inline-certificate" && Kind !== "file-system-certificate") {
       return `unsupported certificate kind: ${goQuote(Kind)}, must be 'inline-certificate'`;
+    }
     if (Name === "") return "certificate reference must have a name";
   }
   if (
     headersKb !== null &&
     (Protocol === "tcp" || headersKb < 1 || headersKb > REQUEST_HEADERS_MAX_KB)
-  )
+  ) {
     return `MaxRequestHeadersKB needs an HTTP listener, and a value from 1 to ${REQUEST_HEADERS_MAX_KB}`;
-  if (tls.SDS?.ClusterName === "" || tls.SDS?.CertResource === "")
+  }
+  if (tls.SDS?.ClusterName === "" || tls.SDS?.CertResource === "") {
     return `TLS.SDS of the listener "${listener.Name}" needs ClusterName and CertResource`;
+  }
   return validateTls({ ...tls, ECDHCurves: null });
 }
 
@@ -135,13 +148,15 @@ export function validateInlineCertificate(entry: CertificateEntry): string | und
     // The text of OpenSSL does not help.
     return "failed to parse private key PEM";
   }
-  if ((key.asymmetricKeyDetails?.modulusLength ?? RSA_MIN_BITS) < RSA_MIN_BITS)
+  if ((key.asymmetricKeyDetails?.modulusLength ?? RSA_MIN_BITS) < RSA_MIN_BITS) {
     return `key length must be at least ${RSA_MIN_BITS} bits`;
+  }
   if (!hasPem(entry.Certificate)) return "failed to parse certificate PEM";
   try {
     certificate = new X509Certificate(entry.Certificate);
-    if (certificate.publicKey.asymmetricKeyType !== key.asymmetricKeyType)
+    if (certificate.publicKey.asymmetricKeyType !== key.asymmetricKeyType) {
       return "tls: private key type does not match public key type";
+    }
   } catch (error) {
     return `failed to parse certificate: ${messageOf(error)}`;
   }

@@ -1,4 +1,7 @@
-/** Validates a change of the config entries against the others (Consul: agent/consul/state/config_entry.go). */
+/**
+ * Validates a change of the config entries against the others (Consul:
+ * agent/consul/state/config_entry.go).
+ */
 import { formatErrorList, refused } from "../../errors/index.ts";
 import { LimitError } from "../../limits/index.ts";
 import {
@@ -34,11 +37,13 @@ import {
 const REFERENCES_PER_STEP = 10_000;
 
 /**
- * Validates a change before a leader proposes it. Beyond the rules of the state machine, it applies the limits of chains, and checks
- * the chains that contain the changed entry only through others, or in another spelling. Consul accepts such a change, and then refuses
- * those of other services.
+ * Validates a change before a leader proposes it. Beyond the rules of the state machine, it applies
+ * the limits of chains, and checks the chains that contain the changed entry only through others,
+ * or in another spelling. Consul accepts such a change, and then refuses those of other services.
  *
- * A generator that continues after each compiled chain, so that the caller can do other work between them.
+ * A generator that continues after each compiled chain, so that the caller can do other work
+ * between them.
+ *
  * @throws {RollcallError} `request/refused` with Consul's text
  */
 export function* validateConfigEntryChange(
@@ -47,8 +52,9 @@ export function* validateConfigEntryChange(
 ): Generator<void> {
   yield* validateLikeConsul(entries, change);
   const { kind, name } = change;
-  if (kind !== "proxy-defaults" && !/^service-(defaults|router|splitter|resolver)$/.test(kind))
+  if (kind !== "proxy-defaults" && !/^service-(defaults|router|splitter|resolver)$/.test(kind)) {
     return;
+  }
   const folded = foldCase(name);
   const changed = withChange(entries, change, (other) => foldCase(other) === folded);
   const isGlobal = kind === "proxy-defaults";
@@ -63,14 +69,18 @@ export function* validateConfigEntryChange(
   const chainOf = (service: string): ChainSummary | undefined =>
     chains.get(service) ??
     (isGlobal ? { protocol: protocolOf(changed.find, service), isResolver: true } : undefined);
-  for (const gateway of changed.list("ingress-gateway"))
+  for (const gateway of changed.list("ingress-gateway")) {
     requireListenerProtocols(gateway, chainOf, false);
-  for (const entry of changed.list("service-intentions"))
+  }
+  for (const entry of changed.list("service-intentions")) {
     requireHttpForPermissions(entry, chains.get(entry.Name)?.protocol ?? "http");
+  }
 }
 
 /**
- * Refuses exactly the changes that the state machine of Consul 1.16.4 refuses. A chain beyond the limits counts as valid.
+ * Refuses exactly the changes that the state machine of Consul 1.16.4 refuses. A chain beyond the
+ * limits counts as valid.
+ *
  * @throws {RollcallError} `request/refused` with Consul's text
  */
 export function* validateLikeConsul(
@@ -103,10 +113,12 @@ export function* validateLikeConsul(
     yield;
   }
   const chainOf = (service: string): ChainSummary | undefined => chains.get(service);
-  for (const gateway of gateways)
+  for (const gateway of gateways) {
     requireListenerProtocols(gateway, chainOf, change.kind === "ingress-gateway");
-  for (const entry of intentions)
+  }
+  for (const entry of intentions) {
     requireHttpForPermissions(entry, chainOf(entry.Name)?.protocol ?? "http");
+  }
 }
 
 /** Applies the rules that concern only some kinds. */
@@ -229,7 +241,10 @@ function* referrersOf(
   return referrers;
 }
 
-/** Returns the services whose chains can contain the changed service, in each spelling that Consul validates; the changed one first. */
+/**
+ * Returns the services whose chains can contain the changed service, in each spelling that Consul
+ * validates; the changed one first.
+ */
 function* affectedServices(
   entries: ConfigEntries,
   isGlobal: boolean,
@@ -277,7 +292,10 @@ const servicesOf = ({ Listeners }: IngressGateway): readonly string[] =>
     .flatMap(({ Services }) => Services ?? [])
     .flatMap(({ Name }) => (Name === "*" ? [] : [Name]));
 
-/** @param isStrict false: the service of a TCP listener may have another protocol, as long as it has no router or splitter */
+/**
+ * @param isStrict false: the service of a TCP listener may have another protocol, as long as it has
+ *   no router or splitter
+ */
 function requireListenerProtocols(
   { Listeners }: IngressGateway,
   chainOf: (service: string) => ChainSummary | undefined,
@@ -301,8 +319,9 @@ function requireHttpForPermissions({ Name, Sources }: ServiceIntentions, protoco
     Name === "*" ||
     isHttpLike(protocol) ||
     !(Sources ?? []).some(({ Permissions }) => Permissions?.length)
-  )
+  ) {
     return;
+  }
   throw refused(
     `service "${Name}" has protocol "${protocol}", which is incompatible with L7 intentions permissions`,
   );

@@ -1,4 +1,7 @@
-/** Normalizes and validates `service-defaults` and `proxy-defaults`: how proxies reach their upstreams, and what they log. */
+/**
+ * Normalizes and validates `service-defaults` and `proxy-defaults`: how proxies reach their
+ * upstreams, and what they log.
+ */
 import { formatErrorList } from "../../errors/index.ts";
 import { ipVersion, PORT_MAX } from "../../go/index.ts";
 import {
@@ -27,8 +30,9 @@ const normalizeUpstream = (config: UpstreamConfig): UpstreamConfig => ({
 });
 
 export function validateDefaults(entry: ServiceDefaults): string | undefined {
-  if (entry.Name === "*")
+  if (entry.Name === "*") {
     return "service-defaults name must be the name of a service, and not a wildcard";
+  }
   const ofMode = validateProxyMode(entry);
   if (ofMode !== undefined) return ofMode;
   const { Destination, MaxRequestHeadersKB } = entry;
@@ -45,10 +49,11 @@ export function validateDefaults(entry: ServiceDefaults): string | undefined {
       (error) => `error in upstream override for ${config.Name}: ${error}`,
     ),
   );
-  if (!isBalance(entry.BalanceInboundConnections))
+  if (!isBalance(entry.BalanceInboundConnections)) {
     errors.unshift(
       `invalid value for balance_inbound_connections: ${entry.BalanceInboundConnections}`,
     );
+  }
   if (Defaults !== null) {
     const ofDefaults = upstreamErrors(Defaults, "defaults");
     errors.push(...ofDefaults.map((error) => `error in upstream defaults: ${error}`));
@@ -63,8 +68,9 @@ export const REQUEST_HEADERS_MAX_KB = 8192;
 function destinationErrors({ Addresses, Port }: DestinationConfig): readonly string[] {
   const seen = new Set<string>();
   const errors = (Addresses ?? []).flatMap((address) => {
-    if (seen.size === seen.add(address).size)
+    if (seen.size === seen.add(address).size) {
       return `Duplicate address '${address}' is not allowed`;
+    }
     return ipVersion(address) !== 0 || (isDomainName(address) && !address.includes("*"))
       ? []
       : `Destination address '${address}' is invalid Could not validate address ${address} as an IP or Hostname`;
@@ -90,7 +96,9 @@ export const validateFailoverPolicy = ({ FailoverPolicy }: ProxyDefaults): strin
     ? undefined
     : "Failover-policy mode must be one of '', 'sequential', or 'order-by-locality'";
 
-/** Like Consul, accepts any character: only the lengths of the name and of its labels are checked. */
+/**
+ * Like Consul, accepts any character: only the lengths of the name and of its labels are checked.
+ */
 export function isDomainName(host: string): boolean {
   const name = host.replace(/\.$/, "");
   const isLabel = (label: string): boolean => label !== "" && Buffer.byteLength(label) < 64;
@@ -104,8 +112,9 @@ function upstreamErrors(config: UpstreamConfig, use: "override" | "defaults"): r
   if (use === "defaults" && Name !== "") return ["Name must be empty"];
   if (use === "override" && Name === "") return ["Name is required"];
   if (Name === "*") return ["Wildcard name is not supported"];
-  if (!isBalance(config.BalanceOutboundConnections))
+  if (!isBalance(config.BalanceOutboundConnections)) {
     return [`invalid value for balance_outbound_connections: ${config.BalanceOutboundConnections}`];
+  }
   return limitErrors(config);
 }
 
@@ -147,13 +156,16 @@ const FORMAT_DEPTH_MAX = 16;
 export function validateAccessLogs({ AccessLogs }: ProxyDefaults): string | undefined {
   const { Type, Path, JSONFormat, TextFormat } = AccessLogs;
   if (!["", "stdout", "stderr", "file"].includes(Type)) return `invalid access log type: ${Type}`;
-  if (Type === "file" && Path === "")
+  if (Type === "file" && Path === "") {
     return "path must be specified when using file type access logs";
+  }
   if (Type !== "file" && Path !== "") return "path is only valid for file type access logs";
-  if (JSONFormat !== "" && TextFormat !== "")
+  if (JSONFormat !== "" && TextFormat !== "") {
     return "cannot specify both access log JSONFormat and TextFormat";
-  if (JSONFormat !== "" && !isObjectText(JSONFormat))
+  }
+  if (JSONFormat !== "" && !isObjectText(JSONFormat)) {
     return "invalid access log json for JSON format";
+  }
   const error = validateFormat(JSONFormat + TextFormat);
   return error === undefined ? undefined : `access log format ${error}`;
 }

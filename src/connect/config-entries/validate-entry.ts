@@ -1,4 +1,6 @@
-/** Normalizes config entries, and validates each by itself (Consul: agent/structs/config_entry*.go). */
+/**
+ * Normalizes config entries, and validates each by itself (Consul: agent/structs/config_entry*.go).
+ */
 import { formatErrorList, refused, messageOf, RollcallError } from "../../errors/index.ts";
 import {
   unknownFieldsOf,
@@ -102,11 +104,13 @@ export const hasNewestFields = (entry: ConfigEntry): boolean =>
 export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
   const rules = rulesOf(entry);
   const normalized = rules.normalize?.(entry) ?? entry;
-  // Intentions that were read can be written back: sources of peers, and requirements for JWTs, allow no connection here.
+  // Intentions that were read can be written back: sources of peers, and requirements for JWTs,
+  // allow no connection here.
   const isKept = entry.Kind === "service-intentions" && unknownFieldsOf(entry).length === 0;
   const unsupported = isKept ? undefined : unsupportedPartOf(normalized);
-  if (unsupported !== undefined)
+  if (unsupported !== undefined) {
     throw refused(`Rollcall does not support ${unsupported}: remove it from the config entry`);
+  }
   const metaErrors = metaErrorsOf(entry.Meta);
   if (metaErrors.length > 0) throw refused(formatErrorList(metaErrors));
   const error =
@@ -119,7 +123,9 @@ export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
 }
 
 /**
- * Returns the entries of `config_entries.bootstrap` as servers store them. Validates each by itself: only the leader knows the other entries.
+ * Returns the entries of `config_entries.bootstrap` as servers store them. Validates each by
+ * itself: only the leader knows the other entries.
+ *
  * @throws {RollcallError} `config/invalid` with Consul's text
  */
 export function parseBootstrapEntries(blocks: readonly object[]): readonly ConfigEntry[] {

@@ -1,4 +1,7 @@
-/** The rules for `exported-services`, and those of Consul's state machine for the discovery chains of the services that it exports. */
+/**
+ * The rules for `exported-services`, and those of Consul's state machine for the discovery chains
+ * of the services that it exports.
+ */
 import { messageOf, refused } from "../../errors/index.ts";
 import { LimitError } from "../../limits/index.ts";
 import type { ConfigEntryOf, DiscoveryChain } from "../../model/index.ts";
@@ -54,7 +57,10 @@ const exportedNames = (entry: Exports | undefined): readonly string[] =>
     .filter(({ Consumers }) => Consumers?.some(({ Peer }) => Peer !== ""))
     .map(({ Name }) => Name);
 
-/** Returns a function that reports whether a service is exported after the change. `*` exports those that have a chain. */
+/**
+ * Returns a function that reports whether a service is exported after the change. `*` exports those
+ * that have a chain.
+ */
 export function exportTest(
   { find }: ConfigEntries,
   { name, next }: ConfigEntryChange,
@@ -98,7 +104,11 @@ export function requireExportable(find: FindEntry, service: string): void {
   }
 }
 
-/** A peer knows the identities behind a TCP service, so that its chain must not get new ones. @param find the entries before the change */
+/**
+ * A peer knows the identities behind a TCP service, so that its chain must not get new ones.
+ *
+ * @param find the entries before the change
+ */
 export function requireSameTargets(find: FindEntry, chain: DiscoveryChain): void {
   const { ServiceName: service, Protocol } = chain;
   if (isHttpLike(Protocol)) return;

@@ -1,4 +1,7 @@
-/** Validates texts with Envoy's variables, such as `%REQ(x-id)%` (Envoy docs: "Substitution Formatter"). */
+/**
+ * Validates texts with Envoy's variables, such as `%REQ(x-id)%` (Envoy docs: "Substitution
+ * Formatter").
+ */
 
 /** The variables that need no argument. */
 export const FORMAT_VARIABLES: ReadonlySet<string> = new Set(
@@ -43,8 +46,9 @@ const PERCENT = new RegExp(`%%|%(?:${WITH_ARGUMENT})%|%(?<name>\\w+)%|(?<single>
 export function validateFormat(text: string): string | undefined {
   for (const { groups = {} } of text.matchAll(PERCENT)) {
     const { name, single } = groups;
-    if (single !== undefined)
+    if (single !== undefined) {
       return "contains a % that starts no supported variable; write %% for the character";
+    }
     if (name !== undefined && !FORMAT_VARIABLES.has(name)) {
       return `contains the unsupported variable %${name}%`;
     }

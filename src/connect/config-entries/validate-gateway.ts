@@ -33,7 +33,9 @@ function mergeSds(outer: Sds, own: Sds | undefined): Sds {
   return `${ClusterName}${CertResource}` === "" ? null : { ClusterName, CertResource };
 }
 
-/** Returns the TLS settings of a service that has a certificate of its own; undefined for others. */
+/**
+ * Returns the TLS settings of a service that has a certificate of its own; undefined for others.
+ */
 export const serviceTls = (
   listener: GatewayTlsConfig,
   { TLS }: Service,
@@ -48,8 +50,9 @@ function validateSds(gateway: Sds, { Port, TLS, Services }: Listener): string | 
   const sds = mergeSds(gateway, TLS?.SDS);
   if (gateway?.CertResource && gateway.ClusterName === "") return needsCluster;
   if (gateway?.ClusterName && !sds?.CertResource) return `${needsResource} for gateway (${at})`;
-  if (TLS?.SDS?.ClusterName && !TLS.SDS.CertResource)
+  if (TLS?.SDS?.ClusterName && !TLS.SDS.CertResource) {
     return `${needsResource} for listener (${at})`;
+  }
   if (sds?.ClusterName === "") return `${needsCluster} (${at})`;
   for (const { Name, Hosts, TLS: own } of Services ?? []) {
     if (!own?.SDS?.CertResource) continue;
@@ -101,8 +104,9 @@ function validateSettings(
     const changesHeaders = ![service.RequestHeaders, service.ResponseHeaders].every(
       changesNoHeader,
     );
-    if (changesHeaders && Protocol === "tcp")
+    if (changesHeaders && Protocol === "tcp") {
       return "Headers can be changed only for http, http2 and grpc protocols";
+    }
     return validateHeaderChanges(service) ?? validateLimits(service);
   });
   const error = validateGatewayTls(tls) ?? errors.find((one) => one !== undefined);

@@ -1,4 +1,7 @@
-/** Validates changes of HTTP headers. Envoy would refuse all routes of a service because of one invalid change. */
+/**
+ * Validates changes of HTTP headers. Envoy would refuse all routes of a service because of one
+ * invalid change.
+ */
 import type { HeaderChanges, HeaderModifiers } from "../../model/index.ts";
 import { HEADERS_MAX } from "../discovery-chain/index.ts";
 import { validateFormat } from "./validate-format.ts";

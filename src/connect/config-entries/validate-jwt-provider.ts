@@ -1,4 +1,7 @@
-/** Normalizes and validates a `jwt-provider`: where Envoy finds the tokens of an issuer, and the keys that verify them. */
+/**
+ * Normalizes and validates a `jwt-provider`: where Envoy finds the tokens of an issuer, and the
+ * keys that verify them.
+ */
 import { formatErrorList } from "../../errors/index.ts";
 import { decodeBase64, goQuote } from "../../go/index.ts";
 import type { JwtProvider, RemoteKeySet } from "../../model/index.ts";

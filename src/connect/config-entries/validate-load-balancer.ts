@@ -1,4 +1,7 @@
-/** Validates the load balancer of a `service-resolver` (Consul: agent/structs/config_entry_discoverychain.go). */
+/**
+ * Validates the load balancer of a `service-resolver` (Consul:
+ * agent/structs/config_entry_discoverychain.go).
+ */
 import type { LoadBalancer } from "../../model/index.ts";
 import { isHashBased } from "../discovery-chain/index.ts";
 

@@ -1,4 +1,7 @@
-/** Validates the `mesh` entry: versions, cipher suites and key exchange groups of TLS, and the normalization of requests. */
+/**
+ * Validates the `mesh` entry: versions, cipher suites and key exchange groups of TLS, and the
+ * normalization of requests.
+ */
 import { ECDH_CURVES, type Mesh } from "../../model/index.ts";
 
 type TlsConfig = NonNullable<NonNullable<Mesh["TLS"]>["Incoming"]>;
@@ -47,8 +50,9 @@ export function validateMesh({ TLS, HTTP }: Mesh): string | undefined {
   for (const direction of ["Incoming", "Outgoing"] as const) {
     const config = TLS?.[direction] ?? null;
     const error = config === null ? undefined : validateTls(config);
-    if (error !== undefined)
+    if (error !== undefined) {
       return `error in ${direction.toLowerCase()} TLS configuration: ${error}`;
+    }
   }
   return undefined;
 }

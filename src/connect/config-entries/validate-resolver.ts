@@ -19,8 +19,9 @@ export function validateResolver(entry: ServiceResolver): string | undefined {
       return `Filter for subset "${name}" is not a valid expression: ${messageOf(error)}`;
     }
   }
-  if (!hasSubset(entry, DefaultSubset))
+  if (!hasSubset(entry, DefaultSubset)) {
     return `DefaultSubset "${DefaultSubset}" is not a valid subset`;
+  }
   const error = validateLocality(entry) ?? validateRedirect(entry) ?? validateFailover(entry);
   if (error !== undefined) return error;
   for (const [name, timeout] of Object.entries({ ConnectTimeout, RequestTimeout })) {
@@ -54,7 +55,11 @@ function validateRedirect(entry: ServiceResolver): string | undefined {
   return Datacenter === "" ? "Redirect is empty" : undefined;
 }
 
-/** A peer exports a service as a whole, from one datacenter. @param path precedes the names of fields in the error */
+/**
+ * A peer exports a service as a whole, from one datacenter.
+ *
+ * @param path precedes the names of fields in the error
+ */
 function conflictWithPeer(
   target: Readonly<Record<"Peer" | "ServiceSubset" | "Partition" | "Datacenter", string>>,
   path = "",
@@ -69,8 +74,9 @@ function validateFailover(entry: ServiceResolver): string | undefined {
   for (const [subset, failover] of Object.entries(entry.Failover ?? {})) {
     const { Service, ServiceSubset, Namespace, Datacenters } = failover;
     const name = `Bad Failover["${subset}"]`;
-    if (failover.Policy?.Mode)
+    if (failover.Policy?.Mode) {
       return `${name}: Setting failover policies requires Consul Enterprise`;
+    }
     if (subset !== "*" && !hasSubset(entry, subset)) return `${name}: not a valid subset subset`;
     if (failover.Targets?.length) {
       const error = validateTargets(entry, subset);

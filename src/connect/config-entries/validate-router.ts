@@ -3,7 +3,10 @@ import type { ServiceRoute, ServiceRouter } from "../../model/index.ts";
 import { validateHttpMatch } from "../intentions/index.ts";
 import { validateHeaderChanges } from "./validate-headers.ts";
 
-/** The conditions of Envoy that Consul permits in `RetryOn`: first those of HTTP, then those of gRPC. */
+/**
+ * The conditions of Envoy that Consul permits in `RetryOn`: first those of HTTP, then those of
+ * gRPC.
+ */
 export const RETRY_CONDITIONS: ReadonlySet<string> = new Set(
   `5xx gateway-error reset connect-failure envoy-ratelimited retriable-4xx refused-stream
   cancelled deadline-exceeded internal resource-exhausted unavailable`.split(/\s+/),

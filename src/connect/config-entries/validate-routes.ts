@@ -54,8 +54,9 @@ const validateRouteHost = (host: string): string | undefined =>
 function validateParents({ Parents }: HttpRoute | TcpRoute): string | undefined {
   const seen = new Set<string>();
   return firstError(Parents, ({ Kind, Name, SectionName }) => {
-    if (Kind !== "api-gateway")
+    if (Kind !== "api-gateway") {
       return `unsupported parent kind: ${goQuote(Kind)}, must be 'api-gateway'`;
+    }
     const isNew = seen.size < seen.add(JSON.stringify([Name, SectionName])).size;
     return isNew ? undefined : "route parents must be unique";
   });
@@ -93,14 +94,16 @@ const namedMatchValidator =
   };
 
 function validateMatch({ Method, Query, Headers, Path }: Match): string | undefined {
-  if (Method !== "" && !HTTP_METHODS.has(Method))
+  if (Method !== "" && !HTTP_METHODS.has(Method)) {
     return `Method contains an invalid method ${goQuote(Method)}`;
+  }
   const error =
     firstError(Query, namedMatchValidator("present", "exact"), "Query") ??
     firstError(Headers, namedMatchValidator("present", "exact", "prefix", "suffix"), "Headers");
   if (error !== undefined || Path.Match === "regex") return error;
-  if (Path.Match !== "exact" && Path.Match !== "prefix")
+  if (Path.Match !== "exact" && Path.Match !== "prefix") {
     return "Path, match type should be one of exact, prefix, or regex";
+  }
   return Path.Value.startsWith("/")
     ? undefined
     : `Path, ${Path.Match} type match doesn't start with '/': ${goQuote(Path.Value)}`;

@@ -3,7 +3,9 @@ import { HASHED_MAX_CHARS, type HeaderModifiers, type ServiceSplitter } from "..
 import { roundWeight } from "../discovery-chain/index.ts";
 import { validateHeaderChanges } from "./validate-headers.ts";
 
-/** The state machine of Consul 1.16 panics if it merges the headers of nested splits into a nil map. */
+/**
+ * The state machine of Consul 1.16 panics if it merges the headers of nested splits into a nil map.
+ */
 const withMaps = (headers: HeaderModifiers | null): HeaderModifiers | null =>
   headers && { ...headers, Add: headers.Add ?? {}, Set: headers.Set ?? {} };
 
@@ -27,8 +29,9 @@ export function validateSplitter({ Name, Splits }: ServiceSplitter): string | un
     if (error !== undefined) return `Splits[${i}] ${error}`;
     // Does not repeat the name of the entry, which can be long.
     const key = JSON.stringify([Service === Name ? "" : Service, ServiceSubset, Namespace]);
-    if (key.length > HASHED_MAX_CHARS)
+    if (key.length > HASHED_MAX_CHARS) {
       return `Splits[${i}] has a destination whose names are too long`;
+    }
     // As in Consul, a split with changes of headers equals no other one.
     const hasHeaders = split.RequestHeaders !== null || split.ResponseHeaders !== null;
     if (!hasHeaders && destinations.has(key)) {

@@ -100,8 +100,9 @@ test(
     let refusals = 0;
     for (let run = 0; run < RUNS; run++) {
       const damaged = Buffer.from(valid);
-      for (let count = 1 + below(3); count > 0; count--)
+      for (let count = 1 + below(3); count > 0; count--) {
         damaged[below(damaged.length)] = below(256);
+      }
       const sent = run % 4 === 0 ? damaged.subarray(0, below(damaged.length)) : damaged;
       try {
         readCertificateRequest(toPem("CERTIFICATE REQUEST", sent));

@@ -1,5 +1,6 @@
 /**
- * Certificate signing requests (PKCS #10, RFC 2986): agents create them, and servers read those of any caller.
+ * Certificate signing requests (PKCS #10, RFC 2986): agents create them, and servers read those of
+ * any caller.
  *
  *     CertificationRequest     = { CertificationRequestInfo, signature algorithm, signature }
  *     CertificationRequestInfo = { version 0, subject, SubjectPublicKeyInfo, [0] attributes }
@@ -22,14 +23,18 @@ export interface CertificateRequest extends AlternativeNames {
   /** "" if the subject has none. */
   readonly commonName: string;
   readonly publicKey: KeyObject;
-  /** The request without the text around it, in which another program could find another request. */
+  /**
+   * The request without the text around it, in which another program could find another request.
+   */
   readonly pem: string;
 }
 
 const RSA_BITS = { min: 2048, max: 4096 } as const;
 /** An RSA key of 4096 bits has 550 bytes. This also limits the size of the exponent. */
 const KEY_MAX_BYTES = 600;
-/** The first byte of a point that has both coordinates (RFC 5480 §2.2). Go accepts no other form. */
+/**
+ * The first byte of a point that has both coordinates (RFC 5480 §2.2). Go accepts no other form.
+ */
 const UNCOMPRESSED_POINT = 4;
 
 /** Object identifiers as DER content. */
@@ -117,6 +122,7 @@ function signatureOf({ asymmetricKeyType }: KeyObject): (typeof SIGNATURES)[numb
 
 /**
  * Reads a request, and verifies that the caller has its private key.
+ *
  * @throws {RollcallError} `request/refused`, `request/too-large`
  */
 export function readCertificateRequest(pem: string): CertificateRequest {
@@ -128,8 +134,9 @@ export function readCertificateRequest(pem: string): CertificateRequest {
   try {
     return readRequest(Buffer.from(base64, "base64"));
   } catch (error) {
-    if (error instanceof RollcallError && error.code === "wire/malformed")
+    if (error instanceof RollcallError && error.code === "wire/malformed") {
       throw refused(error.message);
+    }
     throw error;
   }
 }
@@ -158,7 +165,9 @@ function readRequest(bytes: Uint8Array): CertificateRequest {
   return { pem, commonName: readCommonName(subject), publicKey, ...readNames(attributes) };
 }
 
-/** Checks the algorithm first: OpenSSL can need seconds to parse a key that defines its own curve. */
+/**
+ * Checks the algorithm first: OpenSSL can need seconds to parse a key that defines its own curve.
+ */
 function readPublicKey(spki: DerValue): KeyObject {
   const [algorithm, bits] = contentOf(spki, TAG.sequence);
   const id = Buffer.from(bytesOf(algorithm, TAG.sequence)).toString("hex");

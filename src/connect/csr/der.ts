@@ -1,5 +1,6 @@
 /**
- * DER (X.690 §10), as far as certificate requests and private keys need it: encodes values, and reads them with checked lengths.
+ * DER (X.690 §10), as far as certificate requests and private keys need it: encodes values, and
+ * reads them with checked lengths.
  *
  *     +-----+--------+---------+
  *     | tag | length | content |   length: 1 byte below 128, else 0x80 + the number of bytes that follow
@@ -38,6 +39,7 @@ export function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
 
 /**
  * Reads values that follow each other.
+ *
  * @throws {RollcallError} `wire/malformed` if their lengths do not add up to those of `bytes`
  */
 export function readDer(bytes: Uint8Array): DerValue[] {
@@ -51,12 +53,20 @@ export function readDer(bytes: Uint8Array): DerValue[] {
   return values;
 }
 
-/** Reads the values in a value with this tag. @throws {RollcallError} `wire/malformed` for any other value */
+/**
+ * Reads the values in a value with this tag.
+ *
+ * @throws {RollcallError} `wire/malformed` for any other value
+ */
 export function contentOf(value: DerValue | undefined, tag: number): DerValue[] {
   return readDer(bytesOf(value, tag));
 }
 
-/** Returns the content of a value with this tag. @throws {RollcallError} `wire/malformed` for any other value */
+/**
+ * Returns the content of a value with this tag.
+ *
+ * @throws {RollcallError} `wire/malformed` for any other value
+ */
 export function bytesOf(value: DerValue | undefined, tag: number): Uint8Array {
   if (value?.tag !== tag) throw malformed();
   return value.content;

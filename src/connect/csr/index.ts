@@ -1,4 +1,7 @@
-/** Names of services and agents in mesh certificates, and requests for such certificates. Agents load it, so it has no library. */
+/**
+ * Names of services and agents in mesh certificates, and requests for such certificates. Agents
+ * load it, so it has no library.
+ */
 export { createCertificateRequest, readCertificateRequest, toPem } from "./certificate-request.ts";
 export type { AlternativeNames, CertificateRequest } from "./certificate-request.ts";
 export { NO_SUPPORTED_KEY, readPrivateKey } from "./private-key.ts";

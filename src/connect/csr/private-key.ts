@@ -1,6 +1,7 @@
 /**
- * Reads the private key of an authority. Checks its structure first: OpenSSL computes with a key while it parses it, which takes
- * minutes for a long DSA key, and seconds for a key that defines its own curve.
+ * Reads the private key of an authority. Checks its structure first: OpenSSL computes with a key
+ * while it parses it, which takes minutes for a long DSA key, and seconds for a key that defines
+ * its own curve.
  */
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { hasUsableSize } from "../../model/index.ts";
@@ -8,7 +9,9 @@ import { bytesOf, contentOf, readDer, TAG, type DerValue } from "./der.ts";
 
 /** The content of an `AlgorithmIdentifier`, in hexadecimal (RFC 3279 §2.3.1). */
 export const RSA_ALGORITHM = "06092a864886f70d0101010500";
-/** The same for the curves that Consul supports: P-224, P-256, P-384 and P-521 (RFC 5480 §2.1.1). */
+/**
+ * The same for the curves that Consul supports: P-224, P-256, P-384 and P-521 (RFC 5480 §2.1.1).
+ */
 export const EC_ALGORITHMS: ReadonlySet<string> = new Set(
   ["06052b81040021", "06082a8648ce3d030107", "06052b81040022", "06052b81040023"].map(
     (curve) => `06072a8648ce3d0201${curve}`,
@@ -36,7 +39,10 @@ const FORMATS: Readonly<Record<string, Format>> = {
   "": { type: "pkcs8", isSupported: wrapsSupportedKey },
 };
 
-/** Returns undefined unless the PEM text has an RSA key of at most 8192 bits, or an EC key with a named curve. */
+/**
+ * Returns undefined unless the PEM text has an RSA key of at most 8192 bits, or an EC key with a
+ * named curve.
+ */
 export function readPrivateKey(pem: string): KeyObject | undefined {
   if (pem.length > PEM_MAX_CHARS) return undefined;
   const [, label = "", base64] = PEM.exec(pem) ?? [];

@@ -39,7 +39,10 @@ function pathOf(id: SpiffeId): string {
   return `${id.kind === "server" ? "agent/server" : "gateway/mesh"}/${datacenter}`;
 }
 
-/** Encodes a part of a path. Leaves the same characters as Go's `URL.String`, so that both create equal names. */
+/**
+ * Encodes a part of a path. Leaves the same characters as Go's `URL.String`, so that both create
+ * equal names.
+ */
 const encodePart = (part: string): string =>
   encodeURIComponent(part.toWellFormed())
     .replace(/%(?:24|26|2B|2C|3A|3B|3D|40)/g, decodeURIComponent)

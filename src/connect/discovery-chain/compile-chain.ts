@@ -1,8 +1,9 @@
 /**
- * Compiles the discovery chain of a service from config entries (Consul: agent/consul/discoverychain/compile.go).
+ * Compiles the discovery chain of a service from config entries (Consul:
+ * agent/consul/discoverychain/compile.go).
  *
- * A request passes the service's router, then splitters, and ends at the target of a resolver. A resolver follows
- * redirects and default subsets, and has further targets for failover.
+ * A request passes the service's router, then splitters, and ends at the target of a resolver. A
+ * resolver follows redirects and default subsets, and has further targets for failover.
  */
 import { refused } from "../../errors/index.ts";
 import { SECOND } from "../../go/index.ts";
@@ -40,8 +41,8 @@ export interface ChainRequest {
   /** Datacenter of targets whose config entry names none. */
   readonly datacenter: string;
   /**
-   * The datacenter of a caller that needs the form of Consul 1.8: IDs without a partition, and modes of mesh gateways only for targets
-   * in other datacenters.
+   * The datacenter of a caller that needs the form of Consul 1.8: IDs without a partition, and
+   * modes of mesh gateways only for targets in other datacenters.
    */
   readonly legacyDatacenter?: string | undefined;
   readonly trustDomain: string;
@@ -59,7 +60,10 @@ interface Resolved {
   readonly entry: ServiceResolver | undefined;
 }
 
-/** @throws {RollcallError} `request/refused` with Consul's text if the entries contradict each other; {LimitError} */
+/**
+ * @throws {RollcallError} `request/refused` with Consul's text if the entries contradict each
+ *   other; {LimitError}
+ */
 export const compileDiscoveryChain = (request: ChainRequest, find: FindEntry): DiscoveryChain =>
   new ChainCompiler(request, find).compile();
 
@@ -68,7 +72,10 @@ class ChainCompiler {
   readonly #find: FindEntry;
   readonly #nodes = new Map<string, DiscoveryNode>();
   readonly #targets = new Map<string, DiscoveryTarget>();
-  /** By the ID of the destination where the search began: thousands of routes can lead through the same redirects. */
+  /**
+   * By the ID of the destination where the search began: thousands of routes can lead through the
+   * same redirects.
+   */
   readonly #resolved = new Map<string, Resolved>();
   /** Protocol of all services of the chain. */
   #protocol = "";
@@ -266,7 +273,10 @@ class ChainCompiler {
     return resolved;
   }
 
-  /** Like Consul, applies the entries of a local service to that of a peer only if the chain refers to the local one too. */
+  /**
+   * Like Consul, applies the entries of a local service to that of a peer only if the chain refers
+   * to the local one too.
+   */
   #findFor<K extends "service-resolver" | "service-defaults">(
     kind: K,
     { Service, Peer }: Destination,

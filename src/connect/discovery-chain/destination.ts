@@ -42,7 +42,9 @@ export function sniOf(destination: Destination, trustDomain: string): string {
 }
 
 /**
- * Returns a destination with the fields of a redirect or failover. Another service has other subsets, and the peer is not inherited.
+ * Returns a destination with the fields of a redirect or failover. Another service has other
+ * subsets, and the peer is not inherited.
+ *
  * @param datacenter that of the chain
  */
 export function redirect(
@@ -90,8 +92,8 @@ const Customization = struct("", {
 });
 
 /**
- * Returns eight hexadecimal digits, or "" without overrides. Names of clusters in Envoy begin with it, so that chains of one
- * service with different overrides do not share them.
+ * Returns eight hexadecimal digits, or "" without overrides. Names of clusters in Envoy begin with
+ * it, so that chains of one service with different overrides do not share them.
  */
 export function customizationHash(overrides: ChainOverrides): string {
   const { protocol = "", connectTimeout = 0, meshGatewayMode = "" } = overrides;

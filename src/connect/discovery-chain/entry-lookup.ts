@@ -19,7 +19,10 @@ const HTTP_PROTOCOLS: ReadonlySet<string> = new Set(["http", "http2", "grpc"]);
 /** Only such requests can be routed and split. */
 export const isHttpLike = (protocol: string): boolean => HTTP_PROTOCOLS.has(protocol);
 
-/** Returns the protocol of a service. `service-defaults` without a protocol mean TCP, whatever `proxy-defaults` contain. */
+/**
+ * Returns the protocol of a service. `service-defaults` without a protocol mean TCP, whatever
+ * `proxy-defaults` contain.
+ */
 export function protocolOf(find: FindEntry, service: string): string {
   const defaults = find("service-defaults", service);
   if (defaults !== undefined) return defaults.Protocol.toLowerCase() || "tcp";
@@ -43,10 +46,14 @@ const protocolInConfig = oncePer(
   },
 );
 
-/** Returns the names of the local services, and of the redirects to peers, to which an entry sends requests; "" is its own. */
+/**
+ * Returns the names of the local services, and of the redirects to peers, to which an entry sends
+ * requests; "" is its own.
+ */
 export function referencesOf(entry: ConfigEntry): readonly string[] {
-  if ("Routes" in entry)
+  if ("Routes" in entry) {
     return (entry.Routes ?? []).map((route) => route.Destination?.Service ?? "");
+  }
   if ("Splits" in entry) return (entry.Splits ?? []).map(({ Service }) => Service);
   if (!("Subsets" in entry)) return [];
   const failovers = Object.values(entry.Failover ?? {}).flatMap(
@@ -56,12 +63,17 @@ export function referencesOf(entry: ConfigEntry): readonly string[] {
   return [entry.Redirect, ...failovers].map((to) => to?.Service ?? "");
 }
 
-/** Returns the names under which Consul reads the entries of a chain, whether or not requests can reach them. */
+/**
+ * Returns the names under which Consul reads the entries of a chain, whether or not requests can
+ * reach them.
+ */
 function namesReadFor(find: FindEntry, service: string) {
-  // Consul does not follow the references of an entry to its own name, even if it has found the entry under another spelling.
+  // Consul does not follow the references of an entry to its own name, even if it has found the
+  // entry under another spelling.
   const addOthers = (names: Set<string>, entry: ConfigEntry | undefined): void => {
-    for (const name of entry === undefined ? [] : referencesOf(entry))
+    for (const name of entry === undefined ? [] : referencesOf(entry)) {
       if (name !== "" && name !== entry?.Name) names.add(name);
+    }
   };
   const router = find("service-router", service);
   const splitters = new Set([router?.Name ?? service]);
@@ -81,7 +93,10 @@ function namesReadFor(find: FindEntry, service: string) {
 export const relatedServices = (find: FindEntry, service: string): ReadonlySet<string> =>
   namesReadFor(find, service)["service-defaults"];
 
-/** Returns the entries that Consul's compiler has for a chain: it reads them in advance, and then looks them up by their exact spelling. */
+/**
+ * Returns the entries that Consul's compiler has for a chain: it reads them in advance, and then
+ * looks them up by their exact spelling.
+ */
 export function findLikeConsul(find: FindEntry, service: string): FindEntry {
   let names: Partial<Record<ConfigEntryKind, ReadonlySet<string>>> | undefined;
   return (kind, name) => {

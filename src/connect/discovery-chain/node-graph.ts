@@ -1,9 +1,15 @@
-/** The nodes of a discovery chain as a graph: cycles, splitters behind splitters, and nodes that no request reaches. */
+/**
+ * The nodes of a discovery chain as a graph: cycles, splitters behind splitters, and nodes that no
+ * request reaches.
+ */
 import { refused } from "../../errors/index.ts";
 import { LimitError, LIMITS, memoryUpTo } from "../../limits/index.ts";
 import type { DiscoveryNode, HeaderModifiers, LoadBalancer } from "../../model/index.ts";
 
-/** A route, split, failover target or redirect counts as this size, besides its names. They can repeat without adding a node. */
+/**
+ * A route, split, failover target or redirect counts as this size, besides its names. They can
+ * repeat without adding a node.
+ */
 export const STEP_BYTES = 512;
 
 /** Limits the time and the memory of one compilation, which cannot yield. */
@@ -23,7 +29,11 @@ export class ChainSize {
     throw new LimitError("discovery_chain_size", text);
   }
 
-  /** Counts shared parts each time, since encodings repeat them. @throws {LimitError} */
+  /**
+   * Counts shared parts each time, since encodings repeat them.
+   *
+   * @throws {LimitError}
+   */
   addValue(value: unknown): void {
     this.add(memoryUpTo(value, this.#leftBytes));
   }
@@ -58,13 +68,17 @@ export const roundWeight = (weight: number): number =>
 
 const HASH_POLICIES: ReadonlySet<string> = new Set(["ring_hash", "maglev"]);
 
-/** Whether requests with the same header, cookie, parameter or source address go to the same instance. */
+/**
+ * Whether requests with the same header, cookie, parameter or source address go to the same
+ * instance.
+ */
 export const isHashBased = (balancer: LoadBalancer | null): boolean =>
   HASH_POLICIES.has(balancer?.Policy ?? "");
 
 /**
- * Returns the load balancer whose hash policies apply to the requests of a splitter. A route has only one list of them, so that it is
- * that of the first resolver with such policies that follows the splitter directly.
+ * Returns the load balancer whose hash policies apply to the requests of a splitter. A route has
+ * only one list of them, so that it is that of the first resolver with such policies that follows
+ * the splitter directly.
  */
 function loadBalancerOf(nodes: NodesByKey, splits: DiscoveryNode["Splits"]): LoadBalancer | null {
   const balancers = (splits ?? []).map(({ NextNode }) => nodes.get(NextNode)?.LoadBalancer ?? null);
@@ -76,7 +90,10 @@ type Split = NonNullable<DiscoveryNode["Splits"]>[number];
 /** Envoy's limit for one route or split. */
 export const HEADERS_MAX = 1000;
 
-/** Returns the header changes of two splits that a request passes. As in Consul, the inner one takes precedence for requests, the outer one for responses. */
+/**
+ * Returns the header changes of two splits that a request passes. As in Consul, the inner one takes
+ * precedence for requests, the outer one for responses.
+ */
 function mergeDefinitions(
   outer: Split["Definition"],
   inner: Split["Definition"],
@@ -108,7 +125,9 @@ function mergeModifiers(
 
 /**
  * Replaces each split whose next node is a splitter by that node's splits. The graph has no cycle.
- * @throws {LimitError} if there are too many: nested splitters multiply, and each split repeats the headers of those before it
+ *
+ * @throws {LimitError} if there are too many: nested splitters multiply, and each split repeats the
+ *   headers of those before it
  */
 export function flattenSplitters(nodes: NodesByKey, size: ChainSize): NodesByKey {
   const flat = new Map<string, DiscoveryNode["Splits"]>();

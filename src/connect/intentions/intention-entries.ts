@@ -12,7 +12,10 @@ import {
   type SourceIntention,
 } from "../../model/index.ts";
 
-/** Returns one intention for each source, in the same order. All sources of an entry with an unknown field are denied. */
+/**
+ * Returns one intention for each source, in the same order. All sources of an entry with an unknown
+ * field are denied.
+ */
 export const intentionsOf = oncePer((entry: ServiceIntentions): readonly Intention[] =>
   (entry.Sources ?? []).map((source) => {
     const intention: Intention = {
@@ -36,8 +39,9 @@ export const intentionsOf = oncePer((entry: ServiceIntentions): readonly Intenti
       CreateIndex: entry.CreateIndex,
       ModifyIndex: entry.ModifyIndex,
     };
-    if (unknownFieldsOf(entry).length > 0)
+    if (unknownFieldsOf(entry).length > 0) {
       return enforceableIntention(withUnknownFieldsOf(intention, entry));
+    }
     return intention.ID === "" ? intention : withIntentionHash(intention);
   }),
 );

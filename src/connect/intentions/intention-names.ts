@@ -1,4 +1,7 @@
-/** The names of services in intentions, which clients can write as `[[partition/]namespace/]name` or `peer:peer/name`. */
+/**
+ * The names of services in intentions, which clients can write as `[[partition/]namespace/]name` or
+ * `peer:peer/name`.
+ */
 import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import { requireLocalScope, type Intention } from "../../model/index.ts";
@@ -7,6 +10,7 @@ const PEER_PREFIX = "peer:";
 
 /**
  * Returns the name of the service.
+ *
  * @throws {RollcallError} `request/bad` if it is not a local service
  */
 export function parseServiceName(given: string): string {
@@ -33,7 +37,9 @@ export function parseSourceName(given: string): Pick<Intention, "SourcePeer" | "
 }
 
 /**
- * Returns a single intention as a client wrote it. Older servers would drop the fields that this refuses.
+ * Returns a single intention as a client wrote it. Older servers would drop the fields that this
+ * refuses.
+ *
  * @throws {RollcallError} if a service is not local
  */
 export function toLocalIntention(body: Intention): Intention {

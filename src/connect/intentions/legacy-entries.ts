@@ -1,6 +1,6 @@
 /**
- * Converts between the intentions table of Consul 1.8 and `service-intentions` entries: for reads and writes of entries before the
- * migration, and for the migration.
+ * Converts between the intentions table of Consul 1.8 and `service-intentions` entries: for reads
+ * and writes of entries before the migration, and for the migration.
  */
 import { groupBy } from "../../collections/index.ts";
 import { compareKeys } from "../../go/index.ts";
@@ -65,7 +65,9 @@ function forDestination(intentions: readonly Intention[], name: string): readonl
 }
 
 /**
- * Returns the intentions that replace those of the entry's destination. Intentions for the same sources keep their IDs.
+ * Returns the intentions that replace those of the entry's destination. Intentions for the same
+ * sources keep their IDs.
+ *
  * @param entry normalized
  */
 export function tableChangeOf(
@@ -84,8 +86,9 @@ export function tableChangeOf(
 }
 
 /**
- * Yields the entries that replace the table. Intentions of other namespaces never applied, and are dropped. The namespace `*` becomes
- * `default`, unless an intention with the same names has precedence.
+ * Yields the entries that replace the table. Intentions of other namespaces never applied, and are
+ * dropped. The namespace `*` becomes `default`, unless an intention with the same names has
+ * precedence.
  */
 export function* migratedEntriesOf(intentions: readonly Intention[]): Generator<ServiceIntentions> {
   const local = intentions.filter(
@@ -103,7 +106,10 @@ export function* migratedEntriesOf(intentions: readonly Intention[]): Generator<
   }
 }
 
-/** An entry cannot have both IDs and permissions. One with permissions loses its IDs, and gets the metadata of all its sources. */
+/**
+ * An entry cannot have both IDs and permissions. One with permissions loses its IDs, and gets the
+ * metadata of all its sources.
+ */
 function migratedEntry(Name: string, intentions: readonly Intention[]): ServiceIntentions {
   const entry = { ...ZERO_SERVICE_INTENTIONS, Name };
   if (!intentions.some(({ Permissions }) => Permissions?.length)) {

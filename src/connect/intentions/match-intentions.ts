@@ -13,13 +13,18 @@ import {
 /** Matches every service. */
 export const WILDCARD = "*";
 
-/** Exact names take precedence over wildcards: first that of the destination, then that of the source. */
+/**
+ * Exact names take precedence over wildcards: first that of the destination, then that of the
+ * source.
+ */
 export const precedenceOf = (source: string, destination: string): number =>
   (destination === WILDCARD ? 6 : 9) - (source === WILDCARD ? 1 : 0);
 
 /**
  * Reads the intentions once, for any number of services.
- * @returns a function that returns the intentions that can apply to one of `names`; the one that decides comes first
+ *
+ * @returns a function that returns the intentions that can apply to one of `names`; the one that
+ *   decides comes first
  */
 export function intentionMatcher(
   intentions: readonly Intention[],
@@ -28,8 +33,9 @@ export function intentionMatcher(
 ): (name: string) => readonly Intention[] {
   const byName = new Map([WILDCARD, ...names].map((name) => [foldCase(name), [] as Intention[]]));
   for (const one of intentions) {
-    if (side === "destination" || hasLocalSource(one))
+    if (side === "destination" || hasLocalSource(one)) {
       byName.get(foldedNamesOf(one)[side])?.push(one);
+    }
   }
   return (name) =>
     [...new Set([foldCase(name), WILDCARD])]
@@ -48,7 +54,10 @@ export function byPrecedence(a: Intention, b: Intention): number {
   );
 }
 
-/** Returns the intention that decides about a connection of a local service, as proxies enforce it; undefined: the default applies. */
+/**
+ * Returns the intention that decides about a connection of a local service, as proxies enforce it;
+ * undefined: the default applies.
+ */
 export function decidingIntention(
   intentions: readonly Intention[],
   source: string,

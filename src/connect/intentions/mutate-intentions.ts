@@ -1,4 +1,7 @@
-/** The changes of single sources in a `service-intentions` entry, with Consul's results and errors (agent/consul/state/intention.go). */
+/**
+ * The changes of single sources in a `service-intentions` entry, with Consul's results and errors
+ * (agent/consul/state/intention.go).
+ */
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
@@ -19,8 +22,8 @@ export interface IntentionEntries {
 }
 
 /**
- * Returns the changed entry without its hash, which is deleted if it has no sources; undefined if nothing changes.
- * As in Consul, a name selects the first source with it, also one of a peer.
+ * Returns the changed entry without its hash, which is deleted if it has no sources; undefined if
+ * nothing changes. As in Consul, a name selects the first source with it, also one of a peer.
  *
  * @throws {RollcallError} `request/refused`
  */
@@ -85,7 +88,10 @@ function splice(
 
 const keyOf = ({ Peer, Name }: SourceIntention): string => `${Peer.length} ${Peer}${Name}`;
 
-/** Returns a function that returns why a source cannot replace the one with its name: an ID is neither added nor changed. */
+/**
+ * Returns a function that returns why a source cannot replace the one with its name: an ID is
+ * neither added nor changed.
+ */
 export function conflictingSourceOf(
   known: ServiceIntentions,
 ): (source: SourceIntention) => string | undefined {
@@ -99,6 +105,7 @@ export function conflictingSourceOf(
 
 /**
  * Returns the entry that replaces a stored one: sources with an ID keep their time of creation.
+ *
  * @throws {RollcallError} `request/refused` for a source that conflicts with a stored one
  */
 export function withCreateTimes(

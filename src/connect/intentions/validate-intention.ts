@@ -1,4 +1,7 @@
-/** Normalizes and validates an intention that is written by its ID (Consul: agent/structs/intention.go). */
+/**
+ * Normalizes and validates an intention that is written by its ID (Consul:
+ * agent/structs/intention.go).
+ */
 import { formatErrorList, refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import { isLocalScope, type Intention } from "../../model/index.ts";
@@ -9,6 +12,7 @@ import { isAction } from "./validate-permissions.ts";
 
 /**
  * Returns the intention with the default namespaces and type.
+ *
  * @throws {RollcallError} `request/refused` with all errors
  */
 export function normalizeIntention(given: Intention): Intention {
@@ -42,8 +46,9 @@ export const isOtherNamespace = (name: string): boolean =>
   name !== WILDCARD && !isLocalScope("namespace", name);
 
 function namespaceOf(side: string, name: string): string {
-  if (isOtherNamespace(name))
+  if (isOtherNamespace(name)) {
     throw refused(`Invalid ${side} namespace ${goQuote(name)}: ${NO_NAMESPACES}`);
+  }
   return name === WILDCARD ? name : "default";
 }
 

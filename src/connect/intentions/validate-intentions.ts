@@ -1,4 +1,7 @@
-/** Normalizes and validates `service-intentions`: the sources of a destination, and what each may request. */
+/**
+ * Normalizes and validates `service-intentions`: the sources of a destination, and what each may
+ * request.
+ */
 import { formatErrorList } from "../../errors/index.ts";
 import { encodeKeyText, goQuote } from "../../go/index.ts";
 import {
@@ -49,7 +52,9 @@ type Meta = ServiceIntentions["Meta"];
 const countOf = (meta: Meta): number => Object.keys(meta ?? {}).length;
 
 /**
- * Returns the first error of an entry that a client writes: Consul's rules, and those of the leader.
+ * Returns the first error of an entry that a client writes: Consul's rules, and those of the
+ * leader.
+ *
  * @throws {LimitError}
  */
 export function validateIntentions(entry: ServiceIntentions): string | undefined {
@@ -69,7 +74,10 @@ export function validateIntentions(entry: ServiceIntentions): string | undefined
   return undefined;
 }
 
-/** Returns Consul's first error for a normalized entry. The state machine uses it, so it has no further rules. */
+/**
+ * Returns Consul's first error for a normalized entry. The state machine uses it, so it has no
+ * further rules.
+ */
 export function validateEntry(entry: ServiceIntentions, style: WriteStyle): string | undefined {
   const { Name, Sources, JWT, Meta } = entry;
   const error = validateName(Name) ?? validateJwt(JWT);

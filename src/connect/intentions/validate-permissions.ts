@@ -1,4 +1,6 @@
-/** Validates the permissions of intentions, and the conditions of which HTTP requests they apply to. */
+/**
+ * Validates the permissions of intentions, and the conditions of which HTTP requests they apply to.
+ */
 import { goQuote } from "../../go/index.ts";
 import { LimitError, LIMITS, memoryUpTo } from "../../limits/index.ts";
 import { validateEnvoyRegex } from "../../model/filter/index.ts";
@@ -88,7 +90,10 @@ interface Patterns {
   readonly QueryParam?: readonly { readonly Regex?: string }[] | null;
 }
 
-/** Returns the first regular expression that Envoy refuses. The state machine accepts them, so stored entries can have one. */
+/**
+ * Returns the first regular expression that Envoy refuses. The state machine accepts them, so
+ * stored entries can have one.
+ */
 export const validatePatterns = oncePer((match: Patterns): string | undefined => {
   const patterns = [
     ["PathRegex", match.PathRegex] as const,
@@ -116,7 +121,10 @@ export function validatePermissionPatterns(
 const countSet = (...values: readonly (string | boolean)[]): number =>
   values.filter((value) => value !== "" && value !== false).length;
 
-/** Returns the memory of permissions in the rules of Envoy, where each one that allows repeats all before it. */
+/**
+ * Returns the memory of permissions in the rules of Envoy, where each one that allows repeats all
+ * before it.
+ */
 export function measurePermissions(permissions: readonly { readonly Action: string }[]): number {
   let [before, total] = [0, 0];
   for (const permission of permissions) {

@@ -1,6 +1,6 @@
 /**
- * Merges the settings of config entries into the registration of a proxy. Settings of the registration take precedence
- * (Consul: agent/configentry/merge_service_config.go).
+ * Merges the settings of config entries into the registration of a proxy. Settings of the
+ * registration take precedence (Consul: agent/configentry/merge_service_config.go).
  */
 import {
   type ConnectProxyConfig,
@@ -54,8 +54,8 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
 }
 
 /**
- * Like `mergeServiceConfig`, for a program that configures the proxy itself. Adds the settings that agents do not apply, and for a
- * transparent proxy the upstreams that only config entries name.
+ * Like `mergeServiceConfig`, for a program that configures the proxy itself. Adds the settings that
+ * agents do not apply, and for a transparent proxy the upstreams that only config entries name.
  */
 export function mergeCompletely(proxy: NodeService, config: ServiceConfig): NodeService {
   const { Proxy } = mergeServiceConfig(proxy, config);
@@ -118,7 +118,10 @@ function mergeUpstream(
   };
 }
 
-/** Merges maps in depth. Lists are not merged. As in Consul, a default also replaces 0, false and "", but not inside a block. */
+/**
+ * Merges maps in depth. Lists are not merged. As in Consul, a default also replaces 0, false and
+ * "", but not inside a block.
+ */
 function merge(own: Settings | null, defaults: Settings | null, isBlock = false): Settings | null {
   if (defaults === null || Object.keys(defaults).length === 0) return own;
   const merged: Record<string, unknown> = { ...defaults, ...own };

@@ -1,4 +1,7 @@
-/** Collects the settings of a service's proxies from config entries (Consul: agent/configentry/resolve.go). */
+/**
+ * Collects the settings of a service's proxies from config entries (Consul:
+ * agent/configentry/resolve.go).
+ */
 import { formatDuration } from "../../go/index.ts";
 import {
   AccessLogsConfig,
@@ -22,7 +25,10 @@ interface ServiceConfigRequest {
   readonly MeshGateway: { readonly Mode: string };
 }
 
-/** Returns the request for the settings of a sidecar or gateway. Those of a sidecar belong to the service behind it. */
+/**
+ * Returns the request for the settings of a sidecar or gateway. Those of a sidecar belong to the
+ * service behind it.
+ */
 export const serviceConfigRequest = ({
   Kind,
   Service,
@@ -88,7 +94,11 @@ export function resolveServiceConfig(
   };
 }
 
-/** Returns the settings of the requested upstreams, of those with overrides, and of `*`. @param gatewayMode that of the config entries */
+/**
+ * Returns the settings of the requested upstreams, of those with overrides, and of `*`.
+ *
+ * @param gatewayMode that of the config entries
+ */
 function upstreamConfigs(
   find: FindEntry,
   request: ServiceConfigRequest,

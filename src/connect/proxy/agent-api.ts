@@ -9,7 +9,10 @@ export interface GetRequest {
 }
 
 export interface AgentApi {
-  /** Yields the body of the response, then each changed one. Retries after failures. Ends when `signal` aborts. */
+  /**
+   * Yields the body of the response, then each changed one. Retries after failures. Ends when
+   * `signal` aborts.
+   */
   follow(request: GetRequest, signal: AbortSignal): AsyncIterable<string>;
   /** @throws {RollcallError} if there is no response with status 200 */
   get(request: GetRequest, signal: AbortSignal): Promise<string>;

@@ -1,6 +1,6 @@
 /**
- * Decides which services may connect, by the intentions of the datacenter. An intention that changes to deny also closes open
- * connections; with Consul's proxy they stay open.
+ * Decides which services may connect, by the intentions of the datacenter. An intention that
+ * changes to deny also closes open connections; with Consul's proxy they stay open.
  */
 import { bool, jsonDecoder, struct, text } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
@@ -20,7 +20,10 @@ export interface AuthorizerOptions {
   readonly service: string;
 }
 
-/** Decisions are also repeated at this interval, since the default policy and the rights of the token can change too. */
+/**
+ * Decisions are also repeated at this interval, since the default policy and the rights of the
+ * token can change too.
+ */
 const REPEAT_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Callers whose decision is stored. Each has a valid certificate. */
@@ -51,8 +54,8 @@ export class Authorizer implements Disposable {
   }
 
   /**
-   * Decides about a new connection. Until the result is disposed of, `close` is called if the decision changes.
-   * The decision is a refusal if the agent does not respond.
+   * Decides about a new connection. Until the result is disposed of, `close` is called if the
+   * decision changes. The decision is a refusal if the agent does not respond.
    */
   admit(uri: string, close: () => void): Disposable & { readonly decision: Promise<Decision> } {
     const caller = this.#callers.get(uri) ?? this.#addCaller(uri);
@@ -123,7 +126,10 @@ export class Authorizer implements Disposable {
     await Promise.all([...this.#callers].map(([uri, caller]) => this.#decideAbout(uri, caller)));
   }
 
-  /** Closes connections that are no longer allowed. The last decision stays in use while the agent does not respond. */
+  /**
+   * Closes connections that are no longer allowed. The last decision stays in use while the agent
+   * does not respond.
+   */
   async #decideAbout(uri: string, caller: Caller): Promise<void> {
     const decision = await this.#authorize(uri).catch(() => undefined);
     if (decision === undefined) return;

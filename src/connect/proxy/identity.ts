@@ -1,4 +1,7 @@
-/** The certificate of the proxied service, and the authorities that sign those of all services. Follows their renewal. */
+/**
+ * The certificate of the proxied service, and the authorities that sign those of all services.
+ * Follows their renewal.
+ */
 import { jsonDecoder, list, struct, text } from "../../model/index.ts";
 import type { Logger, TlsContext } from "../../platform/index.ts";
 import type { AgentApi } from "./agent-api.ts";

@@ -1,4 +1,7 @@
-/** The public listener: accepts TLS connections of other services, and passes those that intentions allow to the service. */
+/**
+ * The public listener: accepts TLS connections of other services, and passes those that intentions
+ * allow to the service.
+ */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
 import { BUDGET_SHARE, LimitLog, MemoryBudget } from "../../limits/index.ts";

@@ -1,6 +1,6 @@
 /**
- * The built-in proxy of the service mesh (`rollcall connect proxy`): TLS between services without Envoy, at the level of
- * connections.
+ * The built-in proxy of the service mesh (`rollcall connect proxy`): TLS between services without
+ * Envoy, at the level of connections.
  *
  *     program --> upstream listener ==TLS==> public listener of another proxy --> service
  *
@@ -27,6 +27,7 @@ export interface ProxyOptions {
 
 /**
  * Runs until `signal` aborts.
+ *
  * @throws {RollcallError} if the first listeners cannot be opened; later failures are logged
  */
 export async function runProxy(options: ProxyOptions, signal: AbortSignal): Promise<void> {
@@ -85,7 +86,10 @@ class Listeners implements AsyncDisposable {
     });
   }
 
-  /** Opens and closes listeners. Returns the errors of those that could not be opened; the next call tries again. */
+  /**
+   * Opens and closes listeners. Returns the errors of those that could not be opened; the next call
+   * tries again.
+   */
   async apply({ inbound, upstreams }: ProxySettings): Promise<readonly unknown[]> {
     const { traffic, ...options } = this.#options;
     const shared = { ...options, identity: () => this.#requireIdentity() };

@@ -9,8 +9,8 @@ const RECORD_BYTES = 16_384;
 const BUFFERED_BYTES_MAX = 256 * 1024;
 
 /**
- * Resolves when both streams are closed, and never rejects. When one ends, the other one receives what is left, and ends too.
- * Takes ownership of both.
+ * Resolves when both streams are closed, and never rejects. When one ends, the other one receives
+ * what is left, and ends too. Takes ownership of both.
  */
 export async function relay(
   client: Duplex,
@@ -26,7 +26,9 @@ export async function relay(
   traffic.openCount -= 1;
 }
 
-/** `pipe` would need a second listener to count, and does not end the target when the source fails. */
+/**
+ * `pipe` would need a second listener to count, and does not end the target when the source fails.
+ */
 function copy(from: Duplex, to: Duplex, clock: Clock, count: (byteCount: number) => void): void {
   const uncork = (): void => to.uncork();
   const abort = (): void => {
@@ -35,7 +37,8 @@ function copy(from: Duplex, to: Duplex, clock: Clock, count: (byteCount: number)
   };
   from.on("data", (bytes: Uint8Array) => {
     count(bytes.byteLength);
-    // More data usually follows a full record. One system call writes all that arrives in this iteration of the event loop.
+    // More data usually follows a full record. One system call writes all that arrives in this
+    // iteration of the event loop.
     if (bytes.byteLength >= RECORD_BYTES && to.writableCorked === 0) {
       to.cork();
       clock.after(0, uncork);

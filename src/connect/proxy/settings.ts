@@ -1,4 +1,7 @@
-/** The settings of a proxy, which its registration with the agent contains (Consul docs: "Built-In Proxy Options"). */
+/**
+ * The settings of a proxy, which its registration with the agent contains (Consul docs: "Built-In
+ * Proxy Options").
+ */
 import {
   ConnectProxyConfig,
   int,
@@ -60,8 +63,9 @@ export const decodeRegistration = jsonDecoder(Registration, { unknown: "ignore" 
 export function settingsOf({ Kind, Port, Proxy }: Registration): ProxySettings {
   if (Kind !== "connect-proxy") throw new Error("service is not a Connect proxy");
   const field = unsupportedFieldOf(Proxy);
-  if (field !== undefined)
+  if (field !== undefined) {
     throw new Error(`${field} is not supported: remove it from the registration`);
+  }
   if (Proxy.EnvoyExtensions?.length || Proxy.MutualTLSMode === "permissive") {
     throw new Error("EnvoyExtensions and MutualTLSMode permissive need Envoy as the proxy");
   }

@@ -1,4 +1,7 @@
-/** The traffic of one listener, counted in plain numbers: a measurement for each chunk would cost more than its transport. */
+/**
+ * The traffic of one listener, counted in plain numbers: a measurement for each chunk would cost
+ * more than its transport.
+ */
 export interface Traffic {
   /** Accepted connections since the start, without denied ones. */
   connectionCount: number;

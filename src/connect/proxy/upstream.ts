@@ -1,8 +1,9 @@
 /**
- * A listener on loopback for one upstream: programs connect to it without TLS, and it connects to a healthy instance of the
- * upstream with the certificate of the proxied service.
+ * A listener on loopback for one upstream: programs connect to it without TLS, and it connects to a
+ * healthy instance of the upstream with the certificate of the proxied service.
  *
- * The instance with the fewest connections comes first. If it does not accept the connection, the next one is tried.
+ * The instance with the fewest connections comes first. If it does not accept the connection, the
+ * next one is tried.
  */
 import type { Duplex } from "node:stream";
 import { getOrCreate } from "../../collections/index.ts";
@@ -65,7 +66,11 @@ const rejection = (signal: AbortSignal): Promise<never> =>
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });
   });
 
-/** Disposing closes its connections. @throws {RollcallError} `net/bind` */
+/**
+ * Disposing closes its connections.
+ *
+ * @throws {RollcallError} `net/bind`
+ */
 export async function listenUpstream(options: UpstreamOptions): Promise<AsyncDisposable> {
   const { platform, settings, logger } = options;
   const upstream = new Upstream(options);

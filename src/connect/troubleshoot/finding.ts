@@ -18,11 +18,17 @@ export const unknown = withStatus("unknown");
 
 export interface Instances {
   readonly nodes: readonly CheckServiceNode[];
-  /** The permissions without which the servers may have left out instances; "" if the list is complete. */
+  /**
+   * The permissions without which the servers may have left out instances; "" if the list is
+   * complete.
+   */
   readonly missing: string;
 }
 
-/** Returns a failure that follows from the absence of instances. It is certain only if the token may read all of them. */
+/**
+ * Returns a failure that follows from the absence of instances. It is certain only if the token may
+ * read all of them.
+ */
 export function failedUnlessHidden(
   lists: readonly Instances[],
   text: string,

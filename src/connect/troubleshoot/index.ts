@@ -1,6 +1,7 @@
 /**
- * Follows a request from one service to another through the state of the mesh, and names the first step that fails. It sends no
- * request: it reads what the proxies get from the servers, and what the agents report through gossip.
+ * Follows a request from one service to another through the state of the mesh, and names the first
+ * step that fails. It sends no request: it reads what the proxies get from the servers, and what
+ * the agents report through gossip.
  */
 import {
   TROUBLESHOOTING_STEPS,
@@ -80,7 +81,10 @@ function findingOf(error: unknown): Finding {
   throw error;
 }
 
-/** Removes the branches that fail from `open`. While another one is left, only a part of the requests fails. */
+/**
+ * Removes the branches that fail from `open`. While another one is left, only a part of the
+ * requests fails.
+ */
 async function checkBranches(
   context: StepContext,
   open: Set<Branch>,

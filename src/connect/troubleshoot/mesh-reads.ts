@@ -1,4 +1,7 @@
-/** The reads of one answer. All have the caller's token, and use only methods that Consul's servers have too. */
+/**
+ * The reads of one answer. All have the caller's token, and use only methods that Consul's servers
+ * have too.
+ */
 import type { Authorizer } from "../../acl/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { CaRoot, ConfigEntry, DiscoveryTarget } from "../../model/index.ts";
@@ -43,6 +46,7 @@ export class MeshReads {
 
   /**
    * Sends each query once, so that all steps see the same state.
+   *
    * @throws {UnreadableError} without permission, and for the errors of another datacenter
    */
   call<M extends MethodName>(
@@ -81,7 +85,10 @@ export class MeshReads {
     return this.#health("Health.ServiceNodes", place, filter);
   }
 
-  /** Returns the sidecars of a service, its native instances, and its terminating gateways. Of a peer: its mesh gateways. */
+  /**
+   * Returns the sidecars of a service, its native instances, and its terminating gateways. Of a
+   * peer: its mesh gateways.
+   */
   proxies(place: Place, filter = ""): Promise<Instances> {
     return this.#health("Health.ConnectNodes", place, filter);
   }
@@ -96,7 +103,8 @@ export class MeshReads {
     const { value, meta } = await this.call(method, { ...all, ...where, ServiceName, Filter });
     const { authorizer } = this.#context;
     const isOfService = method === "Health.ServiceNodes" && Peer === "";
-    // Consul 1.8 does not tell that it has filtered a list, and no server tells the anonymous token.
+    // Consul 1.8 does not tell that it has filtered a list, and no server tells the anonymous
+    // token.
     const mayRead = isOfService
       ? authorizer.allows("service", ServiceName, "read") && authorizer.allowsAll("node", "read")
       : this.#readsCatalog || (Peer !== "" && authorizer.allowsAny("service", "write"));
@@ -117,11 +125,15 @@ export class MeshReads {
     return { nodes: value.Nodes, missing: this.#readsCatalog ? "" : ALL_SERVICES };
   }
 
-  /** Returns the terminating gateways of a service that only the `Destination` of its `service-defaults` defines; undefined for others. */
+  /**
+   * Returns the terminating gateways of a service that only the `Destination` of its
+   * `service-defaults` defines; undefined for others.
+   */
   async destinationGateways({ Service, Peer }: DiscoveryTarget): Promise<Instances | undefined> {
     const defaults = Peer === "" ? await this.entry("service-defaults", Service) : undefined;
-    if (defaults === undefined || !("Destination" in defaults) || !defaults.Destination)
+    if (defaults === undefined || !("Destination" in defaults) || !defaults.Destination) {
       return undefined;
+    }
     const query = { ServiceName: Service, ServiceKind: "terminating-gateway" };
     const { value } = await this.call("Internal.ServiceGateways", query);
     return { nodes: value.Nodes ?? [], missing: this.#readsCatalog ? "" : ALL_SERVICES };

@@ -1,4 +1,7 @@
-/** The last step: the faults that the agents on both ends report through gossip, and that no health check shows (model/reports/member-faults.ts). */
+/**
+ * The last step: the faults that the agents on both ends report through gossip, and that no health
+ * check shows (model/reports/member-faults.ts).
+ */
 import {
   CLOCK_TAG,
   CONFLICT_TAG,

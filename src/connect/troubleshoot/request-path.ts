@@ -1,4 +1,7 @@
-/** Where the requests of a source go: its proxies, its upstream, and the targets of the discovery chain that receive them now. */
+/**
+ * Where the requests of a source go: its proxies, its upstream, and the targets of the discovery
+ * chain that receive them now.
+ */
 import {
   DiscoveryTarget,
   foldCase,
@@ -31,8 +34,8 @@ export interface Branch {
 export const isCritical = ({ Status }: HealthCheck): boolean => Status === "critical";
 
 /**
- * Returns the checks that tell whether a proxy runs. An alias repeats the state of the service behind it, and the checks of a failed agent
- * are outdated.
+ * Returns the checks that tell whether a proxy runs. An alias repeats the state of the service
+ * behind it, and the checks of a failed agent are outdated.
  */
 export function ownChecks({ Service, Checks }: CheckServiceNode): readonly HealthCheck[] {
   if (Checks?.some((one) => one.CheckID === "serfHealth" && isCritical(one))) return [];
@@ -44,7 +47,10 @@ export function ownChecks({ Service, Checks }: CheckServiceNode): readonly Healt
   );
 }
 
-/** Returns what sends the requests of a source into the mesh: its sidecars, its native instances, or the gateways with its name. */
+/**
+ * Returns what sends the requests of a source into the mesh: its sidecars, its native instances, or
+ * the gateways with its name.
+ */
 export async function readSenders(reads: MeshReads, Service: string): Promise<Instances> {
   const own = await reads.instances({ Service });
   if (own.nodes.some((one) => one.Service.Kind.endsWith("-gateway"))) return own;
@@ -69,7 +75,10 @@ export async function readSidecars(
   return sidecars;
 }
 
-/** Without a peer in the question, a local upstream comes first. A transparent proxy reaches the local service without one. */
+/**
+ * Without a peer in the question, a local upstream comes first. A transparent proxy reaches the
+ * local service without one.
+ */
 export function upstreamOf(
   { Proxy }: NodeService,
   { destination, peer }: Question,
@@ -111,7 +120,8 @@ async function readTargets(
   upstream: Pick<Upstream, "DestinationPeer" | "MeshGateway"> & Partial<Upstream>,
 ): Promise<readonly Targets[]> {
   const { DestinationPeer: Peer, MeshGateway, Datacenter = "", Config } = upstream;
-  // The chain of an imported service is the peer's. Servers without a certificate authority compile none.
+  // The chain of an imported service is the peer's. Servers without a certificate authority compile
+  // none.
   if (Peer !== "" || (await reads.activeRoot()) === undefined) {
     const place = { Service: Name, Peer, Datacenter: Datacenter || reads.datacenter };
     return [[{ ...zeroValue(DiscoveryTarget), ...place, MeshGateway }]];

@@ -1,4 +1,6 @@
-/** The part of each step that concerns all requests of the source, whichever target receives them. */
+/**
+ * The part of each step that concerns all requests of the source, whichever target receives them.
+ */
 import { X509Certificate } from "node:crypto";
 import { formatTime, timeAt } from "../../go/index.ts";
 import {
@@ -36,7 +38,10 @@ export interface StepContext extends Question {
   readonly nowMs: number;
   /** The default policy of this agent for connections without an intention. */
   readonly isAllowedByDefault: boolean;
-  /** The gossip tags of the live members that the caller may read, by name. Undefined if the source is in another datacenter. */
+  /**
+   * The gossip tags of the live members that the caller may read, by name. Undefined if the source
+   * is in another datacenter.
+   */
   readonly memberTags: ReadonlyMap<string, Readonly<Record<string, string>>> | undefined;
 }
 
@@ -67,8 +72,9 @@ export async function checkSourceProxies({ reads, source }: StepContext): Promis
       "Add `connect { sidecar_service {} }` to its definition. Without a sidecar, its requests bypass the mesh and its intentions.";
     return failedUnlessHidden([senders], `${source} has no sidecar.`, advice);
   }
-  if (nodes.every(({ Service }) => Service.Connect.Native))
+  if (nodes.every(({ Service }) => Service.Connect.Native)) {
     return passed(`${source} is native to the mesh, and needs no sidecar.`);
+  }
   const stopped = nodes.filter((one) => ownChecks(one).some(isCritical));
   const finding = describeProxies(source, senders);
   // No other proxy takes the requests of an instance whose sidecar has stopped.
@@ -80,7 +86,11 @@ export async function checkSourceProxies({ reads, source }: StepContext): Promis
     : finding;
 }
 
-/** Tells whether one of the proxies runs. @param total the number of all proxies of the service */
+/**
+ * Tells whether one of the proxies runs.
+ *
+ * @param total the number of all proxies of the service
+ */
 export function describeProxies(
   name: string,
   proxies: Instances,
@@ -123,7 +133,8 @@ export async function checkAuthority({ reads, nowMs, destination }: StepContext)
     );
   }
   const root = new X509Certificate(active.RootCert);
-  // A cross-signed certificate has the key of the root, and may expire. The last of the others signs.
+  // A cross-signed certificate has the key of the root, and may expire. The last of the others
+  // signs.
   const signing = (active.IntermediateCerts ?? [])
     .map((pem) => new X509Certificate(pem))
     .findLast(({ publicKey }) => !publicKey.equals(root.publicKey));
@@ -157,10 +168,11 @@ export async function checkSourceRoute(context: StepContext): Promise<Finding> {
   );
   if (lacking.length === 0) {
     const upstream = sidecars.map((one) => upstreamOf(one, context)).find(Boolean);
-    if (upstream === undefined)
+    if (upstream === undefined) {
       return passed(
         `The transparent proxy of ${source} forwards requests for the virtual IP of ${destination}.`,
       );
+    }
     const address =
       upstream.LocalBindSocketPath ||
       `${upstream.LocalBindAddress || "127.0.0.1"}:${upstream.LocalBindPort}`;
@@ -193,8 +205,9 @@ async function checkIngress({ reads, source, destination }: StepContext): Promis
   const found = value.Services?.find(
     ({ Service }) => foldCase(Service.Name) === foldCase(destination),
   );
-  if (found !== undefined)
+  if (found !== undefined) {
     return passed(`${source} forwards port ${found.Port} to ${destination}.`);
+  }
   // The list lacks the services that the token may not read.
   await reads.entry("service-defaults", destination);
   const advice = `Add it to a listener with its protocol in the config entry \`ingress-gateway\` of ${source}.`;
@@ -215,15 +228,17 @@ async function checkApiGateway({ reads, source, destination }: StepContext): Pro
     ...(gateway.Listeners ?? []).flatMap(({ TLS }) => TLS.Certificates ?? []),
   ];
   const entries = new Map<string, ConfigEntry | undefined>();
-  for (const { Kind, Name } of references)
+  for (const { Kind, Name } of references) {
     entries.set(`${Kind}/${Name}`, await reads.entry(Kind, Name));
+  }
   const found = apiListenersOf(gateway, bound, ({ Kind, Name }) =>
     entries.get(`${Kind}/${Name}`),
   ).find(({ routes }) =>
     routes.flatMap(servicesOf).some(({ Name }) => foldCase(Name) === foldCase(destination)),
   );
-  if (found !== undefined)
+  if (found !== undefined) {
     return passed(`${source} has a route from port ${found.Port} to ${destination}.`);
+  }
   const advice =
     "Write an `http-route` or a `tcp-route`. If one exists, its `Status` or that of the gateway says why it is not used.";
   return failed(`No listener of ${source} has a route to ${destination}.`, advice);

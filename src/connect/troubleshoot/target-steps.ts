@@ -1,4 +1,7 @@
-/** The part of each step that concerns one target of the requests. A step without a finding has nothing to check for it. */
+/**
+ * The part of each step that concerns one target of the requests. A step without a finding has
+ * nothing to check for it.
+ */
 import {
   enforceableIntentions,
   PEERING_STATE,
@@ -42,12 +45,15 @@ export const checkRegistration: TargetCheck = async (context, { target }) => {
   const instances = await reads.instances(target);
   if (instances.nodes.length > 0) return passed(`${name} is registered.`);
   const proxies = await reads.proxies(target);
-  if (proxies.nodes.some(({ Service }) => Service.Kind === "connect-proxy"))
+  if (proxies.nodes.some(({ Service }) => Service.Kind === "connect-proxy")) {
     return passed(`${name} is registered.`);
-  if (await reads.destinationGateways(target))
+  }
+  if (await reads.destinationGateways(target)) {
     return passed(`${name} is a destination outside of the catalog.`);
-  if (target.Peer === "")
+  }
+  if (target.Peer === "") {
     return failedUnlessHidden([instances], `${name} is not registered.`, REGISTER_ADVICE);
+  }
   const advice = `In the cluster of ${target.Peer}, register it and add it to the config entry \`exported-services\`.`;
   return (
     (await findPeeringFault(context, target.Peer)) ??
@@ -64,11 +70,12 @@ async function findPeeringFault(
   Name: string,
 ): Promise<Finding | undefined> {
   const { Peering } = (await reads.call("Peering.Read", { Name })).value;
-  if (Peering === undefined)
+  if (Peering === undefined) {
     return failed(
       `There is no peering with ${Name}.`,
       `${COMMANDS.listPeers()} shows the names of the peers.`,
     );
+  }
   const [state] =
     Object.entries(PEERING_STATE).find(([, number]) => number === Peering.State) ?? [];
   if (state === "active") return undefined;
@@ -82,8 +89,9 @@ async function findPeeringFault(
 export const checkProxies: TargetCheck = async (context, { target }) => {
   const { reads } = context;
   const name = serviceName(context, target);
-  if (target.Peer !== "")
+  if (target.Peer !== "") {
     return unknown(`Only ${target.Peer} knows the sidecars of ${target.Service}.`);
+  }
   if (target.External) return passed(`${name} has an external SNI, and needs no sidecar.`);
   const registered = await reads.proxies(target);
   const proxies =
@@ -111,7 +119,9 @@ export const checkTrust: TargetCheck = async (context, { target: { Peer: Name } 
       );
 };
 
-/** The proxy of the target decides, so an intention for a name that redirects has no effect on it. */
+/**
+ * The proxy of the target decides, so an intention for a name that redirects has no effect on it.
+ */
 export const checkIntention: TargetCheck = async (context, { target }) => {
   const { reads, source, destination } = context;
   if (target.Peer !== "") {
@@ -121,8 +131,9 @@ export const checkIntention: TargetCheck = async (context, { target }) => {
       advice,
     );
   }
-  if (target.External)
+  if (target.External) {
     return unknown(`${target.Service} is outside of the mesh, and decides itself.`);
+  }
   const finding = await decide(context, target.Service);
   if (finding.Status === "failed" || target.Service === destination) return finding;
   const sidecars = await readSidecars(reads, source);
@@ -148,13 +159,15 @@ async function decide(
       Destination: service,
     });
     const text = `No intention applies to ${source} => ${service}, and the default policy`;
-    if (Allowed && !isAllowedByDefault)
+    if (Allowed && !isAllowedByDefault) {
       return partial(
         `${text} denies it in the Envoys of this agent, but not on the servers.`,
         allow,
       );
-    if (Allowed !== isAllowedByDefault)
+    }
+    if (Allowed !== isAllowedByDefault) {
       return unknown(`${text} differs between this agent and the servers.`, allow);
+    }
     return Allowed ? passed(`${text} allows it.`) : failed(`${text} denies it.`, allow);
   }
   const subject = `The intention ${deciding.SourceName} => ${deciding.DestinationName}`;
@@ -188,11 +201,13 @@ export const checkGateways: TargetCheck = async (context, { target }) => {
   const name = targetName(target, reads.datacenter);
   const isRemote = Peer !== "" || Datacenter !== reads.datacenter;
   const places = new Map<string, Instances>();
-  if (isRemote && Mode === "local")
+  if (isRemote && Mode === "local") {
     places.set(reads.datacenter, await reads.meshGateways(reads.datacenter));
+  }
   if (Peer !== "") places.set(`peer ${Peer}`, await reads.proxies(target));
-  else if (isRemote && ["local", "remote"].includes(Mode))
+  else if (isRemote && ["local", "remote"].includes(Mode)) {
     places.set(Datacenter, await reads.meshGateways(Datacenter));
+  }
   for (const [place, gateways] of places) {
     if (gateways.nodes.some(({ Checks }) => !Checks?.some(isCritical))) continue;
     const advice = `Start one there, with ${COMMANDS.startMeshGateway()}.`;
@@ -202,10 +217,11 @@ export const checkGateways: TargetCheck = async (context, { target }) => {
       advice,
     );
   }
-  if (places.size > 0)
+  if (places.size > 0) {
     return passed(
       `Requests go to ${name}, through the mesh gateways of ${[...places.keys()].join(" and ")}.`,
     );
+  }
   return name === context.destination ? undefined : passed(`Requests go to ${name}.`);
 };
 
@@ -214,11 +230,13 @@ export const checkInstances: TargetCheck = async (context, { target, replaced })
   const name = targetName(target, reads.datacenter);
   const { Filter } = target.Subset;
   const fault = target.Peer === "" ? undefined : await findPeeringFault(context, target.Peer);
-  if (fault !== undefined)
+  if (fault !== undefined) {
     return unknown(`${fault.Text} The health of ${name} may be outdated.`, fault.Advice);
+  }
   const instances = await reads.instances(target, Filter);
   const proxies = target.External ? instances : await readEndpoints(reads, target);
-  // The health of a sidecar need not include that of its service, and the health of a gateway never does.
+  // The health of a sidecar need not include that of its service, and the health of a gateway never
+  // does.
   const isBehindGateway =
     target.Peer !== "" || proxies.nodes.every(({ Service }) => Service.Kind !== "connect-proxy");
   const { nodes } = await reads.instances(target);

@@ -1,4 +1,7 @@
-/** Logs of connections and requests, from the `access_logs` block of a proxy (Consul docs: "Access Logs"). */
+/**
+ * Logs of connections and requests, from the `access_logs` block of a proxy (Consul docs: "Access
+ * Logs").
+ */
 import { oncePer } from "../../model/index.ts";
 import { typed, type Message } from "./messages.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
@@ -39,7 +42,10 @@ const DEFAULT_FORMAT = {
 
 type Proxy = Pick<ProxySnapshot, "service">;
 
-/** Returns the field `access_log` of a listener, for the connections that match none of its filter chains. */
+/**
+ * Returns the field `access_log` of a listener, for the connections that match none of its filter
+ * chains.
+ */
 export const listenerLog = (proxy: Proxy): Message =>
   proxy.service.Proxy.AccessLogs.DisableListenerLogs
     ? {}

@@ -1,6 +1,6 @@
 /**
- * The server that Envoys get their configuration from ("Aggregated Discovery Service" in Envoy's documentation). Each has one
- * call, which lasts as long as the Envoy runs.
+ * The server that Envoys get their configuration from ("Aggregated Discovery Service" in Envoy's
+ * documentation). Each has one call, which lasts as long as the Envoy runs.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import {
@@ -34,7 +34,10 @@ export interface ProxySubscriber {
   /** Called when the proxy is registered, and the token allows to configure it. */
   accept(): void;
   update(resources: ResourceSet): void;
-  /** The versions of the rules that the Envoy has, by their names; undefined while it is still reporting them. */
+  /**
+   * The versions of the rules that the Envoy has, by their names; undefined while it is still
+   * reporting them.
+   */
   readonly ruleVersions: ReadonlyMap<string, string> | undefined;
   /** Calls the listener once, as soon as `ruleVersions` is defined. */
   onReport(listener: () => void): void;
@@ -43,7 +46,10 @@ export interface ProxySubscriber {
 }
 
 export interface ProxySource {
-  /** Passes the resources of a proxy to the subscriber, and again after each change. An Envoy without an agent names its `node`. */
+  /**
+   * Passes the resources of a proxy to the subscriber, and again after each change. An Envoy
+   * without an agent names its `node`.
+   */
   subscribe(
     proxy: { readonly id: string; readonly token: string; readonly node?: string },
     subscriber: ProxySubscriber,
@@ -82,7 +88,10 @@ class AdsCall implements CallHandler, ProxySubscriber {
   readonly #context: AdsServerOptions;
   readonly #call: Call;
   readonly #stream = new DeltaStream();
-  /** Decodes requests and creates responses. One can have megabytes, and thousands of calls can need one in the same instant. */
+  /**
+   * Decodes requests and creates responses. One can have megabytes, and thousands of calls can need
+   * one in the same instant.
+   */
   readonly #job: Job;
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;

@@ -98,8 +98,9 @@ interface Action {
 }
 
 /**
- * Returns a route for each action. Weighted clusters could not have their own rewrites, retries and timeouts. Envoy compares one random
- * number of a request with the fractions of all routes, so each fraction includes those before it.
+ * Returns a route for each action. Weighted clusters could not have their own rewrites, retries and
+ * timeouts. Envoy compares one random number of a request with the fractions of all routes, so each
+ * fraction includes those before it.
  */
 function routesOf(match: Message, actions: readonly Action[]): readonly Message[] {
   const total = actions.reduce((sum, { weight }) => sum + weight, 0);
@@ -115,7 +116,10 @@ function routesOf(match: Message, actions: readonly Action[]): readonly Message[
   });
 }
 
-/** Requests without a known service get an error. They must not reach the service of a less specific rule. */
+/**
+ * Requests without a known service get an error. They must not reach the service of a less specific
+ * rule.
+ */
 function actionsOf(rule: HttpRouteRule, find: FindUpstream): readonly Action[] {
   const fail = (weight: number): Action => ({
     weight,
@@ -131,11 +135,17 @@ function actionsOf(rule: HttpRouteRule, find: FindUpstream): readonly Action[] {
   return used.length > 0 ? used : [fail(1)];
 }
 
-/** Returns the node for requests that match no route of a `service-router`. As in Consul, the rules of the gateway replace those routes. */
+/**
+ * Returns the node for requests that match no route of a `service-router`. As in Consul, the rules
+ * of the gateway replace those routes.
+ */
 export const lastNodeOf = ({ chain }: UpstreamSnapshot): string =>
   chain.Nodes?.[chain.StartNode]?.Routes?.at(-1)?.NextNode ?? chain.StartNode;
 
-/** Returns one action, or one for each split of the service. The filters of the service take precedence over those of the rule. */
+/**
+ * Returns one action, or one for each split of the service. The filters of the service take
+ * precedence over those of the rule.
+ */
 function serviceActions(
   rule: HttpRouteRule,
   service: Service,

@@ -21,8 +21,9 @@ for (const entry of [
   { Kind: "proxy-defaults", Config: { protocol: "http" } },
   { Kind: "service-splitter", Name: "web", Splits },
   { Kind: "service-router", Name: "web" },
-])
+]) {
   mesh.entries.put(entry);
+}
 
 const decode = (json: object): ConfigEntry => decodeConfigEntry(JSON.stringify(json));
 const gateway = (listener: object = {}, fields: object = {}): ConfigEntry =>
@@ -126,8 +127,9 @@ test("translates the fields of versions after Consul 1.16", () => {
     '"num_retries":3',
     '"timeout":"2',
     '"invert_match":true',
-  ])
+  ]) {
     expect(text).toContain(part);
+  }
 });
 
 const FILES = { Kind: "file-system-certificate", Name: "a" };

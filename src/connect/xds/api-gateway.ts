@@ -1,4 +1,7 @@
-/** API gateways: accept connections from outside the mesh, and send them along their routes to services. */
+/**
+ * API gateways: accept connections from outside the mesh, and send them along their routes to
+ * services.
+ */
 import { X509Certificate } from "node:crypto";
 import { oncePer, type CertificateEntry, type HttpRoute } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
@@ -94,7 +97,10 @@ function listenersOf(
   );
 }
 
-/** The certificates of a filter chain. Envoy selects one by the name that the client requests, and otherwise the first. */
+/**
+ * The certificates of a filter chain. Envoy selects one by the name that the client requests, and
+ * otherwise the first.
+ */
 interface CertificateGroup {
   /** For the statistics. */
   readonly name: string | undefined;
@@ -103,7 +109,10 @@ interface CertificateGroup {
   readonly hosts?: readonly string[];
 }
 
-/** As in Consul, each of several certificates has its own statistics for the hosts that no other one has. */
+/**
+ * As in Consul, each of several certificates has its own statistics for the hosts that no other one
+ * has.
+ */
 function groupsOf(entries: readonly CertificateEntry[]): readonly CertificateGroup[] {
   if (entries.length < 2) return [{ name: entries[0]?.Name, entries }];
   const counts = new Map<string, number>();

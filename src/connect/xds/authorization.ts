@@ -1,8 +1,10 @@
 /**
- * Intentions as rules of Envoy's RBAC filters. Envoy evaluates them for each connection, or for each HTTP request.
+ * Intentions as rules of Envoy's RBAC filters. Envoy evaluates them for each connection, or for
+ * each HTTP request.
  *
- * The filter gets its rules as a resource of its own, so that a new intention does not replace the listener: Envoy would
- * close all connections then. Only if a source loses its access, they must close: see generations.ts.
+ * The filter gets its rules as a resource of its own, so that a new intention does not replace the
+ * listener: Envoy would close all connections then. Only if a source loses its access, they must
+ * close: see generations.ts.
  */
 import { LIMITS, memoryUpTo } from "../../limits/index.ts";
 import { foldCase, oncePer, requiresJwt } from "../../model/index.ts";
@@ -32,7 +34,11 @@ const nameOf = (layer: keyof typeof FILTERS, identity?: string): string =>
 /** Returns the identity in the name of such a resource; "" if it has none. */
 export const identityOfRules = (name: string): string => name.replace(/^[^:]*:?/, "");
 
-/** The filter in a listener. @param identity that of the `ProxySnapshot` */
+/**
+ * The filter in a listener.
+ *
+ * @param identity that of the `ProxySnapshot`
+ */
 export const authorizationFilter = (layer: keyof typeof FILTERS, identity?: string): Message => ({
   name: nameOf(layer, identity),
   config_discovery: {
@@ -71,8 +77,9 @@ export function authorizationConfig(
 }
 
 /**
- * Returns matchers for the URIs of the sources that may open a TCP connection. The RBAC filter decides only at the first byte of the client,
- * so a denied source that sends nothing would receive all that the service sends. The TLS handshake refuses it before that.
+ * Returns matchers for the URIs of the sources that may open a TCP connection. The RBAC filter
+ * decides only at the first byte of the client, so a denied source that sends nothing would receive
+ * all that the service sends. The TLS handshake refuses it before that.
  */
 export function allowedUris(access: Access): readonly Message[] {
   const isAllowed = (one: SourceIntention): boolean =>
@@ -108,7 +115,10 @@ export const hasPermissions = oncePer(({ intentions }: Pick<ProxySnapshot, "inte
   intentions.some(({ Permissions }) => (Permissions ?? []).length > 0),
 );
 
-/** Returns the deciding intentions for this cluster, and for each peer that may connect. A local `*` does not apply to peers. */
+/**
+ * Returns the deciding intentions for this cluster, and for each peer that may connect. A local `*`
+ * does not apply to peers.
+ */
 function intentionsByOrigin(access: Access): ReadonlyMap<string, readonly SourceIntention[]> {
   const peers = new Map([[access.trustDomain, [""]]]);
   for (const bundle of access.trustBundles ?? []) {
@@ -120,7 +130,10 @@ function intentionsByOrigin(access: Access): ReadonlyMap<string, readonly Source
   return new Map([...peers].map(([origin, names]) => [origin, decidingIntentions(access, names)]));
 }
 
-/** Returns one intention for each named source of these peers, and at last one for all others. Denies those that do not fit. */
+/**
+ * Returns one intention for each named source of these peers, and at last one for all others.
+ * Denies those that do not fit.
+ */
 function decidingIntentions(access: Access, peers: readonly string[]): readonly SourceIntention[] {
   const bySource = new Map<string, SourceIntention>();
   for (const intention of access.intentions.slice(0, countFitting(access.intentions))) {
@@ -134,7 +147,10 @@ function decidingIntentions(access: Access, peers: readonly string[]): readonly 
   return [...bySource.values(), { SourceName: WILDCARD, Action }];
 }
 
-/** Returns which requests an intention allows; undefined for none. Connections without HTTP have no permissions, and no tokens. */
+/**
+ * Returns which requests an intention allows; undefined for none. Connections without HTTP have no
+ * permissions, and no tokens.
+ */
 function permissionOf(
   intention: SourceIntention,
   layer: keyof typeof FILTERS,
@@ -167,7 +183,10 @@ function allowedRequests(
   return allOf([{ or_rules: { rules: allowed } }], [UNMERGED, ...unreadable]);
 }
 
-/** No regular expression matches a text that is not valid UTF-8. Such a request would avoid each rule that denies by one. */
+/**
+ * No regular expression matches a text that is not valid UTF-8. Such a request would avoid each
+ * rule that denies by one.
+ */
 function unreadableRequests(conditions: readonly HttpPermission[]): readonly Message[] {
   const anyText = "(?s:.*)";
   const names = conditions.flatMap(({ Header }) =>
@@ -183,7 +202,10 @@ function unreadableRequests(conditions: readonly HttpPermission[]): readonly Mes
   ];
 }
 
-/** Listeners merge slashes only while there are permissions. On a connection from before, `//admin` would pass a refusal of `/admin`. */
+/**
+ * Listeners merge slashes only while there are permissions. On a connection from before, `//admin`
+ * would pass a refusal of `/admin`.
+ */
 const UNMERGED: Message = { url_path: { path: { contains: "//" } } };
 
 /** Matches requests that all of the first matchers match, and none of the others. */

@@ -1,9 +1,11 @@
 /**
- * Tells later filters which service sends a request: sets `trust-domain`, `partition`, `namespace`, `datacenter` and `service` in the
- * dynamic metadata `consul`, which Lua scripts, external authorization and access logs read.
+ * Tells later filters which service sends a request: sets `trust-domain`, `partition`, `namespace`,
+ * `datacenter` and `service` in the dynamic metadata `consul`, which Lua scripts, external
+ * authorization and access logs read.
  *
- * The identity comes from the client's certificate, since a client chooses parts of `x-forwarded-client-cert`. Only for a local mesh
- * gateway, it comes from the first element of that header, which the intentions have checked (principals.ts).
+ * The identity comes from the client's certificate, since a client chooses parts of
+ * `x-forwarded-client-cert`. Only for a local mesh gateway, it comes from the first element of that
+ * header, which the intentions have checked (principals.ts).
  */
 import { typed, type Message } from "./messages.ts";
 import { CLIENT_CERTIFICATE_HEADER } from "./principals.ts";
@@ -11,7 +13,9 @@ import type { ProxySnapshot } from "./proxy-snapshot.ts";
 
 export const CALLER_IDENTITY = "caller-identity";
 
-/** Each key is always set: Envoy passes a request on if a script fails, such as at a missing value. */
+/**
+ * Each key is always set: Envoy passes a request on if a script fails, such as at a missing value.
+ */
 const scriptFor = (trustDomain: string): string => `function envoy_on_request(request)
   local info = request:streamInfo()
   local id = info:downstreamSslConnection():uriSanPeerCertificate()[1] or ""

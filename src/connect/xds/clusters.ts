@@ -36,7 +36,9 @@ export interface TargetCluster {
   readonly target: DiscoveryTarget;
 }
 
-/** Whether no config entry changes how the upstream is reached. Settings with JSON apply only then. */
+/**
+ * Whether no config entry changes how the upstream is reached. Settings with JSON apply only then.
+ */
 export function isDefaultChain({ chain }: UpstreamSnapshot): boolean {
   const { Default = false, Target = "" } = chain.Nodes?.[chain.StartNode]?.Resolver ?? {};
   // Servers of Consul 1.8 do not send `Default` of the chain.
@@ -50,7 +52,9 @@ function customCluster(snapshot: UpstreamSnapshot): TypedMessage | undefined {
   return typeof custom === "object" ? custom : undefined;
 }
 
-/** The name of a resolver's cluster. It differs between upstreams whose settings change the chain. */
+/**
+ * The name of a resolver's cluster. It differs between upstreams whose settings change the chain.
+ */
 export function clusterName(snapshot: UpstreamSnapshot, targetId: string): string {
   const { chain } = snapshot;
   const custom = customCluster(snapshot);
@@ -113,7 +117,8 @@ function targetCluster(
     ...discoveryOf(proxy, name, peered?.hosts),
     connect_timeout: connectTimeoutOf(resolver),
     circuit_breakers: circuitBreakers(Config),
-    // The health of a peer's gateways is not that of its service, so only errors can exclude one, or start a failover.
+    // The health of a peer's gateways is not that of its service, so only errors can exclude one,
+    // or start a failover.
     outlier_detection: {
       ...(peered && resolver.Failover && { max_ejection_percent: 100 }),
       ...outlierDetection(Config),
@@ -131,7 +136,11 @@ function targetCluster(
 export const connectTimeoutOf = (source: { readonly ConnectTimeout: number } | undefined): string =>
   milliseconds((source?.ConnectTimeout ?? 0) / 1e6 || DEFAULT_TIMEOUT_MS);
 
-/** Returns how a cluster finds its instances. @param hosts the result of `namedHosts` */
+/**
+ * Returns how a cluster finds its instances.
+ *
+ * @param hosts the result of `namedHosts`
+ */
 export function discoveryOf(
   proxy: ProxySnapshot,
   name: string,
@@ -263,7 +272,10 @@ function circuitBreakers(config: Config): Message {
   return threshold.length === 0 ? {} : { thresholds: [Object.fromEntries(threshold)] };
 }
 
-/** Instances that fail are excluded for some time, with Envoy's defaults for everything that is not set. */
+/**
+ * Instances that fail are excluded for some time, with Envoy's defaults for everything that is not
+ * set.
+ */
 function outlierDetection(config: Config): Message {
   const check = settingsIn(config, "passive_health_check");
   // Consul sends zeros for these two if they are not set.

@@ -1,6 +1,7 @@
 /**
- * The settings that contain a message of Envoy as JSON (Consul docs: "Escape-Hatch Overrides"). An invalid one affects only its own
- * resource. That resource passes no traffic if the setting could have restricted it.
+ * The settings that contain a message of Envoy as JSON (Consul docs: "Escape-Hatch Overrides"). An
+ * invalid one affects only its own resource. That resource passes no traffic if the setting could
+ * have restricted it.
  */
 import { messageOf } from "../../errors/index.ts";
 import { LIMITS } from "../../limits/index.ts";
@@ -63,7 +64,10 @@ const valueCountsIn = oncePer((config: NonNullable<Config>) =>
   KEYS.map((key) => [key, textIn(config, key).match(/[,[{]/g)?.length ?? 0] as const),
 );
 
-/** Makes the settings invalid that exceed `envoy_json_values`; those of the proxy itself count first. Returns `proxy` if all fit. */
+/**
+ * Makes the settings invalid that exceed `envoy_json_values`; those of the proxy itself count
+ * first. Returns `proxy` if all fit.
+ */
 export function withinValueLimit(proxy: ProxySnapshot): ProxySnapshot {
   let valuesLeft = LIMITS.envoy_json_values.value;
   const fit = (config: Config): Config => {
@@ -80,8 +84,9 @@ export function withinValueLimit(proxy: ProxySnapshot): ProxySnapshot {
   const changed = new Map<UpstreamSnapshot, UpstreamSnapshot>();
   for (const one of allUpstreams(proxy)) {
     const Config = fit(one.upstream.Config);
-    if (Config !== one.upstream.Config)
+    if (Config !== one.upstream.Config) {
       changed.set(one, { ...one, upstream: { ...one.upstream, Config } });
+    }
   }
   if (own === service.Proxy.Config && changed.size === 0) return proxy;
   const replace = (one: UpstreamSnapshot): UpstreamSnapshot => changed.get(one) ?? one;

@@ -1,20 +1,24 @@
 /**
- * The protocol of one Envoy: incremental xDS with all resource types on one stream ("Incremental ADS" in Envoy's
- * documentation, "xDS REST and gRPC protocol").
+ * The protocol of one Envoy: incremental xDS with all resource types on one stream ("Incremental
+ * ADS" in Envoy's documentation, "xDS REST and gRPC protocol").
  *
- * Sans-IO. `receive` takes a request of Envoy, `update` new resources; `takeResponses` returns the responses to send.
+ * Sans-IO. `receive` takes a request of Envoy, `update` new resources; `takeResponses` returns the
+ * responses to send.
  *
  * Invariants:
- *   1. Each type has at most one response without an acknowledgment. It bounds what waits for a slow Envoy.
- *   2. A resource is sent after those that it refers to: listeners and routes wait until all others are acknowledged, and
- *      clusters are removed last. So no request is sent to a missing cluster. Endpoints do not wait: Envoy acknowledges a
- *      cluster only when it has them.
- *   3. A refused resource is sent again only after it has changed. Envoy refuses whole responses, so one with several resources is
- *      sent again in halves: an invalid resource affects only itself.
- *   4. A cluster keeps its type of discovery until Envoy requests listeners. A starting Envoy would otherwise wait forever for the
- *      replaced cluster, and open no port.
- *   5. The versions that a reconnected Envoy reports count only when they are complete. Envoy sends one request for each type that it
- *      uses, and marks none as the last. So it first gets an empty response, whose acknowledgment arrives after all of those requests.
+ *
+ * 1. Each type has at most one response without an acknowledgment. It bounds what waits for a slow
+ *    Envoy.
+ * 2. A resource is sent after those that it refers to: listeners and routes wait until all others are
+ *    acknowledged, and clusters are removed last. So no request is sent to a missing cluster.
+ *    Endpoints do not wait: Envoy acknowledges a cluster only when it has them.
+ * 3. A refused resource is sent again only after it has changed. Envoy refuses whole responses, so one
+ *    with several resources is sent again in halves: an invalid resource affects only itself.
+ * 4. A cluster keeps its type of discovery until Envoy requests listeners. A starting Envoy would
+ *    otherwise wait forever for the replaced cluster, and open no port.
+ * 5. The versions that a reconnected Envoy reports count only when they are complete. Envoy sends one
+ *    request for each type that it uses, and marks none as the last. So it first gets an empty
+ *    response, whose acknowledgment arrives after all of those requests.
  */
 import { entriesOf } from "../../model/index.ts";
 
@@ -53,7 +57,10 @@ const REFERENCED: ReadonlySet<ResourceType> = new Set([
   "secret",
   "extension",
 ]);
-/** Version of a resource that Envoy requests by name, but that does not exist: Envoy waits until it is told so. */
+/**
+ * Version of a resource that Envoy requests by name, but that does not exist: Envoy waits until it
+ * is told so.
+ */
 const MISSING = "";
 /** Version of a resource that Envoy may have refused only together with another one. */
 const UNCERTAIN = "?";
@@ -65,7 +72,10 @@ const ENTRY_BYTES = 128;
 /** A version, and the tags and lengths of protobuf. */
 const VERSION_BYTES = 32;
 
-/** Returns the size of the largest request of an Envoy with these resources. After it reconnects, it sends each name twice. */
+/**
+ * Returns the size of the largest request of an Envoy with these resources. After it reconnects, it
+ * sends each name twice.
+ */
 export function measureRequest(resources: ResourceSet): number {
   const measureNames = (ofType: Resources): number =>
     [...ofType.keys()].reduce((sum, name) => sum + 2 * Buffer.byteLength(name) + VERSION_BYTES, 0);
@@ -132,9 +142,11 @@ export class DeltaStream {
     if (type === undefined) return undefined;
     const isFirst = this.#subscriptions.size === 0;
     const subscription = this.#subscribe(type, request);
-    // A new Envoy has nothing to report. Other types prove nothing: an Envoy that awaits endpoints postpones its request for clusters.
-    if (isFirst && subscription.isWildcard && subscription.sent.size === 0)
+    // A new Envoy has nothing to report. Other types prove nothing: an Envoy that awaits endpoints
+    // postpones its request for clusters.
+    if (isFirst && subscription.isWildcard && subscription.sent.size === 0) {
       this.#hasReported = true;
+    }
     if (subscription.pending !== request.response_nonce) return undefined;
     this.#hasReported = true;
     subscription.pending = undefined;
@@ -147,8 +159,8 @@ export class DeltaStream {
   }
 
   /**
-   * The versions of the rules that Envoy has, by their names. Until the first update, these are the ones that it has reported.
-   * Undefined while its report can be incomplete.
+   * The versions of the rules that Envoy has, by their names. Until the first update, these are the
+   * ones that it has reported. Undefined while its report can be incomplete.
    */
   get ruleVersions(): ReadonlyMap<string, string> | undefined {
     if (!this.#hasReported) return undefined;

@@ -1,6 +1,7 @@
 /**
- * Destinations: addresses outside of the catalog, which transparent proxies reach through a terminating gateway (Consul docs:
- * "Service defaults", `Destination`). A proxy names the address in its TLS handshake with the gateway.
+ * Destinations: addresses outside of the catalog, which transparent proxies reach through a
+ * terminating gateway (Consul docs: "Service defaults", `Destination`). A proxy names the address
+ * in its TLS handshake with the gateway.
  */
 import { ipVersion } from "../../go/index.ts";
 import { DESTINATION_HOST, type DestinationConfig } from "../../model/index.ts";
@@ -26,7 +27,10 @@ interface NamedAddress {
   readonly name: string;
 }
 
-/** Returns the addresses that Envoy can use. Of two with the same name, such as `a.b` and `A-b`, it uses the first. */
+/**
+ * Returns the addresses that Envoy can use. Of two with the same name, such as `a.b` and `A-b`, it
+ * uses the first.
+ */
 export function addressesOf(
   { datacenter, trustDomain }: ProxySnapshot,
   service: string,
@@ -93,7 +97,9 @@ export function destinationClusters(proxy: ProxySnapshot): {
   };
 }
 
-/** The filters for the connections to a port, and to an IP address or a name in the TLS handshake. */
+/**
+ * The filters for the connections to a port, and to an IP address or a name in the TLS handshake.
+ */
 export interface DestinationChain {
   readonly port: number;
   readonly ip?: string;
@@ -102,8 +108,9 @@ export interface DestinationChain {
 }
 
 /**
- * Returns the chains of the outbound listener. Only the `Host` header distinguishes the host names of HTTP destinations, so those of
- * one port share a chain.
+ * Returns the chains of the outbound listener. Only the `Host` header distinguishes the host names
+ * of HTTP destinations, so those of one port share a chain.
+ *
  * @param otherCluster gets the requests for other hosts on such a port; undefined: they fail
  */
 export function destinationChains(
@@ -152,7 +159,10 @@ export function destinationChains(
   return chains;
 }
 
-/** Returns the settings of a listener that reads the names in TLS handshakes. It waits for a handshake only on the ports that need it. */
+/**
+ * Returns the settings of a listener that reads the names in TLS handshakes. It waits for a
+ * handshake only on the ports that need it.
+ */
 export function serverNameSettings(chains: readonly DestinationChain[]): {
   readonly filters: readonly Message[];
   readonly settings: Message;

@@ -1,8 +1,8 @@
 /**
  * Encodes and hashes large messages in steps: one listener or route configuration can take seconds.
  *
- * A protobuf decoder merges concatenated messages, and appends their repeated fields (protobuf docs: "Encoding"). So each step
- * encodes some fields of a message, or some items of a field.
+ * A protobuf decoder merges concatenated messages, and appends their repeated fields (protobuf
+ * docs: "Encoding"). So each step encodes some fields of a message, or some items of a field.
  */
 import type { Hash } from "node:crypto";
 import protobuf, { type Field } from "protobufjs/light.js";
@@ -29,7 +29,11 @@ const encodeField = (id: number, bytes: Uint8Array): Uint8Array =>
 const encodePair = (key: string, value: Uint8Array): Uint8Array =>
   Buffer.concat([encodeField(1, Buffer.from(key)), encodeField(2, value)]);
 
-/** Encodes a resource without its type. @throws {RollcallError} `request/refused` if it does not fit its type */
+/**
+ * Encodes a resource without its type.
+ *
+ * @throws {RollcallError} `request/refused` if it does not fit its type
+ */
 export function encodeInSteps({ "@type": url, ...message }: TypedMessage): Steps<Uint8Array> {
   return encode(url.slice(url.lastIndexOf("/") + 1), message);
 }

@@ -33,7 +33,10 @@ const hasStatus = ({ Checks }: CheckServiceNode, status: string): boolean =>
 const weightOf = (instance: CheckServiceNode): number =>
   instance.Service.Weights[hasStatus(instance, "warning") ? "Warning" : "Passing"];
 
-/** Reports whether an instance of a subset gets traffic. The subset does not apply to the mesh gateways in front of it. */
+/**
+ * Reports whether an instance of a subset gets traffic. The subset does not apply to the mesh
+ * gateways in front of it.
+ */
 export const isHealthy = (
   instance: CheckServiceNode,
   { OnlyPassing }: Pick<DiscoveryTarget["Subset"], "OnlyPassing">,
@@ -62,8 +65,9 @@ export function endpointOf(
 const HOST_NAME = /^[\w.-]{1,253}$/;
 
 /**
- * Returns the valid addresses of the healthy instances in another network, if one has a name instead of an IP address. Envoy resolves
- * names only in a cluster, and refuses endpoints with them.
+ * Returns the valid addresses of the healthy instances in another network, if one has a name
+ * instead of an IP address. Envoy resolves names only in a cluster, and refuses endpoints with
+ * them.
  */
 export function namedHosts(
   instances: readonly CheckServiceNode[],

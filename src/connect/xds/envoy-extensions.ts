@@ -1,4 +1,7 @@
-/** Envoy extensions: they change the resources of a sidecar, in the order of their list (Consul docs: "Envoy extensions"). */
+/**
+ * Envoy extensions: they change the resources of a sidecar, in the order of their list (Consul
+ * docs: "Envoy extensions").
+ */
 import { formatErrorList, messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
@@ -61,7 +64,9 @@ const build = oncePer((given: EnvoyExtension): Extension | string => {
 const CONSTRAINT = /^\s*(=|!=|[<>]=?|~>)?\s*v?\d+(\.\d+)*([-+~A-Za-z][\w.+~-]*)?\s*$/;
 
 /**
- * Validates the extensions of a config entry. Their constraints of versions have no effect, as in Consul 1.16.4.
+ * Validates the extensions of a config entry. Their constraints of versions have no effect, as in
+ * Consul 1.16.4.
+ *
  * @throws {RollcallError} `request/refused`
  */
 export function requireValidExtensions(extensions: readonly EnvoyExtension[]): void {
@@ -69,8 +74,9 @@ export function requireValidExtensions(extensions: readonly EnvoyExtension[]): v
     const name = `invalid EnvoyExtensions[${index}]`;
     for (const field of ["EnvoyVersion", "ConsulVersion"] as const) {
       const part = one[field].split(",").find((each) => !CONSTRAINT.test(each));
-      if (one[field] !== "" && part !== undefined)
+      if (one[field] !== "" && part !== undefined) {
         return `${name}.${field}: Malformed constraint: ${part}`;
+      }
     }
     const built = build(one);
     return typeof built === "string" ? `${name}[${one.Name}]: ${built}` : [];
@@ -84,7 +90,10 @@ export function faultOfExtension(one: EnvoyExtension): string | undefined {
   return typeof built === "string" ? built.replace(/\s+/g, " ") : undefined;
 }
 
-/** Whether a proxy must pass no traffic without the extension. External authorization restricts access even if it is not required. */
+/**
+ * Whether a proxy must pass no traffic without the extension. External authorization restricts
+ * access even if it is not required.
+ */
 export const isMissingRestriction = (one: EnvoyExtension): boolean =>
   (one.Required || one.Name === "builtin/ext-authz") && faultOfExtension(one) !== undefined;
 

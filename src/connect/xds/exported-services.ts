@@ -1,6 +1,7 @@
 /**
- * The part of a mesh gateway that accepts the connections of peers to exported services. It passes TCP on without decrypting it. For
- * HTTP it ends TLS, applies the discovery chain, and tells the sidecar the identity of the client.
+ * The part of a mesh gateway that accepts the connections of peers to exported services. It passes
+ * TCP on without decrypting it. For HTTP it ends TLS, applies the discovery chain, and tells the
+ * sidecar the identity of the client.
  */
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { accessLog } from "./access-logs.ts";

@@ -1,6 +1,6 @@
 /**
- * Paths of a service that its proxy serves without TLS and authorization, for checks and metrics (Consul docs: "Expose Paths").
- * Paths with the same port share a listener.
+ * Paths of a service that its proxy serves without TLS and authorization, for checks and metrics
+ * (Consul docs: "Expose Paths"). Paths with the same port share a listener.
  */
 import { groupBy } from "../../collections/index.ts";
 import { ipVersion } from "../../go/index.ts";
@@ -70,7 +70,10 @@ export function exposedPaths(proxy: ProxySnapshot): ExposedPaths {
   return { clusters: [...clusters.values()], listeners };
 }
 
-/** Matches connections from loopback and from these addresses. Ignores texts that are not IP addresses. */
+/**
+ * Matches connections from loopback and from these addresses. Ignores texts that are not IP
+ * addresses.
+ */
 function sourcesMatch(addresses: readonly string[]): Message {
   const others = [...new Set(["::1", ...addresses])].filter((address) => ipVersion(address) !== 0);
   const source_prefix_ranges = [

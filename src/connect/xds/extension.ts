@@ -1,4 +1,7 @@
-/** The parts that Envoy extensions share: the decoding of their arguments, and the insertion of filters into listeners. */
+/**
+ * The parts that Envoy extensions share: the decoding of their arguments, and the insertion of
+ * filters into listeners.
+ */
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
@@ -19,7 +22,10 @@ import type { ProxySnapshot } from "./proxy-snapshot.ts";
 
 /** An extension with valid arguments. */
 export interface Extension {
-  /** Changes the resources of a sidecar. Its first cluster and its first listener are those of inbound traffic. */
+  /**
+   * Changes the resources of a sidecar. Its first cluster and its first listener are those of
+   * inbound traffic.
+   */
   readonly apply: (messages: ResourceMessages, proxy: ProxySnapshot) => ResourceMessages;
   /** The upstream that authorizes traffic; "" or missing if there is none. */
   readonly authorizer?: string;
@@ -42,7 +48,10 @@ export function nameOfService({ Name, ...scope }: Static<typeof ServiceArgument>
   return Name;
 }
 
-/** @throws {RollcallError} for an unknown argument, one of another type, or a `ProxyType` that is no sidecar */
+/**
+ * @throws {RollcallError} for an unknown argument, one of another type, or a `ProxyType` that is no
+ *   sidecar
+ */
 export function decodeArguments<T extends TSchema>(
   schema: T,
   { Arguments }: EnvoyExtension,
@@ -53,7 +62,10 @@ export function decodeArguments<T extends TSchema>(
   return decoded;
 }
 
-/** HCL writes a block as a list with one item, and Consul stores such a list as its item. The decoder restores real lists. */
+/**
+ * HCL writes a block as a list with one item, and Consul stores such a list as its item. The
+ * decoder restores real lists.
+ */
 function withoutSingleLists(value: unknown): unknown {
   if (typeof value === "bigint") return Number(value);
   if (typeof value !== "object" || value === null) return value;
@@ -81,7 +93,9 @@ function kindOf(value: unknown): string {
 }
 
 /**
- * Refuses the forms that `decodeArguments` converts, and Consul does not: values of another type, and names in snake case.
+ * Refuses the forms that `decodeArguments` converts, and Consul does not: values of another type,
+ * and names in snake case.
+ *
  * @throws {RollcallError} `request/refused`
  */
 export function requireExactForm(schema: FieldSchema, value: unknown, path: string): void {
@@ -91,8 +105,9 @@ export function requireExactForm(schema: FieldSchema, value: unknown, path: stri
     throw refused(`${path} must be ${KIND_NAMES[expected]}, not ${KIND_NAMES[given]}`);
   }
   if (Array.isArray(value)) {
-    for (const [at, item] of value.entries())
+    for (const [at, item] of value.entries()) {
       requireExactForm(schema.items ?? {}, item, `${path}[${at}]`);
+    }
   } else if (typeof value === "object") {
     const fields = Object.entries(schema.properties ?? {});
     for (const [key, inner] of Object.entries(value)) {
@@ -109,7 +124,10 @@ export function requireOneOf(field: string, value: string, values: readonly stri
   throw refused(`unexpected ${field} ${goQuote(value)}: use one of ${values.join(", ")}`);
 }
 
-/** Returns the key of a field. The messages of `envoy_…_json` settings have their keys in camel case. */
+/**
+ * Returns the key of a field. The messages of `envoy_…_json` settings have their keys in camel
+ * case.
+ */
 export function keyIn(message: Message, field: string): string {
   const camel = field.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
   return camel in message ? camel : field;
@@ -136,7 +154,10 @@ export const changeHttp = (
     ? filters.map((one) => (isHttpFilter(one) ? changeField(one, "typed_config", change) : one))
     : undefined;
 
-/** Changes the HTTP filters in these settings. An upgrade, such as to WebSocket, can have its own ones. */
+/**
+ * Changes the HTTP filters in these settings. An upgrade, such as to WebSocket, can have its own
+ * ones.
+ */
 export const changeHttpFilters = (settings: Message, change: (all: Filters) => Filters): Message =>
   changeField(changeField(settings, "http_filters", change), "upgrade_configs", (all: Filters) =>
     all.map((upgrade) => changeField(upgrade, "filters", change)),
@@ -202,7 +223,10 @@ export const INSERT_LOCATIONS = [
   "AfterLastMatch",
 ];
 
-/** The last filter forwards the traffic, and stays last. The new filter precedes it if no name matches, so that it is never omitted. */
+/**
+ * The last filter forwards the traffic, and stays last. The new filter precedes it if no name
+ * matches, so that it is never omitted.
+ */
 function placeIn(filters: Filters, options: Insertion["options"]): number {
   const { Location = "", FilterName = "" } = options ?? {};
   if (Location === "First") return 0;

@@ -1,4 +1,7 @@
-/** The extension `builtin/ext-authz`: Envoy asks another service about each request, or each connection (Envoy docs: "External Authorization"). */
+/**
+ * The extension `builtin/ext-authz`: Envoy asks another service about each request, or each
+ * connection (Envoy docs: "External Authorization").
+ */
 import { isDeepStrictEqual } from "node:util";
 import { refused } from "../../errors/index.ts";
 import { goQuote, MILLISECOND, parseDuration, PORT_MAX, SECOND } from "../../go/index.ts";
@@ -91,7 +94,11 @@ const UNREACHABLE = "unreachable_ext_authz";
 /** The codes that Envoy can respond with. */
 const STATUS_CODES = /^(100|20[0-8]|226|30[0-578]|40\d|41[0-7]|42[1-4689]|431|50[0-8]|51[01])$/;
 
-/** Only an extension that is `Required` denies traffic while its service is down. @throws {RollcallError} for invalid arguments */
+/**
+ * Only an extension that is `Required` denies traffic while its service is down.
+ *
+ * @throws {RollcallError} for invalid arguments
+ */
 export function externalAuthorization(given: EnvoyExtension): Extension {
   const { Config: config, InsertOptions: options, ...rest } = decodeArguments(Arguments, given);
   const direction = rest.ListenerType || "inbound";
@@ -166,14 +173,16 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
 }
 
 /**
- * Refuses valid extensions whose arguments Consul cannot decode: its proxies would skip the authorization. Only for new entries, so
- * that stored ones keep working.
+ * Refuses valid extensions whose arguments Consul cannot decode: its proxies would skip the
+ * authorization. Only for new entries, so that stored ones keep working.
+ *
  * @throws {RollcallError} `request/refused`
  */
 export function requireAuthorizationForConsul(extensions: readonly EnvoyExtension[]): void {
   for (const [index, { Name, Arguments: given }] of extensions.entries()) {
-    if (Name === "builtin/ext-authz")
+    if (Name === "builtin/ext-authz") {
       requireExactForm(Arguments as TSchema, given, `EnvoyExtensions[${index}].Arguments`);
+    }
   }
 }
 
@@ -214,7 +223,10 @@ function localCluster(
 export interface Authorizer {
   readonly service: string;
   readonly cluster: string;
-  /** Has only this cluster, without the settings of its resolver: they can be invalid or exceed a limit. */
+  /**
+   * Has only this cluster, without the settings of its resolver: they can be invalid or exceed a
+   * limit.
+   */
   readonly upstream: UpstreamSnapshot;
 }
 

@@ -1,4 +1,7 @@
-/** The addresses on which gateways listen, and the settings of their connections (Consul docs: "Gateway Options"). */
+/**
+ * The addresses on which gateways listen, and the settings of their connections (Consul docs:
+ * "Gateway Options").
+ */
 import { MILLISECOND } from "../../go/index.ts";
 import type { ServiceResolver } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
@@ -51,7 +54,9 @@ export const boundHosts = ({ service }: ProxySnapshot): readonly string[] => [
 ];
 
 /**
- * Returns a listener of a terminating or mesh gateway for each address. They choose a filter chain by the name in the TLS handshake.
+ * Returns a listener of a terminating or mesh gateway for each address. They choose a filter chain
+ * by the name in the TLS handshake.
+ *
  * @param fieldsOf gets the name of the address
  */
 export const gatewayListeners = (
@@ -68,7 +73,11 @@ export const gatewayListeners = (
     }),
   );
 
-/** Returns the fields of a cluster of a terminating or mesh gateway. @param isRemote whether it is outside of this datacenter's mesh */
+/**
+ * Returns the fields of a cluster of a terminating or mesh gateway.
+ *
+ * @param isRemote whether it is outside of this datacenter's mesh
+ */
 export function gatewayConnections(
   { service }: ProxySnapshot,
   isRemote: boolean,
@@ -80,8 +89,9 @@ export function gatewayConnections(
       numberIn(Config, "connect_timeout_ms") ||
       CONNECT_TIMEOUT_MS,
   );
-  if (!isRemote || !flagIn(Config, "envoy_gateway_remote_tcp_enable_keepalive"))
+  if (!isRemote || !flagIn(Config, "envoy_gateway_remote_tcp_enable_keepalive")) {
     return { connect_timeout };
+  }
   const fields = ["keepalive_time", "keepalive_interval", "keepalive_probes"].flatMap((name) => {
     const value = Math.floor(numberIn(Config, `envoy_gateway_remote_tcp_${name}`) ?? 0);
     return value === 0 ? [] : [[name, value] as const];

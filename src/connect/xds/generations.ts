@@ -1,9 +1,10 @@
 /**
- * Generations of the connections to a service. Envoy applies new rules only to new connections and requests. So each filter chain has the
- * ID of a generation: a new ID replaces the chain, whose connections Envoy closes after its drain time.
+ * Generations of the connections to a service. Envoy applies new rules only to new connections and
+ * requests. So each filter chain has the ID of a generation: a new ID replaces the chain, whose
+ * connections Envoy closes after its drain time.
  *
- * The version of the rules contains the generation. An Envoy reports its versions when it reconnects, so that an agent that has restarted,
- * or another server, continues the generation.
+ * The version of the rules contains the generation. An Envoy reports its versions when it
+ * reconnects, so that an agent that has restarted, or another server, continues the generation.
  */
 import { createHash } from "node:crypto";
 import { describeAccess, identityOfRules, losesAccess, type Access } from "./authorization.ts";

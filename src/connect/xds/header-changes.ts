@@ -1,4 +1,7 @@
-/** Changes of HTTP headers, as the fields that Envoy's routes, weighted clusters and virtual hosts have in common. */
+/**
+ * Changes of HTTP headers, as the fields that Envoy's routes, weighted clusters and virtual hosts
+ * have in common.
+ */
 import { oncePer, type HeaderChanges, type HeaderModifiers } from "../../model/index.ts";
 import type { Message } from "./messages.ts";
 import { CLIENT_CERTIFICATE_HEADER } from "./principals.ts";
@@ -12,7 +15,10 @@ const translateChanges = oncePer((changes: HeaderChanges): Message => ({
   ...fieldsOf("response", changes.ResponseHeaders),
 }));
 
-/** Omits changes of the header with which a mesh gateway names the client of a peer. Sidecars trust it, and routes apply after it is set. */
+/**
+ * Omits changes of the header with which a mesh gateway names the client of a peer. Sidecars trust
+ * it, and routes apply after it is set.
+ */
 export const headerFieldsForPeers: typeof headerFields = (changes) =>
   headerFields(changes && keepingIdentity(changes));
 

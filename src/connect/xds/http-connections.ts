@@ -1,4 +1,7 @@
-/** The filter that speaks HTTP in listeners: routing, and what gRPC needs. protect-chain.ts adds the protections of inbound ones. */
+/**
+ * The filter that speaks HTTP in listeners: routing, and what gRPC needs. protect-chain.ts adds the
+ * protections of inbound ones.
+ */
 import { REQUEST_HEADERS_MAX_KB } from "../config-entries/index.ts";
 import { accessLog } from "./access-logs.ts";
 import { HTTP_CONNECTIONS, typed, type Message } from "./messages.ts";

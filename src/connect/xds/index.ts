@@ -1,4 +1,7 @@
-/** Configures Envoys: translates the state of the service mesh into Envoy's resources, and serves them (xDS). */
+/**
+ * Configures Envoys: translates the state of the service mesh into Envoy's resources, and serves
+ * them (xDS).
+ */
 export { measureRequest, type ResourceSet } from "./delta-stream.ts";
 export { adsService, type ProxySource, type ProxySubscriber } from "./ads-server.ts";
 export { accessLog } from "./access-logs.ts";

@@ -1,4 +1,6 @@
-/** Ingress gateways: accept requests from outside the mesh, and connect as themselves to services. */
+/**
+ * Ingress gateways: accept requests from outside the mesh, and connect as themselves to services.
+ */
 import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { accessLog, listenerLog } from "./access-logs.ts";
@@ -35,11 +37,17 @@ interface ServiceGroup {
   readonly routeName: string;
   readonly tls: IngressListener["tls"];
   readonly services: readonly IngressService[];
-  /** The names in the TLS handshake that select the group; missing for that of all other connections. */
+  /**
+   * The names in the TLS handshake that select the group; missing for that of all other
+   * connections.
+   */
   readonly serverNames?: readonly string[];
 }
 
-/** A service with a certificate of its own is reached only by clients that name one of its hosts in the TLS handshake. */
+/**
+ * A service with a certificate of its own is reached only by clients that name one of its hosts in
+ * the TLS handshake.
+ */
 function groupsOf({ port, tls, services }: IngressListener): readonly ServiceGroup[] {
   // Envoy refuses a name that occurs twice, and `*`.
   const used = new Set(["*"]);

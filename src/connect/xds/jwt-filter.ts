@@ -1,6 +1,7 @@
 /**
- * Verifies the JSON Web Tokens of requests (Envoy docs: "JWT Authentication"). The filter denies nothing: it stores the claims of each
- * valid token, and the rules of the intentions require them. So a provider that is missing or unusable admits no request.
+ * Verifies the JSON Web Tokens of requests (Envoy docs: "JWT Authentication"). The filter denies
+ * nothing: it stores the claims of each valid token, and the rules of the intentions require them.
+ * So a provider that is missing or unusable admits no request.
  */
 import { encodeBase64, ipVersion, MILLISECOND } from "../../go/index.ts";
 import {
@@ -30,7 +31,10 @@ const KEY_SET_DEPTH_MAX = 16;
 const payloadKey = (provider: string): string => `jwt_payload_${provider}`;
 const clusterName = (provider: string): string => `jwks_cluster_${provider}`;
 
-/** Returns the rules of RBAC that match a request with a token of one of the providers; none if no token is required. */
+/**
+ * Returns the rules of RBAC that match a request with a token of one of the providers; none if no
+ * token is required.
+ */
 export function jwtRules(jwt: JwtRequirement | undefined): readonly Message[] {
   if (!jwt?.Providers?.length) return [];
   const rules = jwt.Providers.map(({ Name, VerifyClaims }) => {
@@ -52,7 +56,10 @@ export function jwtRules(jwt: JwtRequirement | undefined): readonly Message[] {
   return [{ or_rules: { rules } }];
 }
 
-/** Returns why Envoy cannot use a provider that Consul accepts. It would refuse the whole listener, or trust any server. */
+/**
+ * Returns why Envoy cannot use a provider that Consul accepts. It would refuse the whole listener,
+ * or trust any server.
+ */
 export const faultOfProvider = oncePer((provider: JwtProvider): string | undefined => {
   const { JSONWebKeySet, Locations, Forwarding } = provider;
   const headers = [Forwarding?.HeaderName, ...(Locations ?? []).map((one) => one?.Header?.Name)];
@@ -60,8 +67,9 @@ export const faultOfProvider = oncePer((provider: JwtProvider): string | undefin
     return "the name of a header is invalid";
   }
   const { Local, Remote } = JSONWebKeySet ?? {};
-  if (!Remote)
+  if (!Remote) {
     return Local?.Filename || hasKeys(Local?.JWKS ?? "") ? undefined : "JWKS has no keys";
+  }
   const { DiscoveryType = "", TLSCertificates } = Remote.JWKSCluster ?? {};
   if (!/^https?:\/\/[^/]/.test(Remote.URI) || !URL.canParse(Remote.URI)) {
     return "URI must start with http:// or https://";

@@ -1,4 +1,7 @@
-/** Listeners: where a proxy accepts connections of other proxies, and those of its service to upstreams. */
+/**
+ * Listeners: where a proxy accepts connections of other proxies, and those of its service to
+ * upstreams.
+ */
 import { oncePer } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
@@ -14,7 +17,10 @@ import type { ProxySnapshot, Upstream, UpstreamSnapshot } from "./proxy-snapshot
 
 export const LISTENER = "envoy.config.listener.v3.Listener";
 const ANY_ADDRESS = "0.0.0.0";
-/** Closes all connections. It replaces an invalid custom listener, whose restrictions the standard one would lack. */
+/**
+ * Closes all connections. It replaces an invalid custom listener, whose restrictions the standard
+ * one would lack.
+ */
 const CLOSING_CHAIN: Message = { filters: [] };
 
 /** Accepts connections of other proxies to the service. */
@@ -53,7 +59,10 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
   });
 }
 
-/** Returns the filter that closes connections beyond `max_inbound_connections`; none without a limit. */
+/**
+ * Returns the filter that closes connections beyond `max_inbound_connections`; none without a
+ * limit.
+ */
 function connectionLimit({ service }: ProxySnapshot): readonly Message[] {
   const max_connections = Math.floor(
     numberIn(service.Proxy.Config, "max_inbound_connections") ?? 0,
@@ -81,7 +90,10 @@ export const TLS_INSPECTOR: Message = {
   typed_config: typed("envoy.extensions.filters.listener.tls_inspector.v3.TlsInspector"),
 };
 
-/** Permissive mutual TLS: connections to the port of the service itself pass without TLS, and without intentions. */
+/**
+ * Permissive mutual TLS: connections to the port of the service itself pass without TLS, and
+ * without intentions.
+ */
 function plainChains(proxy: ProxySnapshot, listenerPort: number): readonly Message[] {
   const { Mode, LocalServicePort: destination_port } = proxy.service.Proxy;
   if (proxy.isPermissive !== true || Mode !== "transparent") return [];
@@ -181,7 +193,10 @@ export function upstreamFilter(proxy: ProxySnapshot, snapshot: UpstreamSnapshot)
   return tcpProxy(statPrefix, clusterName(snapshot, start?.Resolver?.Target ?? ""), log);
 }
 
-/** As in Consul, a mode without a leading 0 is decimal. It is octal if Envoy would refuse the decimal one, such as 660. */
+/**
+ * As in Consul, a mode without a leading 0 is decimal. It is octal if Envoy would refuse the
+ * decimal one, such as 660.
+ */
 function pipeOf({ LocalBindSocketPath: path, LocalBindSocketMode: text }: Upstream): Message {
   const readings = [/^0\d/.test(text) ? NaN : Number(text), Number(`0o${text}`)];
   const mode = readings.find((one) => Number.isInteger(one) && one > 0 && one <= 0o777);

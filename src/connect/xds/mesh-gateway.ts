@@ -1,6 +1,7 @@
 /**
- * Mesh gateways: pass connections between datacenters on without decrypting them. The name in the TLS handshake tells the
- * datacenter and the service: `[subset.]service.default.dc.internal.trust-domain`.
+ * Mesh gateways: pass connections between datacenters on without decrypting them. The name in the
+ * TLS handshake tells the datacenter and the service:
+ * `[subset.]service.default.dc.internal.trust-domain`.
  */
 import { accessLog } from "./access-logs.ts";
 import { CLUSTER, discoveryOf } from "./clusters.ts";
@@ -51,7 +52,10 @@ function forwardingChains(gateway: ProxySnapshot, address: string): readonly Mes
   ];
 }
 
-/** A peer chooses the name of its servers. With another form, it could take the connections to other destinations. */
+/**
+ * A peer chooses the name of its servers. With another form, it could take the connections to other
+ * destinations.
+ */
 const PLAIN_NAME = /^server\.[\w-]+\.peering\.[\da-z-]+\.consul$/;
 
 const SNI_CLUSTER: Message = {

@@ -1,8 +1,9 @@
 /**
- * Envoy's protobuf messages. Everything else in this module builds them as JSON, in the form of Envoy's documentation and of
- * the `envoy_*_json` settings; this file encodes them.
+ * Envoy's protobuf messages. Everything else in this module builds them as JSON, in the form of
+ * Envoy's documentation and of the `envoy_*_json` settings; this file encodes them.
  *
- * Types are loaded when they are first used: all of them would take half a second and several megabytes.
+ * Types are loaded when they are first used: all of them would take half a second and several
+ * megabytes.
  */
 import protobuf, { type Message as Decoded, type Type } from "protobufjs/light.js";
 import protojson from "protobufjs/ext/protojson.js";
@@ -41,7 +42,10 @@ export const HTTP_CONNECTIONS =
 const TYPED_STRUCT = "xds.type.v3.TypedStruct";
 const TYPED_STRUCTS = [TYPED_STRUCT, "udpa.type.v1.TypedStruct"];
 
-/** The fields of a DeltaDiscoveryRequest that the server uses. The decoder skips the others, which anybody can fill with expensive values. */
+/**
+ * The fields of a DeltaDiscoveryRequest that the server uses. The decoder skips the others, which
+ * anybody can fill with expensive values.
+ */
 export const DELTA_REQUEST = "rollcall.DeltaRequest";
 
 /** Only the node of such a request. */
@@ -76,7 +80,11 @@ const allDefinitions = (): ReadonlyMap<string, string> =>
   ));
 const typeNameIn = (url: string): string => url.slice(url.lastIndexOf("/") + 1);
 
-/** Returns a message's type. @throws {RollcallError} `request/refused` for an unknown one */
+/**
+ * Returns a message's type.
+ *
+ * @throws {RollcallError} `request/refused` for an unknown one
+ */
 export function typeOf(name: string): Type {
   if (!allDefinitions().has(name)) throw refused(`unknown type of an Envoy message: ${name}`);
   if (!isLoaded.has(name)) load(name, allDefinitions());
@@ -95,7 +103,11 @@ const COMMON_TYPES = [
   `${FILTERS}.network.rbac.v3.RBAC`,
 ];
 
-/** Loads the common types in steps. @param pause lets other work run after each step */
+/**
+ * Loads the common types in steps.
+ *
+ * @param pause lets other work run after each step
+ */
 export async function loadMessageTypes(pause: () => Promise<void> | undefined): Promise<void> {
   for (const type of COMMON_TYPES) {
     encodeMessage(type, {});
@@ -141,7 +153,9 @@ function definitionOf(line: string): protobuf.IType | protobuf.IEnum {
   return Object.keys(values).length > 0 ? { values } : { fields, oneofs };
 }
 
-/** Loads the types of all messages inside a message. Those inside a `TypedStruct` need not be known. */
+/**
+ * Loads the types of all messages inside a message. Those inside a `TypedStruct` need not be known.
+ */
 function loadTypesIn(value: unknown): void {
   if (typeof value !== "object" || value === null) return;
   for (const inner of Object.values(value)) loadTypesIn(inner);
@@ -150,8 +164,8 @@ function loadTypesIn(value: unknown): void {
 }
 
 /**
- * Wraps each message of an unknown type in a `TypedStruct`, so that Envoy decodes it. Unwraps the filter that speaks HTTP, since
- * intentions and extensions change it.
+ * Wraps each message of an unknown type in a `TypedStruct`, so that Envoy decodes it. Unwraps the
+ * filter that speaks HTTP, since intentions and extensions change it.
  */
 function withKnownTypes(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
@@ -188,6 +202,7 @@ export function encodeStruct(settings: Message): Uint8Array {
 
 /**
  * Parses a message in the JSON of a setting. All names of its fields are in camel case afterwards.
+ *
  * @throws {RollcallError} `request/refused` if it is not a message of this type
  */
 export function parseTyped(type: string, json: string): TypedMessage {
@@ -212,6 +227,9 @@ export function parseTyped(type: string, json: string): TypedMessage {
 export const decodeMessage = (type: string, bytes: Uint8Array): Decoded =>
   typeOf(type).decode(bytes);
 
-/** Encodes a message in the form that `decodeMessage` returns, with bytes and numbers instead of JSON. */
+/**
+ * Encodes a message in the form that `decodeMessage` returns, with bytes and numbers instead of
+ * JSON.
+ */
 export const encodeDecoded = (type: string, message: object): Uint8Array =>
   typeOf(type).encode(message).finish();

@@ -1,6 +1,6 @@
 /**
- * The listener of a transparent proxy, to which iptables redirects all connections of the service. The address that the service has
- * dialed selects the upstream (Consul docs: "Transparent Proxy").
+ * The listener of a transparent proxy, to which iptables redirects all connections of the service.
+ * The address that the service has dialed selects the upstream (Consul docs: "Transparent Proxy").
  */
 import { ipText, parseIp } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
@@ -48,9 +48,11 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
     portOfSetting(service.Proxy.TransparentProxy.OutboundListenerPort) || DEFAULT_OUTBOUND_PORT;
   const log = accessLog(proxy);
   const chains = new FilterChains();
-  // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in a loop.
+  // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in
+  // a loop.
   chains.add([LOOPBACK], []);
-  // Proxies keep their copy of a virtual IP after it is freed. So a copy counts last, and only without an address from the servers.
+  // Proxies keep their copy of a virtual IP after it is freed. So a copy counts last, and only
+  // without an address from the servers.
   const hasOnlyCopies = ({ upstream: { upstream, chain } }: DialedService): number =>
     Number(upstream.DestinationPeer === "" && !chain.AutoVirtualIPs?.length);
   for (const { upstream, instances } of dialed.toSorted(
@@ -66,7 +68,8 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   for (const { upstream } of dialed) {
     chains.add(upstream.chain.ManualVirtualIPs ?? [], [upstreamFilter(proxy, upstream)]);
   }
-  // Registrations choose the following addresses themselves, so those must not be virtual IPs of other services.
+  // Registrations choose the following addresses themselves, so those must not be virtual IPs of
+  // other services.
   for (const { upstream, instances } of dialed) {
     const addresses = instances
       .filter(isOwn)
@@ -115,7 +118,9 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   return { clusters, endpoints, listeners: [listener] };
 }
 
-/** Envoy refuses a listener in which two chains match the same address, so the first one keeps it. */
+/**
+ * Envoy refuses a listener in which two chains match the same address, so the first one keeps it.
+ */
 class FilterChains {
   readonly #all: { readonly filter_chain_match: Message; readonly filters: readonly Message[] }[] =
     [];
@@ -137,8 +142,9 @@ class FilterChains {
   }
 
   /**
-   * Returns all chains, with those of destinations. Envoy selects by the port first, and then tries no chain without a port. So each
-   * port of a destination repeats the chains of the mesh.
+   * Returns all chains, with those of destinations. Envoy selects by the port first, and then tries
+   * no chain without a port. So each port of a destination repeats the chains of the mesh.
+   *
    * @throws {LimitError}
    */
   with(destinations: readonly DestinationChain[]): readonly Message[] {
@@ -179,7 +185,10 @@ const ownTarget = ({ upstream: { chain } }: DialedService) =>
     (one) => one.Service === chain.ServiceName && one.Datacenter === chain.Datacenter,
   );
 
-/** Proxies that are only in the catalog lack the settings of config entries, so the target has those. */
+/**
+ * Proxies that are only in the catalog lack the settings of config entries, so the target has
+ * those.
+ */
 function directInstances(service: DialedService): readonly CheckServiceNode[] {
   const isCentral = ownTarget(service)?.TransparentProxy.DialedDirectly === true;
   return service.instances

@@ -1,6 +1,7 @@
 /**
- * The clients that an intention names, as principals of Envoy's RBAC filters. A connection from a peer has the certificate of the
- * peer's service. An HTTP request from a peer has that of a local mesh gateway, which names the service in a header.
+ * The clients that an intention names, as principals of Envoy's RBAC filters. A connection from a
+ * peer has the certificate of the peer's service. An HTTP request from a peer has that of a local
+ * mesh gateway, which names the service in a header.
  */
 import { groupBy } from "../../collections/index.ts";
 import { spiffeUri } from "../csr/index.ts";
@@ -13,7 +14,10 @@ export const CLIENT_CERTIFICATE_HEADER = "x-forwarded-client-cert";
 
 type Trust = Pick<ProxySnapshot, "trustDomain" | "trustBundles">;
 
-/** Returns the start of the SPIFFE IDs of a peer's services. Peers in one federation of datacenters have the same one. */
+/**
+ * Returns the start of the SPIFFE IDs of a peer's services. Peers in one federation of datacenters
+ * have the same one.
+ */
 export const originOf = ({ TrustDomain, ExportedPartition }: PeerBundle): string =>
   ["", "default"].includes(ExportedPartition)
     ? TrustDomain
@@ -56,11 +60,17 @@ const withName = (origin: string, pattern: string): string =>
 const nameInUri = (service: string): string =>
   spiffeUri({ kind: "service", trustDomain: "", datacenter: "", service }).split("/svc/")[1] ?? "";
 
-/** The time for which Envoy compiles the pattern grows quadratically: 8,192 characters took 1.8 s. SECURITY.md names both limits. */
+/**
+ * The time for which Envoy compiles the pattern grows quadratically: 8,192 characters took 1.8 s.
+ * SECURITY.md names both limits.
+ */
 const EXCEPTIONS_MAX_CHARS = 4096;
 const EXCEPTION_MAX_CHARS = 256;
 
-/** Returns one pattern for the URIs of a source. It also matches the exceptions that do not fit, which only the RBAC filter denies. */
+/**
+ * Returns one pattern for the URIs of a source. It also matches the exceptions that do not fit,
+ * which only the RBAC filter denies.
+ */
 export function uriPatternOf({ origin, name, except }: Source): string {
   let chars = 0;
   const fitting = except
@@ -71,7 +81,10 @@ export function uriPatternOf({ origin, name, except }: Source): string {
   return fitting.length === 0 ? idPattern(origin, name) : withName(origin, anyTextExcept(fitting));
 }
 
-/** RE2 has no negation. A text is none of these if it ends early, or continues with a character that none of them has there. */
+/**
+ * RE2 has no negation. A text is none of these if it ends early, or continues with a character that
+ * none of them has there.
+ */
 function anyTextExcept(texts: readonly string[]): string {
   const longer = texts.filter((text) => text !== "");
   const byFirst = [...groupBy(longer, (text) => text.charAt(0))];
@@ -89,7 +102,9 @@ const inCertificate = (pattern: string): Message => ({
   authenticated: { principal_name: { safe_regex: regexMatcher(pattern) } },
 });
 
-/** Matches the first element of the header, which the gateway has set, if it has exactly one URI. */
+/**
+ * Matches the first element of the header, which the gateway has set, if it has exactly one URI.
+ */
 function inHeader(pattern: string): Message {
   const id = pattern.replaceAll("[^/]", '[^/,;"]');
   const before = 'By=[^,;"]*;Hash=\\w*(?:;(?:Cert|Chain|Subject)="[^"]*")*';
@@ -98,8 +113,9 @@ function inHeader(pattern: string): Message {
 }
 
 /**
- * Envoy selects the authority by the first URI of a certificate, but matches any of them. A peer could add the URI of another cluster.
- * Uses prefixes, because no regular expression matches a URI that is not valid UTF-8.
+ * Envoy selects the authority by the first URI of a certificate, but matches any of them. A peer
+ * could add the URI of another cluster. Uses prefixes, because no regular expression matches a URI
+ * that is not valid UTF-8.
  */
 function onlyIn(origin: string, trust: Trust, principal: Message): Message {
   if (!trust.trustBundles?.length) return principal;

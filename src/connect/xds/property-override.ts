@@ -1,4 +1,7 @@
-/** The extension `builtin/property-override`: sets or removes single fields of Envoy's resources (Consul docs: "Property override"). */
+/**
+ * The extension `builtin/property-override`: sets or removes single fields of Envoy's resources
+ * (Consul docs: "Property override").
+ */
 import protobuf, { type Field, type Type } from "protobufjs/light.js";
 import { messageOf, refused } from "../../errors/index.ts";
 import { SECOND } from "../../go/index.ts";
@@ -118,8 +121,9 @@ const WRAPPER = /^\.google\.protobuf\.(Bool|String|Float|Double|U?Int\d\d)Value$
 const OPAQUE = /^\.google\.protobuf\.(Any|Struct|Timestamp|(List|Bytes)?Value)$/;
 
 function messageIn({ name, repeated, map, resolvedType: type }: Field): Type {
-  if (type instanceof protobuf.Type && !repeated && !map && !OPAQUE.test(type.fullName))
+  if (type instanceof protobuf.Type && !repeated && !map && !OPAQUE.test(type.fullName)) {
     return type;
+  }
   throw refused(`a patch cannot reach the members of '${name}'`);
 }
 
@@ -172,7 +176,10 @@ function jsonOfFields({ fullName, fields }: Type, message: Message): unknown {
   return `${seconds}.${String(nanos).padStart(9, "0")}s`;
 }
 
-/** Returns a changed copy. Creates the messages on the path, and removes the alternatives of each field that it sets. */
+/**
+ * Returns a changed copy. Creates the messages on the path, and removes the alternatives of each
+ * field that it sets.
+ */
 function withValue(json: unknown, [field, ...rest]: readonly Field[], value: unknown): unknown {
   if (field === undefined) return value;
   if (json === undefined && value === undefined) return undefined;
@@ -187,7 +194,10 @@ function withValue(json: unknown, [field, ...rest]: readonly Field[], value: unk
   return jsonOfFields(type, Object.fromEntries(all));
 }
 
-/** Returns the upstream of each cluster, route and listener, by the name of the resource. That of a listener lacks its address. */
+/**
+ * Returns the upstream of each cluster, route and listener, by the name of the resource. That of a
+ * listener lacks its address.
+ */
 const servicesByResource = (proxy: ProxySnapshot): ReadonlyMap<string, string> =>
   new Map(
     allUpstreams(proxy).flatMap((one) =>

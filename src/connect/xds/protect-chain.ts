@@ -1,7 +1,8 @@
 /**
- * The protections of inbound filter chains. Each chain that reads the traffic of a client passes `protectChain`, also a custom one.
- * Extensions then add their filters to the same chains (extension.ts). Two kinds of chains only forward bytes, and have no protection:
- * those of a mesh gateway that leave TLS to the destination, and that of permissive mutual TLS.
+ * The protections of inbound filter chains. Each chain that reads the traffic of a client passes
+ * `protectChain`, also a custom one. Extensions then add their filters to the same chains
+ * (extension.ts). Two kinds of chains only forward bytes, and have no protection: those of a mesh
+ * gateway that leave TLS to the destination, and that of permissive mutual TLS.
  */
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { allowedUris, authorizationFilter, hasPermissions } from "./authorization.ts";
@@ -15,15 +16,26 @@ import { clientRootsName, matchingUris, SECRET, secretsOf, serverTls } from "./t
 
 /** The clients of a chain. */
 type Clients =
-  /** Proxies, to which intentions apply. @param isCustom whether a setting contains the chain */
+  /**
+   * Proxies, to which intentions apply.
+   *
+   * @param isCustom whether a setting contains the chain
+   */
   | { readonly kind: "mesh"; readonly protocol: string; readonly isCustom?: boolean }
-  /** Proxies of a peer, at a mesh gateway. @param roots names the secret with their authorities */
+  /**
+   * Proxies of a peer, at a mesh gateway.
+   *
+   * @param roots names the secret with their authorities
+   */
   | { readonly kind: "peer"; readonly roots: string }
   /** Programs without a certificate. The chain has its own TLS, or none. */
   | { readonly kind: "public" };
 type MeshClients = Extract<Clients, { kind: "mesh" }>;
 
-/** Returns the chain with mutual TLS, intentions, JWT, sanitized headers and normalized requests, as far as its clients have them. */
+/**
+ * Returns the chain with mutual TLS, intentions, JWT, sanitized headers and normalized requests, as
+ * far as its clients have them.
+ */
 export function protectChain(proxy: ProxySnapshot, clients: Clients, chain: Message): Message {
   const given = (chain["filters"] ?? []) as Filters;
   const http = changeHttp(given, (settings) => protectHttp(proxy, clients, settings));
@@ -77,16 +89,17 @@ function protectHttp(proxy: ProxySnapshot, clients: Clients, settings: Message):
     changeHttpFilters(normalized, (all) => all.toSpliced(clients.isCustom ? 0 : -1, 0, ...first)),
     {
       ...header.settings,
-      // Unless repeated slashes are merged, `//admin` bypasses a permission that denies `/admin`. Some services need such paths,
-      // so slashes are merged only if the proxy has permissions to check.
+      // Unless repeated slashes are merged, `//admin` bypasses a permission that denies `/admin`.
+      // Some services need such paths, so slashes are merged only if the proxy has permissions to
+      // check.
       ...(isAuthorized && hasPermissions(proxy) && { merge_slashes: true }),
     },
   );
 }
 
 /**
- * The routes of a custom listener can have RBAC rules for the filter that Consul adds under this name. This filter has no rules of its
- * own, and applies those in addition to the intentions.
+ * The routes of a custom listener can have RBAC rules for the filter that Consul adds under this
+ * name. This filter has no rules of its own, and applies those in addition to the intentions.
  */
 const ROUTE_RULES = {
   name: "envoy.filters.http.rbac",
@@ -101,7 +114,10 @@ function mayHaveRouteRules(settings: Message): boolean {
 
 const isSidecar = ({ identity }: ProxySnapshot): boolean => identity === undefined;
 
-/** Returns how the service sees the certificate of its client, and the filters that follow the authorization for that. */
+/**
+ * Returns how the service sees the certificate of its client, and the filters that follow the
+ * authorization for that.
+ */
 function certificateHeader(
   proxy: ProxySnapshot,
   { protocol, isCustom = false }: MeshClients,

@@ -73,8 +73,9 @@ const rethrow: OnInvalid = (error) => {
 };
 
 /**
- * Encodes the resources of a proxy. The owners of its upstreams choose values in clusters and routes, and must not affect the others. So
- * an invalid resource keeps its previous version, or is left out. No cluster is removed meanwhile, since that version can refer to it.
+ * Encodes the resources of a proxy. The owners of its upstreams choose values in clusters and
+ * routes, and must not affect the others. So an invalid resource keeps its previous version, or is
+ * left out. No cluster is removed meanwhile, since that version can refer to it.
  *
  * @param previous the last resources of the same proxy: those that have not changed are used again
  * @param onInvalid is called for each invalid resource. The default throws `request/refused`.
@@ -98,8 +99,9 @@ export function* encodeResources(
 }
 
 /**
- * Encodes the resources of a proxy whose services do not fit into memory. It gets new certificates and intentions, and keeps the
- * previous clusters and routes. Without previous ones, it reaches only its `authorizers`.
+ * Encodes the resources of a proxy whose services do not fit into memory. It gets new certificates
+ * and intentions, and keeps the previous clusters and routes. Without previous ones, it reaches
+ * only its `authorizers`.
  */
 export function* encodeOwnResources(
   snapshot: ProxySnapshot,
@@ -156,7 +158,9 @@ export function* encodeOwnResources(
   };
 }
 
-/** Returns whether two snapshots of a sidecar have the same resources, except for their endpoints. */
+/**
+ * Returns whether two snapshots of a sidecar have the same resources, except for their endpoints.
+ */
 export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot): boolean {
   const withoutInstances = (proxy: ProxySnapshot): object => ({
     ...proxy,

@@ -1,6 +1,7 @@
 /**
- * The settings in the free-form `Config` of proxies and upstreams (Consul docs: "Envoy Proxy Configuration"). Numbers and
- * booleans can be texts, as in Consul. Values of another type are ignored.
+ * The settings in the free-form `Config` of proxies and upstreams (Consul docs: "Envoy Proxy
+ * Configuration"). Numbers and booleans can be texts, as in Consul. Values of another type are
+ * ignored.
  */
 import { parseDuration } from "../../go/index.ts";
 import { oncePer } from "../../model/index.ts";
@@ -57,7 +58,10 @@ export function blockIn(config: Config, key: string): Config {
   return typeof block === "object" && block !== null ? (block as Config) : undefined;
 }
 
-/** Returns a block of settings with its keys in snake_case. Servers of Consul send those of config entries in CamelCase. */
+/**
+ * Returns a block of settings with its keys in snake_case. Servers of Consul send those of config
+ * entries in CamelCase.
+ */
 export function settingsIn(config: Config, key: string): Config {
   const block = blockIn(config, key);
   return block && withSnakeCase(block);

@@ -1,4 +1,7 @@
-/** The state of the mesh from which the resources of a proxy follow. The agent collects it; this module only translates it. */
+/**
+ * The state of the mesh from which the resources of a proxy follow. The agent collects it; this
+ * module only translates it.
+ */
 import type { ApiListener } from "../api-gateway/index.ts";
 import type {
   CheckServiceNode,
@@ -28,7 +31,9 @@ export interface ProxySnapshot {
   /** Certificates of all trusted authorities: PEM. */
   readonly roots: readonly string[];
   readonly leaf: Pick<IssuedCertificate, "CertPEM" | "PrivateKeyPEM">;
-  /** Intentions that can apply to connections to the service. The first one that matches decides. */
+  /**
+   * Intentions that can apply to connections to the service. The first one that matches decides.
+   */
   readonly intentions: readonly SourceIntention[];
   /** Of the peers that may connect. */
   readonly trustBundles?: readonly PeerBundle[];
@@ -37,29 +42,41 @@ export interface ProxySnapshot {
   /** Changes when open connections must be closed; see `generations.ts`. */
   readonly generation: string;
   readonly upstreams: readonly UpstreamSnapshot[];
-  /** Only of transparent proxies. Also has the services in `upstreams`, unless they are in other datacenters. */
+  /**
+   * Only of transparent proxies. Also has the services in `upstreams`, unless they are in other
+   * datacenters.
+   */
   readonly dialed?: readonly DialedService[];
   /** Only of transparent proxies. */
   readonly dialedDestinations?: readonly DialedDestination[];
   /** The providers that the intentions name. */
   readonly jwtProviders?: readonly JwtProvider[];
   readonly extensions?: readonly EnvoyExtension[];
-  /** Only while the upstreams are left out: the cluster of each one that authorizes traffic, by its service. */
+  /**
+   * Only while the upstreams are left out: the cluster of each one that authorizes traffic, by its
+   * service.
+   */
   readonly authorizers?: ReadonlyMap<string, string>;
   /** Whether a transparent proxy passes connections without TLS to its service. */
   readonly isPermissive?: boolean;
   /**
-   * The limit for request headers of the service that a terminating gateway represents. Other proxies have the limit in their
-   * `Config`.
+   * The limit for request headers of the service that a terminating gateway represents. Other
+   * proxies have the limit in their `Config`.
    */
   readonly maxRequestHeadersKb?: number | undefined;
   /** The checks that the agent runs through the proxy. */
   readonly checks?: { readonly paths: readonly ExposedPath[]; readonly agentAddress: string };
-  /** Name of the service that a terminating gateway represents; undefined for other proxies, which represent only one. */
+  /**
+   * Name of the service that a terminating gateway represents; undefined for other proxies, which
+   * represent only one.
+   */
   readonly identity?: string;
   /** Only of terminating gateways. */
   readonly linked?: readonly LinkedService[];
-  /** Only of terminating gateways: the `proxy` of each service, also of those whose instances are not known. */
+  /**
+   * Only of terminating gateways: the `proxy` of each service, also of those whose instances are
+   * not known.
+   */
   readonly identities?: readonly ProxySnapshot[];
   /** Only of mesh gateways. */
   readonly destinations?: readonly GatewayDestination[];
@@ -123,7 +140,9 @@ export interface LinkedService {
   readonly proxy: ProxySnapshot;
   readonly chain: DiscoveryChain;
   readonly instances: readonly CheckServiceNode[];
-  /** The resolver of the service itself, even if that resolver redirects clients to another service. */
+  /**
+   * The resolver of the service itself, even if that resolver redirects clients to another service.
+   */
   readonly resolver: ServiceResolver | null;
   /** The instances that match the filter of each subset, by its name. */
   readonly subsets: ReadonlyMap<string, readonly CheckServiceNode[]>;
@@ -134,9 +153,15 @@ export interface LinkedService {
 }
 type LinkedServiceEntry = NonNullable<TerminatingGateway["Services"]>[number];
 
-/** Where a mesh gateway passes connections on: the proxies of a service, or the gateways of another datacenter. */
+/**
+ * Where a mesh gateway passes connections on: the proxies of a service, or the gateways of another
+ * datacenter.
+ */
 export interface GatewayDestination {
-  /** Clients name it in the TLS handshake: this name, or one that ends with the name of a datacenter. */
+  /**
+   * Clients name it in the TLS handshake: this name, or one that ends with the name of a
+   * datacenter.
+   */
   readonly name: string;
   /** "" for a peer. */
   readonly datacenter: string;
@@ -144,7 +169,10 @@ export interface GatewayDestination {
   readonly onlyPassing: boolean;
   /** The resolver of the service, if it is a local service. */
   readonly resolver?: ServiceResolver | undefined;
-  /** Only of servers, which have statistics of their own: those of this datacenter, for peers, or of a peer. */
+  /**
+   * Only of servers, which have statistics of their own: those of this datacenter, for peers, or of
+   * a peer.
+   */
   readonly servers?: "local_server" | "local_peering_server" | "remote_peering_servers";
 }
 
@@ -171,7 +199,10 @@ export type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
 export interface UpstreamSnapshot {
   readonly upstream: Upstream;
   readonly chain: DiscoveryChain;
-  /** By ID of the chain's targets, also those that are not healthy. Lacks the targets that cannot be read. */
+  /**
+   * By ID of the chain's targets, also those that are not healthy. Lacks the targets that cannot be
+   * read.
+   */
   readonly instances: ReadonlyMap<string, readonly CheckServiceNode[]>;
   /** By ID of the targets in peers. */
   readonly peered?: ReadonlyMap<string, PeeredTarget>;

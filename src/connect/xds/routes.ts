@@ -57,7 +57,8 @@ export function destinationOf(
   if (node?.Type !== "splitter") {
     return { cluster: clusterName(upstream, node?.Resolver?.Target ?? ""), ...settings };
   }
-  // Consul accepts weights such as 150 and -50. It rounds down, and adds the rest to the first split.
+  // Consul accepts weights such as 150 and -50. It rounds down, and adds the rest to the first
+  // split.
   const weights = (node.Splits ?? []).map(({ Weight }) =>
     Math.floor(Math.fround(Math.fround(Math.min(Math.max(0, Weight), 100)) * WEIGHT_UNIT)),
   );
@@ -71,8 +72,9 @@ export function destinationOf(
 }
 
 /**
- * Returns the longest timeout of the resolvers that a request can reach. Envoy has one timeout for all targets of a splitter, so its
- * default applies if one of them has none. A route can have its own.
+ * Returns the longest timeout of the resolvers that a request can reach. Envoy has one timeout for
+ * all targets of a splitter, so its default applies if one of them has none. A route can have its
+ * own.
  */
 function timeoutOf({ chain }: UpstreamSnapshot, nodeName: string): Message {
   const splits = chain.Nodes?.[nodeName]?.Splits;

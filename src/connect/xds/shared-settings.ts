@@ -1,4 +1,7 @@
-/** The settings that apply to the resources of each kind of proxy: JWT providers, the validation of clusters, and extensions. */
+/**
+ * The settings that apply to the resources of each kind of proxy: JWT providers, the validation of
+ * clusters, and extensions.
+ */
 import { requiresJwt, type ConfigEntry } from "../../model/index.ts";
 import { extensionsOfEntry } from "../config-entries/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";

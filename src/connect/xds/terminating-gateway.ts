@@ -1,6 +1,7 @@
 /**
- * Terminating gateways: accept connections of proxies for services that have none. A client names the service in its TLS
- * handshake, and the gateway answers with the certificate and the intentions of that service.
+ * Terminating gateways: accept connections of proxies for services that have none. A client names
+ * the service in its TLS handshake, and the gateway answers with the certificate and the intentions
+ * of that service.
  */
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { ipVersion, MILLISECOND } from "../../go/index.ts";
@@ -30,7 +31,8 @@ import { externalTls } from "./tls-sockets.ts";
 
 export function terminatingResources(gateway: ProxySnapshot): ResourceMessages {
   const services = gateway.linked ?? [];
-  // Envoy refuses a listener in which two chains match the same name. Services can share an `ExternalSNI`.
+  // Envoy refuses a listener in which two chains match the same name. Services can share an
+  // `ExternalSNI`.
   const targets = [
     ...new Map(
       services.flatMap(targetsOf).map((one) => [hashableKeyOf(one.target.SNI), one]),
@@ -47,14 +49,20 @@ export function terminatingResources(gateway: ProxySnapshot): ResourceMessages {
   };
 }
 
-/** Envoy refuses a listener without chains, and would keep the last services. A chain without filters closes connections. */
+/**
+ * Envoy refuses a listener without chains, and would keep the last services. A chain without
+ * filters closes connections.
+ */
 const NO_SERVICES: Message = { filters: [] };
 
 type Target = Pick<DiscoveryTarget, "Datacenter" | "Name" | "SNI" | "Subset">;
 /** A service or one of its subsets, with only the instances of that one. */
 type Linked = LinkedService & { readonly target: Target };
 
-/** Returns the service itself, each of its subsets, and each address of its destination. A client can name any of them. */
+/**
+ * Returns the service itself, each of its subsets, and each address of its destination. A client
+ * can name any of them.
+ */
 function targetsOf(linked: LinkedService): readonly Linked[] {
   const { proxy, chain, resolver, subsets, destination } = linked;
   const { datacenter: Datacenter, trustDomain } = proxy;
@@ -122,7 +130,10 @@ function filterChainOf({ proxy, chain, target, resolver, settings }: Linked): Me
   return protectChain(proxy, { kind: "mesh", protocol }, unprotected);
 }
 
-/** Mesh gateways pass the TCP connections of peers on with the name under which the service is exported. */
+/**
+ * Mesh gateways pass the TCP connections of peers on with the name under which the service is
+ * exported.
+ */
 function namesForPeers({
   proxy,
   chain,

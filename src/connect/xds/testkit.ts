@@ -128,13 +128,18 @@ export const upstreamTo = (
 
 const SERVICES = ["a", "b", "c"];
 
-/** The addresses of the listeners of a random proxy. The outbound listener is always on 127.0.0.1. */
+/**
+ * The addresses of the listeners of a random proxy. The outbound listener is always on 127.0.0.1.
+ */
 export interface ListenerAddresses {
   readonly address: string;
   readonly outboundPort: number;
 }
 
-/** Changes the mesh at random, and returns a snapshot of a proxy. Refused config entries change nothing. */
+/**
+ * Changes the mesh at random, and returns a snapshot of a proxy. Refused config entries change
+ * nothing.
+ */
 export function randomSnapshot(
   mesh: Mesh,
   random: Pick<SimRandom, "between" | "float">,
@@ -180,8 +185,9 @@ export function randomSnapshot(
     ResponseHeaders: maybe(modifiers),
   });
   const protocol = oneOf("tcp", "http", "http2", "grpc");
-  for (const Name of SERVICES)
+  for (const Name of SERVICES) {
     mesh.entries.put({ Kind: "service-defaults", Name, Protocol: protocol });
+  }
   const entry = oneOf<() => object>(
     () => ({
       Kind: "service-resolver",
@@ -240,8 +246,9 @@ export function randomSnapshot(
     }),
   )();
   mesh.entries.put({ ...entry, Name: service() });
-  if (random.float() < 0.2)
+  if (random.float() < 0.2) {
     mesh.entries.delete(oneOf("service-router", "service-splitter", "service-resolver"), service());
+  }
   const upstream = (name: string, port: number): Upstream =>
     upstreamTo(name, port, {
       LocalBindAddress: listeners.address,
@@ -345,7 +352,10 @@ export function randomSnapshot(
   });
 }
 
-/** Returns a snapshot of a terminating gateway, with the resolvers and protocols that `randomSnapshot` has written. */
+/**
+ * Returns a snapshot of a terminating gateway, with the resolvers and protocols that
+ * `randomSnapshot` has written.
+ */
 export function randomTerminating(
   mesh: Mesh,
   random: Pick<SimRandom, "between" | "float">,

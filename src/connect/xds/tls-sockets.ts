@@ -1,6 +1,6 @@
 /**
- * Mutual TLS between proxies. Certificates are resources of their own, to which listeners and clusters refer: a new
- * certificate closes no connections.
+ * Mutual TLS between proxies. Certificates are resources of their own, to which listeners and
+ * clusters refer: a new certificate closes no connections.
  */
 import { oncePer, type GatewayTlsConfig } from "../../model/index.ts";
 import { ENVOY_CIPHER_SUITES } from "../config-entries/index.ts";
@@ -10,7 +10,10 @@ import type { LinkedService, PeerBundle, PeeredTarget, ProxySnapshot } from "./p
 
 const ADS = { ads: {}, resource_api_version: "V3" } as const;
 
-/** Returns the source of endpoints and routes, with the time for which a starting Envoy waits for them. */
+/**
+ * Returns the source of endpoints and routes, with the time for which a starting Envoy waits for
+ * them.
+ */
 export function adsOf({ service }: Pick<ProxySnapshot, "service">): Message {
   const timeoutMs = numberIn(service.Proxy.Config, "xds_fetch_timeout_ms");
   return timeoutMs === undefined ? ADS : { ...ADS, initial_fetch_timeout: milliseconds(timeoutMs) };
@@ -61,7 +64,10 @@ export const secretsOf = ({
 export const clientRootsName = ({ identity = "", trustBundles }: Identity): string =>
   trustBundles?.length ? `client-roots:${identity}` : "roots";
 
-/** Accepts a certificate only from the authorities of its own trust domain. Of several bundles for a domain, the last one applies. */
+/**
+ * Accepts a certificate only from the authorities of its own trust domain. Of several bundles for a
+ * domain, the last one applies.
+ */
 export function trustSecret(
   name: string,
   bundles: readonly Pick<PeerBundle, "TrustDomain" | "RootPEMs">[],
@@ -102,13 +108,19 @@ function tlsParameters(config: TlsConfig | undefined): Message {
   return Object.keys(parameters).length === 0 ? {} : { tls_params: parameters };
 }
 
-/** Returns the protocols that a listener offers in its TLS handshake. Clients of gRPC require one. */
+/**
+ * Returns the protocols that a listener offers in its TLS handshake. Clients of gRPC require one.
+ */
 function alpnOf(protocol: string): Message {
   if (isHttp2(protocol)) return { alpn_protocols: ["h2", "http/1.1"] };
   return protocol === "http" ? { alpn_protocols: ["http/1.1"] } : {};
 }
 
-/** Accepts clients with a certificate of the mesh, or of a peer. @param roots names the secret with their authorities */
+/**
+ * Accepts clients with a certificate of the mesh, or of a peer.
+ *
+ * @param roots names the secret with their authorities
+ */
 export const serverTls = (
   proxy: Pick<ProxySnapshot, "mesh" | "service"> & Identity,
   roots = clientRootsName(proxy),
@@ -127,9 +139,11 @@ export const serverTls = (
   );
 
 /**
- * Accepts clients outside of the mesh, which have no certificate. Only the gateway's own versions and cipher suites apply,
- * because those of the `mesh` entry are meant for proxies.
- * @param certificates refer to secrets. Without any, the gateway presents its certificate of the mesh, and verifies that of a client if it has one.
+ * Accepts clients outside of the mesh, which have no certificate. Only the gateway's own versions
+ * and cipher suites apply, because those of the `mesh` entry are meant for proxies.
+ *
+ * @param certificates refer to secrets. Without any, the gateway presents its certificate of the
+ *   mesh, and verifies that of a client if it has one.
  */
 export function publicTls(
   own: GatewayTlsConfig,

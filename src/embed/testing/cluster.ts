@@ -1,6 +1,6 @@
 /**
- * A cluster in this process, in virtual time: real agents with simulated clocks, networks and disks. The same seed
- * and the same calls produce the same run.
+ * A cluster in this process, in virtual time: real agents with simulated clocks, networks and
+ * disks. The same seed and the same calls produce the same run.
  */
 import { Client } from "@rollcall/client";
 import { loadServer } from "../../agent/index.ts";
@@ -77,8 +77,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Returns a client of a node's API. Virtual time passes while one of its promises is awaited, but not while a watch
-   * waits: pass `watch.next()` to `until`.
+   * Returns a client of a node's API. Virtual time passes while one of its promises is awaited, but
+   * not while a watch waits: pass `watch.next()` to `until`.
    */
   client(node = "node-1"): Client {
     const address = `http://${this.#node(node).host}:${HTTP_PORT}`;
@@ -91,7 +91,11 @@ export class Cluster implements AsyncDisposable {
     await this.#time.advance(typeof duration === "number" ? duration : durationMs(duration));
   }
 
-  /** Advances the clock until a promise is settled. @throws its rejection */
+  /**
+   * Advances the clock until a promise is settled.
+   *
+   * @throws its rejection
+   */
   until<T>(work: Promise<T>): Promise<T> {
     return this.#time.until(work);
   }
@@ -112,8 +116,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Stops a node like a power failure: other nodes are not notified, and data that was not synced to disk can be
-   * lost.
+   * Stops a node like a power failure: other nodes are not notified, and data that was not synced
+   * to disk can be lost.
    */
   kill(node: string): void {
     this.#node(node).kill();
@@ -144,7 +148,10 @@ export class Cluster implements AsyncDisposable {
     return this.#world.network.links.pause(this.#node(node).host);
   }
 
-  /** Sets the conditions of all links until disposed: `{ latency: { kind: "fixed", ms: 20 }, lossRatio: 0.1 }`. */
+  /**
+   * Sets the conditions of all links until disposed: `{ latency: { kind: "fixed", ms: 20 },
+   * lossRatio: 0.1 }`.
+   */
   degrade(conditions: LinkConditions): Disposable {
     return this.#world.network.links.everywhere(conditions);
   }
@@ -156,8 +163,9 @@ export class Cluster implements AsyncDisposable {
 
   #node(name: string): SimNode {
     const node = this.#nodes.get(name);
-    if (node === undefined)
+    if (node === undefined) {
       throw new RangeError(`no node ${name}: there are ${this.nodes.join(", ")}`);
+    }
     return node;
   }
 }

@@ -1,4 +1,7 @@
-/** @rollcall/client keeps stored data, and follows the conventions of Consul's Go client and DNS. A real agent runs in virtual time. */
+/**
+ * @rollcall/client keeps stored data, and follows the conventions of Consul's Go client and DNS. A
+ * real agent runs in virtual time.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Client } from "@rollcall/client";
 import { z } from "zod";

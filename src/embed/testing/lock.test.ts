@@ -1,4 +1,7 @@
-/** Locks of @rollcall/client with an agent that returns errors. Its responses are scripted, the clock is simulated. */
+/**
+ * Locks of @rollcall/client with an agent that returns errors. Its responses are scripted, the
+ * clock is simulated.
+ */
 import { Client, LockLostError } from "@rollcall/client";
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";

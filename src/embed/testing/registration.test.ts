@@ -1,6 +1,6 @@
 /**
- * @rollcall/client does not register a service again after `deregister()`. The agent's responses are scripted, the clock
- * is simulated.
+ * @rollcall/client does not register a service again after `deregister()`. The agent's responses
+ * are scripted, the clock is simulated.
  */
 import { Client } from "@rollcall/client";
 import { expect, test } from "vitest";
@@ -9,7 +9,10 @@ import { simRuntime } from "./sim-client.ts";
 
 const TTL_MS = 15_000;
 
-/** Simulates an agent that has lost all services. A registration is pending until its function in `responses` is called. */
+/**
+ * Simulates an agent that has lost all services. A registration is pending until its function in
+ * `responses` is called.
+ */
 function agentWithoutServices() {
   const world = simPlatform({ seed: 1 });
   const calls: string[] = [];

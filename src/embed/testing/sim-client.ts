@@ -6,6 +6,7 @@ import type { VirtualTime } from "./virtual-time.ts";
 
 /**
  * Returns a runtime that uses the simulated network, clock and random numbers.
+ *
  * @param host the client's own address
  */
 export function simRuntime({ clock, network, random }: SimPlatform, host: string): Runtime {
@@ -13,8 +14,8 @@ export function simRuntime({ clock, network, random }: SimPlatform, host: string
 }
 
 /**
- * Returns a client whose calls advance the clock until they settle. The locks and registrations that it returns do the
- * same.
+ * Returns a client whose calls advance the clock until they settle. The locks and registrations
+ * that it returns do the same.
  */
 export function withVirtualTime(client: Client, time: VirtualTime): Client {
   const wrapResource = (value: unknown): unknown =>
@@ -26,6 +27,7 @@ const identity = (value: unknown): unknown => value;
 
 /**
  * Returns a proxy whose asynchronous methods advance the clock until they settle.
+ *
  * @param convertProperty converts the properties that are not methods
  */
 function wrapMethods<T extends object>(

@@ -23,7 +23,8 @@ function body(text: string, failure?: Error): Response {
   return new Response(new ReadableStream({ pull }));
 }
 
-// Node's fetch times out after 5 minutes, and a blocking query can take 1/16 longer than its `wait`.
+// Node's fetch times out after 5 minutes, and a blocking query can take 1/16 longer than its
+// `wait`.
 test.each([
   [{ index: 7 }, "index=7&wait=4m"],
   [{ index: 7, wait: "10m" }, "index=7&wait=4m"],

@@ -110,7 +110,11 @@ const scenario = fc.record({
 });
 type Scenario = typeof scenario extends fc.Arbitrary<infer T> ? T : never;
 
-/** Makes the request of a scenario. @returns the records before it */
+/**
+ * Makes the request of a scenario.
+ *
+ * @returns the records before it
+ */
 async function makeRequest({ kind, existing, bulk, request }: Scenario, prefix: string) {
   const records = RECORDS[kind];
   if (kind !== "key") {
@@ -239,8 +243,9 @@ test(
     const disturbed = connect(async (send) => {
       const response = await send();
       // The first transaction follows one read of the history.
-      if ((requestCount += 1) === 2)
+      if ((requestCount += 1) === 2) {
         for (const value of ["later", undefined]) await RECORDS.key.write(last, value);
+      }
       return response;
     });
     await expect(disturbed.history.undo(plan)).rejects.toThrow("128 of 129 records were reverted");
@@ -342,8 +347,9 @@ test("refuses a request before a gap, or in one", { tags: "slow" }, async () => 
   const own = cluster.client();
   await cluster.advance("5s");
   const deleteKeys = async (): Promise<number> => {
-    for (const from of [0, 50])
+    for (const from of [0, 50]) {
       await own.txn(Array.from({ length: 50 }, (_, at) => set(`k${from + at}`, "x")));
+    }
     await own.kv.deleteTree("k");
     return await lastIndex(own);
   };

@@ -1,8 +1,8 @@
 /**
  * Advances a simulated clock while promises are awaited.
  *
- * One loop advances it for all callers, so that all of them can react to a timer before the next one fires. Without
- * callers the clock stands still.
+ * One loop advances it for all callers, so that all of them can react to a timer before the next
+ * one fires. Without callers the clock stands still.
  */
 import type { SimClock } from "../../platform/sim/index.ts";
 
@@ -19,7 +19,11 @@ export class VirtualTime {
     this.clock = clock;
   }
 
-  /** Advances the clock until `work` is settled. @throws its rejection, or an Error after `limitMs` */
+  /**
+   * Advances the clock until `work` is settled.
+   *
+   * @throws its rejection, or an Error after `limitMs`
+   */
   async until<T>(work: Promise<T>, limitMs = LIMIT_MS): Promise<T> {
     const limit = new Promise<never>((_, reject) => {
       const timer = this.clock.after(limitMs, () =>

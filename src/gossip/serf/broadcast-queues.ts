@@ -1,6 +1,6 @@
 /**
- * Serf's broadcast queues. A packet takes intents first, then queries, then user events. No message replaces another.
- * A queue that is too long drops its most transmitted messages.
+ * Serf's broadcast queues. A packet takes intents first, then queries, then user events. No message
+ * replaces another. A queue that is too long drops its most transmitted messages.
  */
 import { retransmitLimit, TransmitQueue } from "../index.ts";
 import type { Logger, Meter } from "../../platform/index.ts";

@@ -1,9 +1,10 @@
 /**
- * Coalesces events: delays them, so that several become one (serf: coalesce.go). Emits only the last event of each
- * member, and of coalescable user events with the same name only those with the latest Lamport time.
+ * Coalesces events: delays them, so that several become one (serf: coalesce.go). Emits only the
+ * last event of each member, and of coalescable user events with the same name only those with the
+ * latest Lamport time.
  *
- * Events are flushed after `quietMs` without a new one, and at the latest `periodMs` after the first. All other
- * events are emitted immediately.
+ * Events are flushed after `quietMs` without a new one, and at the latest `periodMs` after the
+ * first. All other events are emitted immediately.
  */
 import { getOrCreate } from "../../collections/index.ts";
 import type { Clock } from "../../platform/index.ts";

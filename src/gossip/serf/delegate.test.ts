@@ -61,7 +61,8 @@ test("broadcasts a join once if another node has a later status time for this no
   expect(sent).toEqual([{ kind: "join", body: { LTime: 18, Node: "a" } }]);
 });
 
-// Regression: the time of an old leave was increased by one for failed members, and then equaled the time of their return.
+// Regression: the time of an old leave was increased by one for failed members, and then equaled
+// the time of their return.
 test("applies an old leave with its own time, and only to failed members", () => {
   const components = createContext("a", createQueue());
   const { membership } = components;
@@ -125,8 +126,9 @@ test.each([2 ** 51, 2 ** 51 + 2 ** 10, 2 ** 52, Number.MAX_SAFE_INTEGER])(
       a.clocks.members.tick();
       const [sent] = queue.take(3, 1000).map((bytes) => decodeSerfMessage(bytes));
       if (sent?.kind !== "join") throw new Error("no join intent was sent");
-      for (const { membership } of [b, late])
+      for (const { membership } of [b, late]) {
         expect(membership.applyJoinIntent(sent.body)).toBe(true);
+      }
     }
     const event = { LTime: a.clocks.events.time, Name: "deploy", Payload: utf8("1"), CC: false };
     for (const { userEvents } of [a, b, late]) expect(userEvents.receive(event)).toBe(true);

@@ -1,4 +1,7 @@
-/** Serf's delegate for memberlist: handles messages, member events and push/pulls (serf: delegate.go). */
+/**
+ * Serf's delegate for memberlist: handles messages, member events and push/pulls (serf:
+ * delegate.go).
+ */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Logger, Meter } from "../../platform/index.ts";
 import type { GossipDelegate } from "../index.ts";
@@ -133,7 +136,10 @@ export function localState({ clocks, membership, userEvents }: PushPullContext):
   };
 }
 
-/** Applies a remote state without rebroadcasting it. Skips implausible times, which Serf accepts and forwards. */
+/**
+ * Applies a remote state without rebroadcasting it. Skips implausible times, which Serf accepts and
+ * forwards.
+ */
 export function mergeState(
   state: SerfPushPull,
   { clocks, membership, userEvents }: PushPullContext,
@@ -149,15 +155,17 @@ export function mergeState(
   );
   for (const Node of left) {
     const LTime = statusTimes.get(Node) ?? 0;
-    // A member that failed while leaving counted as present at that time. Serf adds 1 instead, and so increases the
-    // time with each exchange, until a member that has long returned is marked as leaving.
+    // A member that failed while leaving counted as present at that time. Serf adds 1 instead, and
+    // so increases the time with each exchange, until a member that has long returned is marked as
+    // leaving.
     const hasFailed = membership.table.get(Node)?.status === "failed";
     membership.applyLeaveIntent({ LTime, Node, Prune: false }, hasFailed ? "count" : undefined);
   }
   for (const [Node, LTime] of statusTimes) {
     if (!left.has(Node)) membership.applyStatusTime({ LTime, Node });
   }
-  // Limited to the local clock, which may not have caught up: otherwise all new events would be ignored.
+  // Limited to the local clock, which may not have caught up: otherwise all new events would be
+  // ignored.
   const eventTime = Math.min(state.EventLTime, clocks.events.time);
   if (oldEvents === "ignore") userEvents.ignoreBefore(eventTime);
   userEvents.merge(state.Events.filter((slot) => clocks.events.isPlausible(slot?.LTime ?? 0)));

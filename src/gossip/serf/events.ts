@@ -32,7 +32,10 @@ export type SerfEvent = MemberEvent | SerfUserEvent | QueryEvent;
 
 export type SerfListener = (event: SerfEvent) => void;
 
-/** Calls listeners synchronously. An event emitted by a listener is delivered after the current one, to all. */
+/**
+ * Calls listeners synchronously. An event emitted by a listener is delivered after the current one,
+ * to all.
+ */
 export class EventListeners {
   readonly #logger: Logger;
   readonly #listeners = new Set<{ readonly listener: SerfListener }>();

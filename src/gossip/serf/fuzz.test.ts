@@ -1,5 +1,6 @@
 /**
  * Fuzz test: after arbitrary messages a node still works, and its memory is bounded.
+ *
  * @module-tag slow
  */
 import * as fc from "fast-check";

@@ -44,7 +44,10 @@ export class IncomingQuery {
     return this.#sizeBytes(payload) <= RESPONSE_BYTES_MAX;
   }
 
-  /** @throws {RollcallError} `request/refused`, with Serf's text, if the response is too large, too late or repeated */
+  /**
+   * @throws {RollcallError} `request/refused`, with Serf's text, if the response is too large, too
+   *   late or repeated
+   */
   respond(payload: Uint8Array): void {
     if (!this.fits(payload)) throw refused(`response exceeds limit of ${RESPONSE_BYTES_MAX} bytes`);
     if (this.#hasResponded) throw refused("response already sent");
@@ -76,7 +79,10 @@ interface QueryResponderOptions {
 
 type QuerySource = Pick<Query, "Addr" | "Port" | "SourceNode" | "RelayFactor">;
 
-/** Sends responses directly, and via `RelayFactor` other members in case packets are lost (serf: query.go). */
+/**
+ * Sends responses directly, and via `RelayFactor` other members in case packets are lost (serf:
+ * query.go).
+ */
 export class QueryResponder {
   readonly #options: QueryResponderOptions;
 
@@ -93,7 +99,11 @@ export class QueryResponder {
     if (source.RelayFactor > 0) this.#sendViaRelays(source, bytes);
   }
 
-  /** Forwards a relayed response. @throws {RollcallError} `wire/malformed` for an invalid address */
+  /**
+   * Forwards a relayed response.
+   *
+   * @throws {RollcallError} `wire/malformed` for an invalid address
+   */
   relay({ DestAddr: { IP, Port }, DestName, inner }: Relay): void {
     const isAddress = (IP.length === 4 || IP.length === 16) && Port > 0 && Port <= 0xffff;
     if (!isAddress) throw new RollcallError("wire/malformed", "invalid relay destination");

@@ -1,6 +1,6 @@
 /**
- * Serf 0.9 on top of memberlist's gossip: members with tags, user events, queries, key rotation, network coordinates
- * and a snapshot for rejoining. Independent of Consul. Read serf.ts first.
+ * Serf 0.9 on top of memberlist's gossip: members with tags, user events, queries, key rotation,
+ * network coordinates and a snapshot for rejoining. Independent of Consul. Read serf.ts first.
  */
 export { Serf, startSerf } from "./serf.ts";
 export type { SerfState, SerfStats } from "./serf.ts";

@@ -1,6 +1,6 @@
 /**
- * Serf's internal queries, which are not delivered as events (serf: internal_query.go): name conflicts, pings and
- * keyring changes.
+ * Serf's internal queries, which are not delivered as events (serf: internal_query.go): name
+ * conflicts, pings and keyring changes.
  */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { withChecksum, type Disk, type Logger } from "../../platform/index.ts";
@@ -61,7 +61,10 @@ export async function handleInternalQuery(
   }
 }
 
-/** Responds with the member known under the disputed name. A node does not respond about its own name. */
+/**
+ * Responds with the member known under the disputed name. A node does not respond about its own
+ * name.
+ */
 function respondToConflict(
   query: IncomingQuery,
   { self, memberNamed, logger }: InternalQueriesOptions,
@@ -159,7 +162,8 @@ export function keyText(key: Uint8Array): string {
 }
 
 /**
- * The keyring file: a JSON array of base64 keys, the primary first. Writes are queued; each writes the current keys.
+ * The keyring file: a JSON array of base64 keys, the primary first. Writes are queued; each writes
+ * the current keys.
  */
 export class KeyringFile {
   readonly #disk: Disk;

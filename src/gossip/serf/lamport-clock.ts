@@ -1,16 +1,16 @@
 /**
- * Lamport clocks ("Time, Clocks, and the Ordering of Events in a Distributed System", 1978): a message has a higher
- * time than any message that its sender has seen.
+ * Lamport clocks ("Time, Clocks, and the Ordering of Events in a Distributed System", 1978): a
+ * message has a higher time than any message that its sender has seen.
  *
  * A pool has three clocks: for members, user events and queries.
  *
- * Clocks only go forward. To keep one forged time from moving all clocks to where numbers are no longer exact,
- * messages are limited:
+ * Clocks only go forward. To keep one forged time from moving all clocks to where numbers are no
+ * longer exact, messages are limited:
  *
  *     0 ── normal use ── 2^51 ── at most 2^10 per message ── 2^52 ── 2^53, no longer exact
  *
- * The second limit is relative to this clock. So all members accept the times that any member uses after the latest
- * accepted one.
+ * The second limit is relative to this clock. So all members accept the times that any member uses
+ * after the latest accepted one.
  */
 import { RollcallError } from "../../errors/index.ts";
 
@@ -45,6 +45,7 @@ export class LamportClock {
 
   /**
    * Moves the clock past `time`.
+   *
    * @throws {RollcallError} `wire/malformed` for an implausible time
    */
   witness(time: number): void {
@@ -57,7 +58,10 @@ export class LamportClock {
     return time <= this.#maxPlausibleTime;
   }
 
-  /** As `witness`, but moves at most as far as one message could. For other clocks' times and snapshots. */
+  /**
+   * As `witness`, but moves at most as far as one message could. For other clocks' times and
+   * snapshots.
+   */
   catchUp(time: number): void {
     this.witness(Math.min(time, this.#maxPlausibleTime));
   }

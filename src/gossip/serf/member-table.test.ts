@@ -92,7 +92,8 @@ describe("an intent about this node", () => {
     expect(table.get("x")?.status).toBe("leaving");
   });
 
-  // Regression (datacenter simulation, seed 9000266): a server was forced to leave while it rejoined.
+  // Regression (datacenter simulation, seed 9000266): a server was forced to leave while it
+  // rejoined.
   test("to leave is refuted if its time equals the own join, and ignored if older", () => {
     const { table } = after("joined, join 9", "x");
     const outcomeAt = (LTime: number): string =>
@@ -107,7 +108,8 @@ describe("an intent about this node", () => {
   });
 });
 
-// Regression (`npm run sim -- --hostile`, seed 732349493477): the leader did not see the server again.
+// Regression (`npm run sim -- --hostile`, seed 732349493477): the leader did not see the server
+// again.
 test.each([
   ["joined", "nothing"],
   ["joined, prune 1", "nothing"],

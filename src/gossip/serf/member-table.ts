@@ -1,15 +1,15 @@
 /**
- * Serf's members and their status. Combines what memberlist observes (a node joined or left) with the intents that
- * members send (serf: serf.go).
+ * Serf's members and their status. Combines what memberlist observes (a node joined or left) with
+ * the intents that members send (serf: serf.go).
  *
- *                    leave intent              left                    leave intent
- *            alive ────────────────► leaving ───────► left    failed ───────────────► left
- *              ▲ ▲    join intent       │               │       │ ▲
- *              │ └──────────────────────┘               │       │ │ left
- *              └───────────────────── joined ───────────┴───────┘ └────── alive
+ *             leave intent              left                    leave intent
+ *     alive ────────────────► leaving ───────► left    failed ───────────────► left
+ *       ▲ ▲    join intent       │               │       │ ▲
+ *       │ └──────────────────────┘               │       │ │ left
+ *       └───────────────────── joined ───────────┴───────┘ └────── alive
  *
- * Pure: takes the current time, and returns changes for the caller to report. An intent counts only if its Lamport
- * time is higher than that of the last one that counted.
+ * Pure: takes the current time, and returns changes for the caller to report. An intent counts only
+ * if its Lamport time is higher than that of the last one that counted.
  */
 import { hostPort, type Instant } from "../../platform/index.ts";
 import { addressOf, NAME_MAX_CHARS, type GossipMember } from "../index.ts";
@@ -46,8 +46,9 @@ interface Entry {
 /** Former addresses that are kept for each member. */
 const FORMER_ADDRESSES_MAX = 3;
 /**
- * A leave takes seconds. A member that is present for longer has not sent the intent, and does not know of it: a forced leave can have the
- * same Lamport time as the member's own join intent. In Serf it stays leaving.
+ * A leave takes seconds. A member that is present for longer has not sent the intent, and does not
+ * know of it: a forced leave can have the same Lamport time as the member's own join intent. In
+ * Serf it stays leaving.
  */
 const LEAVING_MAX_MS = 60_000;
 
@@ -69,8 +70,8 @@ export class SerfMemberTable {
   }
 
   /**
-   * Returns the address of a member, then its former ones. A forged message can announce a failed member at a wrong
-   * address, and then nobody would find it again.
+   * Returns the address of a member, then its former ones. A forged message can announce a failed
+   * member at a wrong address, and then nobody would find it again.
    */
   addressesOf(name: string): readonly string[] {
     const entry = this.#entries.get(name);
@@ -97,8 +98,8 @@ export class SerfMemberTable {
   statusTimes(): Readonly<Record<string, number>> {
     const times: Record<string, number> = Object.create(null) as Record<string, number>;
     for (const [name, { member, statusLTime, leaveLTime }] of this.#entries) {
-      // A member that left may have sent a join intent since, before memberlist found it again. With that time its
-      // leave would look as new as its return.
+      // A member that left may have sent a join intent since, before memberlist found it again.
+      // With that time its leave would look as new as its return.
       times[name] = member.status === "left" ? leaveLTime : statusLTime;
     }
     return times;
@@ -174,8 +175,8 @@ export class SerfMemberTable {
       return { outcome: isNew ? "rebroadcast" : "drop" };
     }
     const isFalse = Node === this.#self && intention === "staying";
-    // A member that was forced to leave just when it returned sends a join intent with the same time, which others
-    // may receive second.
+    // A member that was forced to leave just when it returned sends a join intent with the same
+    // time, which others may receive second.
     const tieCounts = ties === "count" || isFalse;
     const isOld = tieCounts ? LTime < entry.statusLTime : LTime <= entry.statusLTime;
     if (isOld) return { outcome: "drop" };
@@ -194,19 +195,23 @@ export class SerfMemberTable {
   }
 
   /**
-   * Removes a member that left or failed. Never removes this node, or one that is still present: memberlist would not
-   * report it again. Serf does remove a leaving member.
+   * Removes a member that left or failed. Never removes this node, or one that is still present:
+   * memberlist would not report it again. Serf does remove a leaving member.
    */
   erase(name: string): MemberChange | undefined {
     const entry = this.#entries.get(name);
     const status = entry?.member.status;
-    if (entry === undefined || (status !== "left" && status !== "failed") || name === this.#self)
+    if (entry === undefined || (status !== "left" && status !== "failed") || name === this.#self) {
       return undefined;
+    }
     this.#entries.delete(name);
     return { kind: "reap", member: entry.member };
   }
 
-  /** Removes members that left or failed longer ago than the limit for their status. Members that do not complete a leave become alive. */
+  /**
+   * Removes members that left or failed longer ago than the limit for their status. Members that do
+   * not complete a leave become alive.
+   */
   reap(
     now: Instant,
     limits: { readonly failedMs: (member: SerfMember) => number; readonly leftMs: number },
@@ -239,7 +244,10 @@ function leavingForMs(entry: Entry, now: Instant): number {
   return now - (entry.leavingSince ?? now);
 }
 
-/** Makes a leaving member alive. Serf reports no event, but a server that was leaving in its join event would then never be used. */
+/**
+ * Makes a leaving member alive. Serf reports no event, but a server that was leaving in its join
+ * event would then never be used.
+ */
 function cancelLeave(entry: Entry): MemberChange {
   entry.member = { ...entry.member, status: "alive" };
   return { kind: "update", member: entry.member };

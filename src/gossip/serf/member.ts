@@ -61,6 +61,7 @@ export function memberOf(node: GossipMember, status: MemberStatus): SerfMember {
 
 /**
  * Returns the node as passed to `checkMerge`.
+ *
  * @throws {RollcallError} `request/refused` for an invalid address
  */
 export function candidateOf(node: GossipMember): Candidate {

@@ -1,6 +1,7 @@
 /**
- * Applies member events and intents to the member table, reports changes, and broadcasts this node's own intents
- * (serf: serf.go). memberlist detects nodes that join and leave; Serf spreads intents.
+ * Applies member events and intents to the member table, reports changes, and broadcasts this
+ * node's own intents (serf: serf.go). memberlist detects nodes that join and leave; Serf spreads
+ * intents.
  */
 import { refused } from "../../errors/index.ts";
 import { ipText } from "../../go/index.ts";
@@ -108,9 +109,10 @@ export class SerfMembership implements Disposable {
   /**
    * Applies the status time of a member from a push/pull.
    *
-   * If it is later than this node's own last intent, the sender may see this node as leaving (`mergeState`). Serf
-   * ignores that, and the node stays "leaving" there; here the node broadcasts a join. This is not done for intents
-   * in gossip, because two nodes with the same name would refute each other forever.
+   * If it is later than this node's own last intent, the sender may see this node as leaving
+   * (`mergeState`). Serf ignores that, and the node stays "leaving" there; here the node broadcasts
+   * a join. This is not done for intents in gossip, because two nodes with the same name would
+   * refute each other forever.
    */
   applyStatusTime(intent: JoinIntent): void {
     const isNew = this.applyJoinIntent(intent);
@@ -133,6 +135,7 @@ export class SerfMembership implements Disposable {
 
   /**
    * Broadcasts a leave intent for this node or a failed one.
+   *
    * @returns "alone" if no other member is alive
    */
   async broadcastLeave(

@@ -1,6 +1,6 @@
 /**
- * Resolves name conflicts: if another node uses this node's name, the pool votes by the address that each member
- * knows, and the node without a majority stops (serf: serf.go).
+ * Resolves name conflicts: if another node uses this node's name, the pool votes by the address
+ * that each member knows, and the node without a majority stops (serf: serf.go).
  */
 import { messageOf } from "../../errors/index.ts";
 import { ipText } from "../../go/index.ts";

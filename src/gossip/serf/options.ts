@@ -35,12 +35,20 @@ export interface SerfOptions extends GossipSettings, Partial<SerfSettings> {
   readonly keyringFile?: string | undefined;
   /** Path of the snapshot. Without one, a restarted node does not rejoin. */
   readonly snapshotPath?: string | undefined;
-  /** Called with one or more nodes that want to join. @throws to reject them */
+  /**
+   * Called with one or more nodes that want to join.
+   *
+   * @throws to reject them
+   */
   readonly checkMerge?: ((members: readonly Candidate[]) => void) | undefined;
-  /** Called with each node that claims the name of a member, or of this node, at another address. */
+  /**
+   * Called with each node that claims the name of a member, or of this node, at another address.
+   */
   readonly onConflict?: ((other: Candidate) => void) | undefined;
   readonly coalesce?: CoalesceTiming | undefined;
-  /** Subscribed before the node starts. `Serf.subscribe` is too late for the node's own join event. */
+  /**
+   * Subscribed before the node starts. `Serf.subscribe` is too late for the node's own join event.
+   */
   readonly listener?: SerfListener | undefined;
 }
 

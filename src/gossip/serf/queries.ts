@@ -1,5 +1,6 @@
 /**
- * Serf queries: filters and deduplicates received queries, and collects the responses to local ones (serf: query.go).
+ * Serf queries: filters and deduplicates received queries, and collects the responses to local ones
+ * (serf: query.go).
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import type { Clock, Instant, Logger, Meter, Random } from "../../platform/index.ts";
@@ -19,11 +20,16 @@ import type { LamportClock } from "./lamport-clock.ts";
 import { RecentMessages } from "./recent-messages.ts";
 import { RunningQuery } from "./running-query.ts";
 
-/** Serf's default limit. Also limits the work for the filters of received queries, which are compiled. */
+/**
+ * Serf's default limit. Also limits the work for the filters of received queries, which are
+ * compiled.
+ */
 const QUERY_BYTES_MAX = 1024;
 /** Number of recent query IDs stored for deduplication. */
 const RECENT_QUERIES_MAX = 16_384;
-/** Default timeout in gossip intervals: enough for the query to spread and the responses to return. */
+/**
+ * Default timeout in gossip intervals: enough for the query to spread and the responses to return.
+ */
 const QUERY_TIMEOUT_MULT = 16;
 const NANOSECONDS_PER_MS = 1e6;
 const ID_COUNT = 2 ** 31;
@@ -93,6 +99,7 @@ export class Queries implements Disposable {
 
   /**
    * Starts a query.
+   *
    * @throws {RollcallError} `request/refused`, with Serf's text, if the query is too large
    */
   start(name: string, payload: Uint8Array, params: QueryParams = {}): RunningQuery {
@@ -195,8 +202,8 @@ export class Queries implements Disposable {
 }
 
 /**
- * Compiles an RE2 expression that matches anywhere in a text. Queries contain untrusted expressions, so matching must
- * take linear time. Throws for an invalid or too complex expression.
+ * Compiles an RE2 expression that matches anywhere in a text. Queries contain untrusted
+ * expressions, so matching must take linear time. Throws for an invalid or too complex expression.
  */
 export type CompilePattern = (expression: string) => (text: string) => boolean;
 
@@ -220,6 +227,7 @@ const FILTERS_MAX = 8;
 
 /**
  * Whether this node matches all filters. A missing tag is treated as empty.
+ *
  * @throws for an invalid filter: then this node does not respond
  */
 function passesFilters(

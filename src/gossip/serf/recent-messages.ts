@@ -1,12 +1,13 @@
 /**
- * Deduplicates messages: a ring with one slot for each Lamport time modulo 512 (serf: serf.go). Messages older than
- * the ring are treated as seen.
+ * Deduplicates messages: a ring with one slot for each Lamport time modulo 512 (serf: serf.go).
+ * Messages older than the ring are treated as seen.
  *
  *     slot      0         1         …    511
  *             512: a,b   513: c         511: d      a later time replaces an earlier one
  *
- * Messages have the same time if their senders had not seen each other's. When the ring exceeds its weight limit, the
- * oldest times are dropped and treated as old. So memory is bounded, and no message is delivered twice.
+ * Messages have the same time if their senders had not seen each other's. When the ring exceeds its
+ * weight limit, the oldest times are dropped and treated as old. So memory is bounded, and no
+ * message is delivered twice.
  */
 import type { LamportClock } from "./lamport-clock.ts";
 
@@ -14,7 +15,10 @@ export const RING_SLOTS = 512;
 /** Maximum number of messages with the same time, as each new one is compared with all of them. */
 export const MESSAGES_PER_TIME_MAX = 256;
 
-/** `full`: the slot has `MESSAGES_PER_TIME_MAX` messages, so a new one cannot be told from a repeated one. */
+/**
+ * `full`: the slot has `MESSAGES_PER_TIME_MAX` messages, so a new one cannot be told from a
+ * repeated one.
+ */
 type AddResult = "new" | "seen" | "old" | "full";
 
 interface Slot<T> {
@@ -56,6 +60,7 @@ export class RecentMessages<T> {
 
   /**
    * Records the message and moves the clock past its time.
+   *
    * @throws {RollcallError} `wire/malformed` for an implausible time
    */
   add(time: number, message: T): AddResult {

@@ -1,5 +1,5 @@
-// Regression (`npm run sim -- --hostile`, seeds 732349493623 and 732349493631): forged messages announced failed members
-// at wrong addresses, and the pool stayed split.
+// Regression (`npm run sim -- --hostile`, seeds 732349493623 and 732349493631): forged messages
+// announced failed members at wrong addresses, and the pool stayed split.
 import { expect, test } from "vitest";
 import { noLogger, type Instant } from "../../platform/index.ts";
 import { NEVER } from "../testkit.ts";
@@ -9,7 +9,10 @@ import { gossipMember } from "./testkit.ts";
 
 const NOW = 0 as Instant;
 
-/** Returns the addresses to which a node reconnects after x was present at each of `hosts`, and failed. */
+/**
+ * Returns the addresses to which a node reconnects after x was present at each of `hosts`, and
+ * failed.
+ */
 async function targetsAfter(hosts: readonly number[]): Promise<readonly string[]> {
   const table = new SerfMemberTable("self");
   for (const host of hosts) {

@@ -1,4 +1,7 @@
-/** Rejoins the pool from the snapshot after a restart, and reconnects to failed members (serf: serf.go). */
+/**
+ * Rejoins the pool from the snapshot after a restart, and reconnects to failed members (serf:
+ * serf.go).
+ */
 import { messageOf } from "../../errors/index.ts";
 import type { Gossip } from "../index.ts";
 import type { Logger, Random } from "../../platform/index.ts";
@@ -14,7 +17,10 @@ interface RejoiningOptions {
   readonly signal: AbortSignal;
 }
 
-/** Joins the members of the snapshot in random order until one succeeds. Does not broadcast a join intent. */
+/**
+ * Joins the members of the snapshot in random order until one succeeds. Does not broadcast a join
+ * intent.
+ */
 export async function rejoin(
   members: Recovered["members"],
   options: RejoiningOptions,
@@ -44,8 +50,9 @@ export async function rejoin(
 const RECONNECTS_MAX = 8;
 
 /**
- * Tries to reconnect to random failed members, at their former addresses too. All alive members do so, and together they try as
- * many members as have failed. Unlike Serf, a node that has lost most of the pool tries several.
+ * Tries to reconnect to random failed members, at their former addresses too. All alive members do
+ * so, and together they try as many members as have failed. Unlike Serf, a node that has lost most
+ * of the pool tries several.
  */
 export async function reconnect(table: SerfMemberTable, options: RejoiningOptions): Promise<void> {
   const { random } = options;

@@ -1,6 +1,6 @@
 /**
- * A query started by this node: an async iterable of replies for a single reader. Ends at the timeout, or when the
- * reader leaves the loop.
+ * A query started by this node: an async iterable of replies for a single reader. Ends at the
+ * timeout, or when the reader leaves the loop.
  *
  * At most one ack and one response per member are kept, so the buffer for a slow reader is bounded.
  */

@@ -1,9 +1,9 @@
 /**
- * A Serf 0.9 node: members and their status, user events, queries, tags, keyring and network coordinates, on top of
- * memberlist's gossip. Independent of Consul.
+ * A Serf 0.9 node: members and their status, user events, queries, tags, keyring and network
+ * coordinates, on top of memberlist's gossip. Independent of Consul.
  *
- * This file starts and stops a node and defines its API. components.ts creates the components, delegate.ts receives
- * the messages.
+ * This file starts and stops a node and defines its API. components.ts creates the components,
+ * delegate.ts receives the messages.
  */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import {
@@ -40,13 +40,16 @@ const VSN_PREFIX = [1, 5, 2, 2, 5];
 const REAP_INTERVAL_MS = 15_000;
 const RECONNECT_INTERVAL_MS = 30_000;
 const QUEUE_CHECK_INTERVAL_MS = 30_000;
-/** Time for which a join waits for the rejoin from the snapshot, whose members may be unreachable. */
+/**
+ * Time for which a join waits for the rejoin from the snapshot, whose members may be unreachable.
+ */
 const REJOIN_WAIT_MS = 1000;
 
 export type SerfState = "alive" | "leaving" | "left" | "stopped";
 
 /**
  * Starts a node. If there is a snapshot, the node rejoins its members in the background.
+ *
  * @throws {RollcallError} `request/refused` for too many tags, `net/bind`, `disk/failed`
  */
 export async function startSerf(given: SerfOptions): Promise<Serf> {
@@ -115,7 +118,10 @@ interface SerfInternals {
   readonly scope: DisposableScope;
 }
 
-/** A running node. Disposing it stops it at once, without informing other members: call `leave` first. */
+/**
+ * A running node. Disposing it stops it at once, without informing other members: call `leave`
+ * first.
+ */
 export class Serf implements AsyncDisposable {
   /** Changes and lists the keys of the pool. */
   readonly keys: KeyManager;
@@ -197,7 +203,8 @@ export class Serf implements AsyncDisposable {
    * @param options.oldEvents whether to deliver user events from before the join; default: deliver
    * @param options.except resolved addresses to skip, as `survey` returns them
    * @returns the number of addresses that were joined
-   * @throws {RollcallError} `net/dial` if all failed; `request/refused` after `leave`; the signal's reason
+   * @throws {RollcallError} `net/dial` if all failed; `request/refused` after `leave`; the signal's
+   *   reason
    */
   async join(
     addresses: readonly string[],
@@ -212,7 +219,8 @@ export class Serf implements AsyncDisposable {
     const ignoring = oldEvents === "ignore" ? 1 : 0;
     this.#self.joinsIgnoringOldEvents += ignoring;
     try {
-      // Two concurrent joins would make this node a member of two pools, before `checkMerge` can compare them.
+      // Two concurrent joins would make this node a member of two pools, before `checkMerge` can
+      // compare them.
       if (this.#rejoining !== undefined) {
         await waitAtMost(this.#options.platform.clock, REJOIN_WAIT_MS, this.#rejoining);
         this.#rejoining = undefined;
@@ -249,7 +257,9 @@ export class Serf implements AsyncDisposable {
   }
 
   /**
-   * Forces a failed member into the `left` state; with `prune` it is removed at once. An alive member refutes it.
+   * Forces a failed member into the `left` state; with `prune` it is removed at once. An alive
+   * member refutes it.
+   *
    * @throws {RollcallError} `request/refused` if the broadcast times out
    */
   async forceLeave(name: string, options: { readonly prune: boolean }): Promise<void> {

@@ -1,9 +1,10 @@
 /**
- * Serf's snapshot file: the members to rejoin after a restart, and the last seen Lamport times (serf: snapshot.go).
+ * Serf's snapshot file: the members to rejoin after a restart, and the last seen Lamport times
+ * (serf: snapshot.go).
  *
- * Lines are appended within half a second. A file that is too long is rewritten from memory. Only a leave is synced: losing
- * other lines in a power failure makes a rejoin slower, but without the leave a removed node would rejoin. After a
- * disk error the file is rewritten half a minute later.
+ * Lines are appended within half a second. A file that is too long is rewritten from memory. Only a
+ * leave is synced: losing other lines in a power failure makes a rejoin slower, but without the
+ * leave a removed node would rejoin. After a disk error the file is rewritten half a minute later.
  */
 import { dirname } from "node:path";
 import { messageOf } from "../../errors/index.ts";
@@ -106,7 +107,10 @@ const BYTES_PER_MEMBER = 128;
 /** The file is rewritten when it exceeds its expected minimum size by this factor. */
 const GROWTH_FACTOR = 2;
 const COMPACT_FROM_BYTES = 128 * 1024;
-/** Maximum size of lines waiting for a slow disk. Beyond it they are dropped, and the file is rewritten. */
+/**
+ * Maximum size of lines waiting for a slow disk. Beyond it they are dropped, and the file is
+ * rewritten.
+ */
 const PENDING_MAX_CHARS = 256 * 1024;
 
 export interface SnapshotOptions {
@@ -131,6 +135,7 @@ export interface Recovered {
 
 /**
  * Opens the snapshot, and creates the file and its directory if necessary.
+ *
  * @throws {RollcallError} `disk/failed`
  */
 export async function openSnapshot(options: SnapshotOptions): Promise<Snapshot> {

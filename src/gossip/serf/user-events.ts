@@ -9,11 +9,16 @@ import type { SerfUserEvent } from "./events.ts";
 
 /** Limit for name and payload, and for the encoded message. Consul always uses this one. */
 export const USER_EVENT_BYTES_MAX = 512;
-/** Memory limit for deduplication: a few hundred large events, or the whole ring if they are small. */
+/**
+ * Memory limit for deduplication: a few hundred large events, or the whole ring if they are small.
+ */
 const RECENT_BYTES_MAX = 4 * 1024 * 1024;
 /** Memory cost of an event in addition to its name and payload. */
 const EVENT_BYTES = 200;
-/** Upper limit for the configured size, as an event must fit into a packet. Larger ones of other members are ignored. */
+/**
+ * Upper limit for the configured size, as an event must fit into a packet. Larger ones of other
+ * members are ignored.
+ */
 const SANE_BYTES_MAX = 9 * 1024;
 
 interface UserEventsOptions {
@@ -78,7 +83,10 @@ export class UserEvents {
     return true;
   }
 
-  /** Returns the events for a push/pull. Empty slots are omitted: Serf sends them, but ignores positions. */
+  /**
+   * Returns the events for a push/pull. Empty slots are omitted: Serf sends them, but ignores
+   * positions.
+   */
   forPushPull(): PushPullEvents {
     return this.#recent.slots
       .filter((slot) => slot !== null)

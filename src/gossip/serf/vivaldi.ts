@@ -1,11 +1,13 @@
 /**
- * Vivaldi network coordinates: points whose distances estimate round-trip times. A coordinate has eight Euclidean
- * dimensions, a height for the access link, and an adjustment for what such a space cannot represent, all in seconds.
+ * Vivaldi network coordinates: points whose distances estimate round-trip times. A coordinate has
+ * eight Euclidean dimensions, a height for the access link, and an adjustment for what such a space
+ * cannot represent, all in seconds.
  *
- * Sources: Dabek et al., "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004 (space, height, force);
- * Lee et al., "On Suitability of Euclidean Embedding for Host-Based Network Coordinate Systems", IEEE/ACM ToN 2010
- * (adjustment); Ledlie, Gardner, Seltzer, "Network Coordinates in the Wild", NSDI 2007 (gravity). The
- * constants and the order of the steps are Serf's (serf: coordinate/client.go).
+ * Sources: Dabek et al., "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004 (space,
+ * height, force); Lee et al., "On Suitability of Euclidean Embedding for Host-Based Network
+ * Coordinate Systems", IEEE/ACM ToN 2010 (adjustment); Ledlie, Gardner, Seltzer, "Network
+ * Coordinates in the Wild", NSDI 2007 (gravity). The constants and the order of the steps are
+ * Serf's (serf: coordinate/client.go).
  */
 import { refused } from "../../errors/index.ts";
 import type { Random } from "../../platform/index.ts";
@@ -50,6 +52,7 @@ export function distanceS(one: WireCoordinate, other: WireCoordinate): number {
 
 /**
  * Moves `point` away from `source`, or towards it if the force is negative.
+ *
  * @param direction used if both points are equal; each component in [-0.5, 0.5)
  */
 export function applyForce(
@@ -120,8 +123,10 @@ export class Vivaldi {
 
   /**
    * Updates the coordinate with a measured round trip to a member.
+   *
    * @param rttS seconds
-   * @throws {RollcallError} `request/refused` for an invalid coordinate or time; nothing changes then
+   * @throws {RollcallError} `request/refused` for an invalid coordinate or time; nothing changes
+   *   then
    */
   observe(peer: string, other: WireCoordinate, rttS: number): WireCoordinate {
     if (other.Vec.length !== DIMENSIONS) throw refused("dimensions aren't compatible");
@@ -153,7 +158,10 @@ export class Vivaldi {
     return sorted[Math.floor(sorted.length / 2)] ?? rttS;
   }
 
-  /** Vivaldi's spring step: smaller the lower our own error is, and the higher that of the other member. */
+  /**
+   * Vivaldi's spring step: smaller the lower our own error is, and the higher that of the other
+   * member.
+   */
   #updateVivaldi(other: WireCoordinate, medianS: number): void {
     const rttS = Math.max(medianS, ZERO);
     const distance = distanceS(this.#coordinate, other);
@@ -166,7 +174,10 @@ export class Vivaldi {
     this.#coordinate = this.#applyForceFrom(other, force, { ...this.#coordinate, Error });
   }
 
-  /** Sets the adjustment to half of the mean error of the last estimates. The other half is the other member's. */
+  /**
+   * Sets the adjustment to half of the mean error of the last estimates. The other half is the
+   * other member's.
+   */
   #updateAdjustment(other: WireCoordinate, medianS: number): void {
     this.#adjustments[this.#nextAdjustment] = medianS - rawDistanceS(this.#coordinate, other);
     this.#nextAdjustment = (this.#nextAdjustment + 1) % ADJUSTMENT_SAMPLES;

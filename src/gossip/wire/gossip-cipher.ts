@@ -1,5 +1,6 @@
 /**
- * Encryption of packets and streams (memberlist: security.go): AES-GCM with a key that all members share.
+ * Encryption of packets and streams (memberlist: security.go): AES-GCM with a key that all members
+ * share.
  *
  *     0         1               13                                     len-16
  *     +---------+---------------+--------------------------------------+---------+
@@ -7,8 +8,8 @@
  *     | u8      | 12 bytes      | version 0: padded to 16 by PKCS#7    | 16      |
  *     +---------+---------------+--------------------------------------+---------+
  *
- * Version 1 is used since protocol version 2; version 0 can still be decrypted. A nonce must never be used twice with
- * one key: the caller takes it from the platform's random source.
+ * Version 1 is used since protocol version 2; version 0 can still be decrypted. A nonce must never
+ * be used twice with one key: the caller takes it from the platform's random source.
  */
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject } from "node:crypto";
 import { malformed } from "../../msgpack/index.ts";
@@ -84,7 +85,8 @@ export function encrypt(
 /**
  * Tries every key.
  *
- * @returns undefined if none matches: the message was forged or damaged, or encrypted with an unknown key
+ * @returns undefined if none matches: the message was forged or damaged, or encrypted with an
+ *   unknown key
  */
 export function decrypt(
   blob: Uint8Array,
@@ -92,8 +94,9 @@ export function decrypt(
   additionalData: Uint8Array = NO_BYTES,
 ): Uint8Array | undefined {
   const version = blob[0];
-  if ((version !== 0 && version !== 1) || blob.length < ENCRYPTION_BYTES_MAX[version])
+  if ((version !== 0 && version !== 1) || blob.length < ENCRYPTION_BYTES_MAX[version]) {
     return undefined;
+  }
   for (const key of keys) {
     const plain = decryptWith(key, blob, additionalData);
     if (plain !== undefined) return version === 0 ? withoutPadding(plain) : plain;

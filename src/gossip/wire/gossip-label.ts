@@ -1,15 +1,15 @@
 /**
- * Labels (memberlist 0.3 and later: label.go): the name of a cluster, sent unencrypted before each packet and stream,
- * so that messages of other clusters are rejected.
+ * Labels (memberlist 0.3 and later: label.go): the name of a cluster, sent unencrypted before each
+ * packet and stream, so that messages of other clusters are rejected.
  *
  *     0         1         2
  *     +---------+---------+------------------+----------------------
  *     | u8 = 244| length  | label, 1..255    | the packet or stream
  *     +---------+---------+------------------+----------------------
  *
- * Encryption authenticates the label too: it is the additional data of an encrypted packet. For an encrypted stream,
- * the additional data is the stream's header and the label. Consul 1.8 and Serf 0.9 have no labels, and treat the first
- * byte as an unknown message type.
+ * Encryption authenticates the label too: it is the additional data of an encrypted packet. For an
+ * encrypted stream, the additional data is the stream's header and the label. Consul 1.8 and Serf
+ * 0.9 have no labels, and treat the first byte as an unknown message type.
  */
 import { malformed, TruncatedError } from "../../msgpack/index.ts";
 
@@ -38,7 +38,10 @@ export function readLabel(bytes: Uint8Array): { readonly label: Uint8Array; read
   return { label: bytes.subarray(2, end), end };
 }
 
-/** Removes the label, which must be `expected`. If `expected` is empty, `bytes` is returned as it is. */
+/**
+ * Removes the label, which must be `expected`. If `expected` is empty, `bytes` is returned as it
+ * is.
+ */
 export function removeLabel(bytes: Uint8Array, expected: Uint8Array): Uint8Array {
   if (expected.length === 0) return bytes;
   const { label, end } = readLabel(bytes);

@@ -1,7 +1,7 @@
 /**
- * Messages between memberlist nodes (hashicorp/memberlist 0.2: net.go): a type byte and a msgpack map.
- * gossip-packet.ts has compound, compressed, checksummed and encrypted packets, gossip-stream.ts the messages over
- * TCP.
+ * Messages between memberlist nodes (hashicorp/memberlist 0.2: net.go): a type byte and a msgpack
+ * map. gossip-packet.ts has compound, compressed, checksummed and encrypted packets,
+ * gossip-stream.ts the messages over TCP.
  */
 import {
   bool,
@@ -104,7 +104,10 @@ export const PUSH_PULL_NODE_SCHEMA = struct({
   Name: text,
   Addr: bytes,
   Port: uint16,
-  /** A view. With thousands of new ArrayBuffers, V8 marks the whole heap without a pause if a garbage collection has started. */
+  /**
+   * A view. With thousands of new ArrayBuffers, V8 marks the whole heap without a pause if a
+   * garbage collection has started.
+   */
   Meta: sharedBytes,
   Incarnation: uint32,
   /** Index into `NODE_STATES`. */

@@ -3,9 +3,9 @@
  *
  *     label │ encrypted │ 12 CRC-32 │ 9 compressed │ 7 compound │ messages
  *
- * Received compound and compressed messages can be nested, so depth, parts and decompressed size are limited per packet. As
- * in memberlist, an invalid part is reported in `rejected`, and the other parts are used. A packet with wrong
- * authentication or checksum is rejected as a whole.
+ * Received compound and compressed messages can be nested, so depth, parts and decompressed size
+ * are limited per packet. As in memberlist, an invalid part is reported in `rejected`, and the
+ * other parts are used. A packet with wrong authentication or checksum is rejected as a whole.
  */
 import { crc32 } from "node:zlib";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -28,7 +28,10 @@ export const COMPOUND_PARTS_MAX = 127;
 export const COMPOUND_HEADER_BYTES = 2;
 export const COMPOUND_PART_BYTES = 2;
 
-/** For all compressed parts of a packet. Members send at most 1400 bytes, and no receive buffer exceeds 65,536. */
+/**
+ * For all compressed parts of a packet. Members send at most 1400 bytes, and no receive buffer
+ * exceeds 65,536.
+ */
 const DECOMPRESSED_BYTES_MAX = 65_536;
 const NESTING_MAX = 4;
 /** The number of parts in a packet. Members send one compound message, which has at most 255. */

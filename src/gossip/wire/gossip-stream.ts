@@ -1,5 +1,6 @@
 /**
- * Messages over TCP (memberlist: net.go, "stream"): one in each direction, on a connection of its own.
+ * Messages over TCP (memberlist: net.go, "stream"): one in each direction, on a connection of its
+ * own.
  *
  *     label │ 10 u32 length, encrypted │ 9 compressed │ one message:
  *
@@ -7,8 +8,8 @@
  *     8 user        {UserMsgLen} │ that many bytes
  *     0 ping, 2 ack, 13 err: as in packets
  *
- * Only an encrypted message starts with its length. `StreamDecoder` therefore decodes step by step as bytes arrive,
- * and continues only when enough bytes for the next step are available.
+ * Only an encrypted message starts with its length. `StreamDecoder` therefore decodes step by step
+ * as bytes arrive, and continues only when enough bytes for the next step are available.
  */
 import {
   malformed,
@@ -60,14 +61,15 @@ export function wrapStream(message: Uint8Array, options: Omit<WrapOptions, "crc"
 }
 
 /**
- * Decodes one incoming stream. Call `read` until it returns a message or throws; do not use it afterwards.
+ * Decodes one incoming stream. Call `read` until it returns a message or throws; do not use it
+ * afterwards.
  *
  * @example
- * const decoder = new StreamDecoder({ keys: [], verifyIncoming: true });
- * for await (const chunk of stream) {
- *   const message = decoder.read(chunk);
- *   if (message !== undefined) return message;
- * }
+ *   const decoder = new StreamDecoder({ keys: [], verifyIncoming: true });
+ *   for await (const chunk of stream) {
+ *     const message = decoder.read(chunk);
+ *     if (message !== undefined) return message;
+ *   }
  */
 export class StreamDecoder {
   readonly #options: UnwrapOptions;
@@ -90,7 +92,10 @@ export class StreamDecoder {
     return this.#key;
   }
 
-  /** An estimate of the memory for the message, complete or not. It can be 100,000 times the received bytes. */
+  /**
+   * An estimate of the memory for the message, complete or not. It can be 100,000 times the
+   * received bytes.
+   */
   get usedBytes(): number {
     return this.#bytes.length + this.#unwrappedBytes + NODE_BYTES * (this.#body?.nodeCount ?? 0);
   }
@@ -193,7 +198,10 @@ function decompressMessage(bytes: Uint8Array, start: number): Uint8Array {
   return readCompressed(new MsgpackReader(bytes, start + 1), DECOMPRESSED_BYTES_MAX);
 }
 
-/** Treats a missing end as an error, because more bytes cannot complete an encrypted or compressed message. */
+/**
+ * Treats a missing end as an error, because more bytes cannot complete an encrypted or compressed
+ * message.
+ */
 function requireComplete<T>(read: () => T): T {
   try {
     return read();
@@ -220,7 +228,10 @@ export type StreamMessage =
 
 /** An encoded node can have one byte, but uses up to this much memory. */
 const NODE_BYTES = 512;
-/** The members of a pool. Limits the memory that forged messages can use, and is far above the size of any real cluster. */
+/**
+ * The members of a pool. Limits the memory that forged messages can use, and is far above the size
+ * of any real cluster.
+ */
 export const MEMBERS_MAX = 131_072;
 
 export function encodeStreamMessage(
@@ -243,7 +254,10 @@ export function encodeStreamMessage(
   return into.finish();
 }
 
-/** Decodes an unwrapped message that is still arriving. Each call continues where the previous one stopped. */
+/**
+ * Decodes an unwrapped message that is still arriving. Each call continues where the previous one
+ * stopped.
+ */
 class StreamBody {
   #at: number;
   #header: PushPullHeader | undefined;

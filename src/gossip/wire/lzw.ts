@@ -1,11 +1,12 @@
 /**
- * LZW as in Go's compress/lzw with LSB order and 8-bit literals, the format of GIF. memberlist compresses with it.
+ * LZW as in Go's compress/lzw with LSB order and 8-bit literals, the format of GIF. memberlist
+ * compresses with it.
  *
  *     codes 0..255  the byte itself        256  clear the table       257  end
  *     258..4095     a string seen before, extended by one byte; 9 bits per code at first, 12 at most
  *
- * The clear code at the start is optional: Go writes it since 1.17. A few bytes can expand a thousandfold, so callers
- * of `decompress` set a limit.
+ * The clear code at the start is optional: Go writes it since 1.17. A few bytes can expand a
+ * thousandfold, so callers of `decompress` set a limit.
  */
 import { malformed } from "../../msgpack/index.ts";
 
@@ -19,7 +20,8 @@ const HASH_MULTIPLIER = 0x9e37_79b1;
 export function compress(plain: Uint8Array): Uint8Array {
   const codes = new CodeWriter(plain.length);
   codes.write(CLEAR, WIDTH_FIRST);
-  // Open addressing: a slot has (prefix code << 8 | byte) + 1 in `keys`, and the code of both in `values`.
+  // Open addressing: a slot has (prefix code << 8 | byte) + 1 in `keys`, and the code of both in
+  // `values`.
   const slots = slotsFor(plain.length);
   const mask = slots - 1;
   const shift = Math.clz32(mask);
@@ -29,7 +31,11 @@ export function compress(plain: Uint8Array): Uint8Array {
   let last = END;
   let prefix = -1;
 
-  /** Adds one string to the table after each code. @returns false if the table was full and is cleared */
+  /**
+   * Adds one string to the table after each code.
+   *
+   * @returns false if the table was full and is cleared
+   */
   const advance = (): boolean => {
     if (last + 1 === CODES_MAX - 1) {
       codes.write(CLEAR, width);
@@ -157,7 +163,8 @@ class CodeWriter {
   #bitCount = 0;
 
   constructor(plainLength: number) {
-    // Worst case: 12 bits for each byte, a clear code per two thousand; plus clear, last and end code.
+    // Worst case: 12 bits for each byte, a clear code per two thousand; plus clear, last and end
+    // code.
     this.#out = new Uint8Array(Math.ceil(plainLength * 1.51) + 16);
   }
 

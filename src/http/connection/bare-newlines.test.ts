@@ -1,4 +1,7 @@
-/** Requests whose lines end in a bare newline: responses as from Consul, and no request hidden in another. */
+/**
+ * Requests whose lines end in a bare newline: responses as from Consul, and no request hidden in
+ * another.
+ */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { nodePlatform } from "../../platform/node/index.ts";
 import { anEntry, META, startTestServer, type TestServer } from "../testkit.ts";
@@ -30,7 +33,10 @@ beforeEach(() => {
   handled = [];
 });
 
-/** Sends `pieces` one after the other and closes the sending side. Returns the statuses of the responses. */
+/**
+ * Sends `pieces` one after the other and closes the sending side. Returns the statuses of the
+ * responses.
+ */
 async function statusesOf(...pieces: string[]): Promise<string[]> {
   const stream = await server.connect();
   let text = "";

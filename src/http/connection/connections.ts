@@ -1,7 +1,7 @@
 /**
- * Client connections. Limits the connections per client and the time to receive a request, schedules pipelined requests,
- * and closes all connections at shutdown. Node enforces such limits only on servers that listen themselves, but
- * this server receives its streams from the platform.
+ * Client connections. Limits the connections per client and the time to receive a request,
+ * schedules pipelined requests, and closes all connections at shutdown. Node enforces such limits
+ * only on servers that listen themselves, but this server receives its streams from the platform.
  */
 import type { Duplex } from "node:stream";
 import {
@@ -20,13 +20,16 @@ import {
 
 /** Time to send the head of a request, from its first byte. */
 const HEAD_TIMEOUT_MS = 60_000;
-/** Time to send a body, from the end of the head. Each `BODY_MIN_BYTES_PER_S` that were received add a second. */
+/**
+ * Time to send a body, from the end of the head. Each `BODY_MIN_BYTES_PER_S` that were received add
+ * a second.
+ */
 const BODY_TIMEOUT_MS = 20_000;
 const BODY_MIN_BYTES_PER_S = 10_000;
 const SWEEP_EVERY_MS = 10_000;
 /**
- * Replace the times above for a client that has reached its maximum number of connections, so that incomplete requests
- * do not prevent new ones.
+ * Replace the times above for a client that has reached its maximum number of connections, so that
+ * incomplete requests do not prevent new ones.
  */
 const FULL_CLIENT_TIMEOUT_MS = 2000;
 const FULL_CLIENT_SWEEP_EVERY_MS = 1000;
@@ -44,11 +47,14 @@ const BODY_TIMEOUT_RESPONSE = [
 ].join("\r\n");
 
 /**
- * A refused connection stays open for this time. If it were closed at once, its unread request would cause a reset, and the client
- * could lose the response.
+ * A refused connection stays open for this time. If it were closed at once, its unread request
+ * would cause a reset, and the client could lose the response.
  */
 const REFUSED_OPEN_MS = 500;
-/** Further refused connections are closed without a response, so that they cannot use up the open files. */
+/**
+ * Further refused connections are closed without a response, so that they cannot use up the open
+ * files.
+ */
 const REFUSED_OPEN_MAX = 64;
 
 function refusalResponse(reason: string): string {
@@ -81,7 +87,10 @@ interface Connection {
   abortsAtEnd: boolean;
   /** Whether the client has closed its side. */
   hasEnded: boolean;
-  /** Number of bytes read when the last response was finished. A higher number means that a new request has started. */
+  /**
+   * Number of bytes read when the last response was finished. A higher number means that a new
+   * request has started.
+   */
   bytesAtLastResponse: number;
   /** Time at which a sweep first found an incomplete head. */
   headStartedAt: Instant | undefined;
@@ -123,7 +132,10 @@ export class Connections implements AsyncDisposable {
     this.#limitLog = options.limitLog;
   }
 
-  /** @returns false if the stream is refused, because the client has too many connections, there is no memory, or the server is closing */
+  /**
+   * @returns false if the stream is refused, because the client has too many connections, there is
+   *   no memory, or the server is closing
+   */
   admit(stream: Duplex, peer: IpAddress): boolean {
     if (!this.#count(stream, peer, "http")) return false;
     stream.once("close", () => {
@@ -133,7 +145,11 @@ export class Connections implements AsyncDisposable {
     return this.#add(stream, peer);
   }
 
-  /** Counts a connection whose TLS handshake is in progress. `admitSecured` follows. @returns false as `admit` */
+  /**
+   * Counts a connection whose TLS handshake is in progress. `admitSecured` follows.
+   *
+   * @returns false as `admit`
+   */
   reserve(stream: Duplex, peer: IpAddress): boolean {
     if (!this.#count(stream, peer, "https")) return false;
     stream.once("close", () => this.#release(peer));
@@ -141,7 +157,9 @@ export class Connections implements AsyncDisposable {
   }
 
   /**
-   * Admits a stream without counting it: the decrypted one of a connection that `reserve` has counted, or one of the agent itself.
+   * Admits a stream without counting it: the decrypted one of a connection that `reserve` has
+   * counted, or one of the agent itself.
+   *
    * @returns false as `admit`
    */
   admitSecured(stream: Duplex, peer: IpAddress): boolean {
@@ -201,8 +219,8 @@ export class Connections implements AsyncDisposable {
       bytesAtBodyStart: 0,
     };
     this.#connections.set(stream, connection);
-    // A client that has closed its side still receives the responses to its requests, except to blocking queries and
-    // lists, whose clients have usually disconnected.
+    // A client that has closed its side still receives the responses to its requests, except to
+    // blocking queries and lists, whose clients have usually disconnected.
     stream.allowHalfOpen = true;
     stream.once("end", () => {
       connection.hasEnded = true;
@@ -282,12 +300,18 @@ export class Connections implements AsyncDisposable {
     if (this.#isClosing && connection.inFlight === 0) stream.end();
   }
 
-  /** Continues with the pipelined requests of a connection in a job, so that a client that sends many does not delay others. */
+  /**
+   * Continues with the pipelined requests of a connection in a job, so that a client that sends
+   * many does not delay others.
+   */
   runLater(stream: Duplex, run: () => void): void {
     this.scheduler.add({ kind: "pipelines", client: this.peerOf(stream)?.host ?? "", run });
   }
 
-  /** Closes idle connections and blocking queries at once, the others after their response or `DRAIN_MS`. */
+  /**
+   * Closes idle connections and blocking queries at once, the others after their response or
+   * `DRAIN_MS`.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosing = true;
     this.#sweep?.[Symbol.dispose]();
@@ -321,7 +345,8 @@ export class Connections implements AsyncDisposable {
   #closeSlow(): void {
     const now = this.#clock.now();
     let hasFullClient = false;
-    // Until V8 has optimized it, `for … of` allocates for each of thousands of connections (see `LinkedQueue`).
+    // Until V8 has optimized it, `for … of` allocates for each of thousands of connections (see
+    // `LinkedQueue`).
     this.#connections.forEach((connection) => {
       const { inFlight, stream, peer, bytesAtLastResponse } = connection;
       const isFull = this.#isFull(peer);

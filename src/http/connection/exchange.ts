@@ -1,6 +1,6 @@
 /**
- * An HTTP request and the means to respond to it. Implemented by the fast path (fast-path.ts) and on top of Node's HTTP
- * server (node-http-server.ts).
+ * An HTTP request and the means to respond to it. Implemented by the fast path (fast-path.ts) and
+ * on top of Node's HTTP server (node-http-server.ts).
  */
 import type { IncomingHttpHeaders } from "node:http";
 import type { Writable } from "node:stream";
@@ -29,16 +29,26 @@ export interface Exchange {
   readonly peer: IpAddress;
   /**
    * Returns the whole body; no promise if it has been received already.
-   * @throws {RollcallError} `request/too-large`, at once if the client declared the length; `request/aborted`
+   *
+   * @throws {RollcallError} `request/too-large`, at once if the client declared the length;
+   *   `request/aborted`
    */
   readBody(limit: BodyLimit): Uint8Array | Promise<Uint8Array>;
-  /** Returns the body as it is received, without a limit. The part that is not iterated over is discarded. */
+  /**
+   * Returns the body as it is received, without a limit. The part that is not iterated over is
+   * discarded.
+   */
   bodyChunks(): AsyncIterable<Uint8Array>;
   /** Calls `listener` once if the client's connection closes before the response was written. */
   onAborted(listener: () => void): void;
-  /** Closes the connection when the client closes its side. Otherwise it still receives the response. */
+  /**
+   * Closes the connection when the client closes its side. Otherwise it still receives the
+   * response.
+   */
   abortWhenClientEnds(): void;
-  /** Marks the request as a blocking query: the agent closes its connection at once when it stops. */
+  /**
+   * Marks the request as a blocking query: the agent closes its connection at once when it stops.
+   */
   markAsBlocking(): void;
   /** Closes the connection after this response. */
   closeAfterResponse(): void;
@@ -51,7 +61,11 @@ export interface Exchange {
   send(status: number, headers: readonly string[], body: Encoded | undefined): void;
   /** Writes a response that is streamed until the connection closes, then resolves. */
   stream(status: number, headers: readonly string[], source: StreamSource): Promise<void>;
-  /** Writes a response of unknown length, with backpressure from the client. @throws the error of `chunks` */
+  /**
+   * Writes a response of unknown length, with backpressure from the client.
+   *
+   * @throws the error of `chunks`
+   */
   sendChunks(
     status: number,
     headers: readonly string[],

@@ -1,5 +1,6 @@
 /**
  * The fast path and Node's HTTP server send the same responses, and pipelining works on both.
+ *
  * @module-tag slow
  */
 import { once } from "node:events";

@@ -1,10 +1,11 @@
 /**
- * The fast path: responds to plain requests (plain-request.ts) directly on the socket. At the first request that is not
- * plain, it permanently hands the connection over to Node's HTTP server (node-http-server.ts). Both send the same
- * responses; fast-path.test.ts compares them.
+ * The fast path: responds to plain requests (plain-request.ts) directly on the socket. At the first
+ * request that is not plain, it permanently hands the connection over to Node's HTTP server
+ * (node-http-server.ts). Both send the same responses; fast-path.test.ts compares them.
  *
- * Pipelined requests are handled one after the other, each in a job of the scheduler, and only while the
- * client reads the responses. Until then the stream is paused, so its buffer bounds the memory of a connection.
+ * Pipelined requests are handled one after the other, each in a job of the scheduler, and only
+ * while the client reads the responses. Until then the stream is paused, so its buffer bounds the
+ * memory of a connection.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import type { Duplex } from "node:stream";
@@ -146,8 +147,9 @@ class FastPathConnection {
   #continue = (): void => {
     if (this.#current !== undefined) return;
     if (this.#hasEnded) this.#stream.end();
-    else if (this.#stream.isPaused())
+    else if (this.#stream.isPaused()) {
       this.#options.connections.runLater(this.#stream, this.#resume);
+    }
   };
   #resume = (): void => void this.#stream.resume();
 

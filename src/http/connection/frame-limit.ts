@@ -1,6 +1,6 @@
 /**
- * Protects Node's HTTP/2 server against floods of frames. It would read a socket natively, without a pause, and create a buffer for
- * each DATA frame however small.
+ * Protects Node's HTTP/2 server against floods of frames. It would read a socket natively, without
+ * a pause, and create a buffer for each DATA frame however small.
  */
 import type { Duplex } from "node:stream";
 import { readThrough } from "../../platform/index.ts";
@@ -17,7 +17,9 @@ const CREDITS_MAX = 256;
 /** A request can have a small body, and end it with an empty frame. */
 const CREDITS_PER_REQUEST = 2;
 
-/** Counts the small DATA frames of a client. Each request and each larger frame allows more of them. */
+/**
+ * Counts the small DATA frames of a client. Each request and each larger frame allows more of them.
+ */
 class SmallFrameCounter {
   readonly #header = Buffer.alloc(HEADER_BYTES);
   #headerBytes = 0;
@@ -49,8 +51,8 @@ function creditsOf(type: number, length: number): number {
 }
 
 /**
- * Returns a stream for the HTTP/2 server that owns `connection`. It receives nothing while the connection is paused, and closes after
- * too many small frames.
+ * Returns a stream for the HTTP/2 server that owns `connection`. It receives nothing while the
+ * connection is paused, and closes after too many small frames.
  */
 export function limitFrames(connection: Duplex): Duplex {
   const counter = new SmallFrameCounter();

@@ -148,8 +148,9 @@ test("refuses the streams that do not fit into the budget, and frees their memor
   const idleBytes = memory.usedBytes("requests");
   // Other clients leave room for 100 streams.
   const freeBytes = memory.poolBytes("requests") - idleBytes - 100.5 * 16_500;
-  for (let at = 0; at < 1000; at += 1)
+  for (let at = 0; at < 1000; at += 1) {
     memory.open("requests", `${at}`, () => {}).grow(Math.floor(freeBytes / 1000));
+  }
   const fullBytes = memory.usedBytes("requests");
   const streams = Array.from({ length: 150 }, () => start(BLOCKING));
   const countRefused = () =>

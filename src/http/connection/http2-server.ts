@@ -1,8 +1,10 @@
 /**
- * HTTP/2, which clients can select on the HTTPS port. Many programs send all their blocking queries on one connection. The
- * requests have the handlers and limits of HTTP/1.1, but no time limits: an incomplete one does not occupy the connection.
+ * HTTP/2, which clients can select on the HTTPS port. Many programs send all their blocking queries
+ * on one connection. The requests have the handlers and limits of HTTP/1.1, but no time limits: an
+ * incomplete one does not occupy the connection.
  *
- * Node's module ends sessions that reset many streams (CVE-2023-44487), or send many settings, pings or continuations.
+ * Node's module ends sessions that reset many streams (CVE-2023-44487), or send many settings,
+ * pings or continuations.
  */
 import type { Http2Server as NodeServer, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";

@@ -8,7 +8,10 @@ type ListenerContext = Pick<HttpContext, "platform" | "logger" | "config">;
 
 const UNIX_PREFIX = "unix://";
 
-/** @throws {RollcallError} `net/bind` if one of the addresses is unavailable; the other listeners are closed again */
+/**
+ * @throws {RollcallError} `net/bind` if one of the addresses is unavailable; the other listeners
+ *   are closed again
+ */
 export async function openListeners(
   context: ListenerContext,
   accept: { readonly http: Accept; readonly https: Accept },

@@ -1,10 +1,10 @@
 /**
- * Node's HTTP server, for connections with a request that the fast path does not parse (fast-path.ts). It never listens
- * itself, but takes over open connections.
+ * Node's HTTP server, for connections with a request that the fast path does not parse
+ * (fast-path.ts). It never listens itself, but takes over open connections.
  *
- * Node starts all pipelined requests at once, whether or not the client reads the responses. Here they run one after
- * the other, each in a job of the scheduler, and Node's parser receives only a few request heads at a
- * time.
+ * Node starts all pipelined requests at once, whether or not the client reads the responses. Here
+ * they run one after the other, each in a job of the scheduler, and Node's parser receives only a
+ * few request heads at a time.
  */
 import {
   createServer,
@@ -27,7 +27,10 @@ import type { Connections } from "./connections.ts";
 import { runSource, type BodyLimit, type Exchange } from "./exchange.ts";
 import { CHUNK_BYTES, drainBody, dropBodyAtClose, readBody } from "./read-body.ts";
 
-/** Maximum number of request heads that Node's parser receives at a time. Bounds the pipelined requests that wait. */
+/**
+ * Maximum number of request heads that Node's parser receives at a time. Bounds the pipelined
+ * requests that wait.
+ */
 const HEADS_MAX = 16;
 /** Node omits further headers without an error, and one of them can be the token. */
 const HEADERS_MAX = 1000;
@@ -49,18 +52,20 @@ export class NodeHttpServer {
   readonly #server: Server;
   /** Requests that wait for an earlier one of their connection. */
   readonly #waiting = new WeakMap<Duplex, Array<() => void>>();
-  /** The last request of each connection: until it is complete, received bytes belong to its body. */
+  /**
+   * The last request of each connection: until it is complete, received bytes belong to its body.
+   */
   readonly #latest = new WeakMap<Duplex, IncomingMessage>();
   /**
-   * The bytes of long heads, trailers and small chunks. They count until their connection closes: Node's parser keeps a copy of each header until
-   * a later request has one at the same position.
+   * The bytes of long heads, trailers and small chunks. They count until their connection closes:
+   * Node's parser keeps a copy of each header until a later request has one at the same position.
    */
   readonly #parserBytes = new WeakMap<Duplex, number>();
   /** The bytes of bodies and usual heads, during a call of the parser. */
   #exemptBytes = 0;
   /**
-   * Connections that close after their latest request. Node drops some of the bytes after a request with an Upgrade header, and could
-   * then parse a body as a request.
+   * Connections that close after their latest request. Node drops some of the bytes after a request
+   * with an Upgrade header, and could then parse a body as a request.
    */
   readonly #closing = new WeakSet<Duplex>();
 
@@ -99,7 +104,10 @@ export class NodeHttpServer {
     }
   }
 
-  /** Excludes a usual head and the body from `#parserBytes`. Drops the trailers, which no handler reads. */
+  /**
+   * Excludes a usual head and the body from `#parserBytes`. Drops the trailers, which no handler
+   * reads.
+   */
   #exemptHeadAndBody(request: IncomingMessage): void {
     const { method = "", url = "", rawHeaders } = request;
     const lineBytes = method.length + url.length + "  HTTP/1.1\r\n\r\n".length;
@@ -210,8 +218,8 @@ export class NodeHttpServer {
 }
 
 /**
- * Returns the end of the last of `count` request heads, or of all bytes if there are fewer. Blank lines in a body count
- * as ends of heads too.
+ * Returns the end of the last of `count` request heads, or of all bytes if there are fewer. Blank
+ * lines in a body count as ends of heads too.
  */
 function endOfHeads(bytes: Buffer, count: number): number {
   let end = 0;
@@ -343,7 +351,8 @@ class NodeExchange implements Exchange {
     const response = this.#response;
     // Node would do this itself, but not after the Connection header was removed.
     if (this.#isLast()) response.shouldKeepAlive = false;
-    // HTTP/1.1 connections are persistent by default; Node would add Connection and Keep-Alive headers.
+    // HTTP/1.1 connections are persistent by default; Node would add Connection and Keep-Alive
+    // headers.
     if (response.shouldKeepAlive && this.#request.httpVersionMinor === 1) {
       response.removeHeader("connection");
     }

@@ -1,6 +1,7 @@
 /**
- * Parses plain requests, which nearly all clients of an agent send: HTTP/1.1, with a known length, and without headers
- * that change how a request is read (RFC 9112). Node's parser handles all requests that are not certainly plain.
+ * Parses plain requests, which nearly all clients of an agent send: HTTP/1.1, with a known length,
+ * and without headers that change how a request is read (RFC 9112). Node's parser handles all
+ * requests that are not certainly plain.
  */
 import type { IncomingHttpHeaders } from "node:http";
 
@@ -16,16 +17,25 @@ export interface PlainRequest {
 /** Partial requests can become plain requests when more bytes are received. */
 export type NotPlain = "partial head" | "partial body" | "not plain";
 
-/** Maximum size of a plain request. Longer requests are rare, and Node's parser is fast enough for them. */
+/**
+ * Maximum size of a plain request. Longer requests are rare, and Node's parser is fast enough for
+ * them.
+ */
 export const PLAIN_MAX_BYTES = 65_536;
 /** Longer heads are left to Node's parser. */
 const HEAD_MAX_BYTES = 8192;
 const METHODS = ["GET ", "PUT ", "POST ", "DELETE "] as const;
 const REQUEST_LINE = /^(GET|PUT|POST|DELETE) ([!-~\x80-\xff]+) HTTP\/1\.1$/;
 const FIELD = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):([\t -~\x80-\xff]*)$/;
-/** Headers that change how a connection or a body is read, except for those that `parseHeaders` handles. */
+/**
+ * Headers that change how a connection or a body is read, except for those that `parseHeaders`
+ * handles.
+ */
 const NOT_PLAIN_HEADERS = new Set(["transfer-encoding", "expect", "te", "trailer"]);
-/** Values of Connection. The HTTP client of Java offers an upgrade with each request, which servers may ignore. */
+/**
+ * Values of Connection. The HTTP client of Java offers an upgrade with each request, which servers
+ * may ignore.
+ */
 const PERSISTENT = new Set(["keep-alive", "upgrade", "upgrade, http2-settings"]);
 const LENGTH = /^\d{1,5}$/;
 const NO_BODY = new Uint8Array();
@@ -70,8 +80,8 @@ export class PlainRequestParser {
 }
 
 /**
- * Whether more bytes can complete a plain request. If not, Node's parser rejects an invalid one at its first wrong
- * byte.
+ * Whether more bytes can complete a plain request. If not, Node's parser rejects an invalid one at
+ * its first wrong byte.
  */
 function mayBecomePlain(bytes: Buffer): boolean {
   if (bytes.length > HEAD_MAX_BYTES) return false;
@@ -100,7 +110,10 @@ function parseHeaders(block: string): IncomingHttpHeaders | undefined {
   return headers.host === undefined ? undefined : Object.freeze(headers);
 }
 
-/** Removes spaces and tabs at both ends. `trim` would also remove other bytes, and a regular expression takes quadratic time. */
+/**
+ * Removes spaces and tabs at both ends. `trim` would also remove other bytes, and a regular
+ * expression takes quadratic time.
+ */
 function trimBlanks(value: string): string {
   let start = 0;
   let end = value.length;
@@ -116,11 +129,14 @@ const CARRIAGE_RETURN = 0x0d;
 const ANY_REQUEST_LINE = /^[A-Z]+ [!-~\x80-\xff]+ HTTP\/1\.[01]$/;
 
 /**
- * Ends the lines of the first head in `bytes` in CRLF. The bytes after the head stay as they are. Simple clients and shell scripts
- * end lines in a bare newline. Go's server accepts that (RFC 9112 §2.2), but Node's parser does not.
+ * Ends the lines of the first head in `bytes` in CRLF. The bytes after the head stay as they are.
+ * Simple clients and shell scripts end lines in a bare newline. Go's server accepts that (RFC 9112
+ * §2.2), but Node's parser does not.
  *
- * A head that mixes both line ends is left to Node's parser, which rejects it. Proxies end lines in CRLF, so the bare
- * newline could be part of a header value there, and hide a second request (request smuggling).
+ * A head that mixes both line ends is left to Node's parser, which rejects it. Proxies end lines in
+ * CRLF, so the bare newline could be part of a header value there, and hide a second request
+ * (request smuggling).
+ *
  * @returns undefined if the head does not end all lines in a bare newline
  */
 export function replaceBareNewlines(bytes: Buffer): Buffer | "partial head" | undefined {
@@ -135,7 +151,10 @@ export function replaceBareNewlines(bytes: Buffer): Buffer | "partial head" | un
   return Buffer.concat([Buffer.from(lines, "latin1"), bytes.subarray(end + 2)]);
 }
 
-/** Adds `Connection: close` to the first head in `bytes`, so that Node's parser reads no request after it. */
+/**
+ * Adds `Connection: close` to the first head in `bytes`, so that Node's parser reads no request
+ * after it.
+ */
 export function addConnectionClose(bytes: Buffer): Buffer {
   const headersStart = bytes.indexOf("\r\n", 0, "latin1") + 2;
   return Buffer.concat([

@@ -1,4 +1,6 @@
-/** Reads or discards the bodies of the requests that Node's HTTP servers parse, within their limits. */
+/**
+ * Reads or discards the bodies of the requests that Node's HTTP servers parse, within their limits.
+ */
 import type { Readable } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
 import { interceptPush } from "../../platform/index.ts";
@@ -6,8 +8,8 @@ import type { Connections } from "./connections.ts";
 import type { BodyLimit } from "./exchange.ts";
 
 /**
- * Chunks of an unfinished body may be small, but not many of them: each costs time and memory. HTTP clients send chunks of
- * kilobytes.
+ * Chunks of an unfinished body may be small, but not many of them: each costs time and memory. HTTP
+ * clients send chunks of kilobytes.
  */
 const SMALL_CHUNKS_MAX = 4096;
 const SMALL_CHUNK_BYTES = 64;
@@ -27,7 +29,9 @@ interface ReadOptions {
 
 /**
  * The body has an account until it is complete. Then the caller counts it.
- * @throws {RollcallError} `request/too-large`, at once if the client declared the length; `request/overloaded`; `request/aborted`
+ *
+ * @throws {RollcallError} `request/too-large`, at once if the client declared the length;
+ *   `request/overloaded`; `request/aborted`
  */
 export function readBody(
   request: Readable,
@@ -91,11 +95,15 @@ export function readBody(
 }
 
 /**
- * Maximum number of bytes read of a rejected body. Some clients read the response only after they have sent the body.
+ * Maximum number of bytes read of a rejected body. Some clients read the response only after they
+ * have sent the body.
  */
 const DRAIN_MAX_BYTES = 64 * 1024 * 1024;
 
-/** Discards the rest of a body. Calls `done` at its end, after `DRAIN_MAX_BYTES`, or when the connection closes. */
+/**
+ * Discards the rest of a body. Calls `done` at its end, after `DRAIN_MAX_BYTES`, or when the
+ * connection closes.
+ */
 export function drainBody(request: Readable, done: () => void): void {
   let sizeBytes = 0;
   const settle = (): void => {
@@ -120,7 +128,10 @@ export function drainBody(request: Readable, done: () => void): void {
 /** The memory of a chunk besides its content. */
 export const CHUNK_BYTES = 256;
 
-/** Frees the unread part of a body when its request closes. A handler can keep the request much longer. */
+/**
+ * Frees the unread part of a body when its request closes. A handler can keep the request much
+ * longer.
+ */
 export function dropBodyAtClose(request: Readable): void {
   request.once("close", () => {
     while (request.read() !== null);

@@ -27,6 +27,7 @@ export function responseHead(
 
 /**
  * Returns the head of a response, followed by `body`. The headers must not be changed later.
+ *
  * @throws {TypeError} as `responseHead`
  */
 export type FormatResponse = (
@@ -36,7 +37,10 @@ export type FormatResponse = (
   body?: string,
 ) => string;
 
-/** The function reuses its previous text for an equal response, because one write can end thousands of equal blocking queries. */
+/**
+ * The function reuses its previous text for an equal response, because one write can end thousands
+ * of equal blocking queries.
+ */
 export function responseFormatter(wallMs: () => number): FormatResponse {
   const currentDate = dateHeader(wallMs);
   const noHeaders: readonly string[] = [];
@@ -70,6 +74,7 @@ function statusLine(status: number): string {
 
 /**
  * Formats a time for the Date header (RFC 9110 §5.6.7).
+ *
  * @param wallMs milliseconds since 1970 UTC, not negative
  */
 export function httpDate(wallMs: number): string {

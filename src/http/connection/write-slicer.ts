@@ -1,10 +1,14 @@
 /**
- * Limits the copies of responses on the HTTPS port. TLS and HTTP/2 copy all that is written at once, and keep the copy until the client
- * has read it. With short writes, the rest of a response stays in its body, which many clients can share.
+ * Limits the copies of responses on the HTTPS port. TLS and HTTP/2 copy all that is written at
+ * once, and keep the copy until the client has read it. With short writes, the rest of a response
+ * stays in its body, which many clients can share.
  */
 import type { Writable } from "node:stream";
 
-/** The streams of a connection share this. Each write gets half of what is free, so that a blocked stream does not slow down others. */
+/**
+ * The streams of a connection share this. Each write gets half of what is free, so that a blocked
+ * stream does not slow down others.
+ */
 const CONNECTION_MAX_BYTES = 128 * 1024;
 /** Each stream can always write this much. */
 const SLICE_MIN_BYTES = 2048;
@@ -26,7 +30,10 @@ export class WriteSlicer {
     return Math.max(SLICE_MIN_BYTES, (CONNECTION_MAX_BYTES - this.#pendingBytes) >> 1);
   }
 
-  /** Makes `stream` send each write in slices, one after the other. Its users notice nothing: the callback follows the last slice. */
+  /**
+   * Makes `stream` send each write in slices, one after the other. Its users notice nothing: the
+   * callback follows the last slice.
+   */
   add(stream: Writable): void {
     const write = stream._write.bind(stream);
     const writeAll = stream._writev?.bind(stream);
@@ -75,7 +82,8 @@ function takeSlice(chunks: Uint8Array[], maxBytes: number): Buffer {
   while (count < chunks.length && sizeBytes < maxBytes) sizeBytes += chunks[count++]?.length ?? 0;
   const taken = chunks.splice(0, count);
   const last = taken.at(-1);
-  if (sizeBytes > maxBytes && last !== undefined)
+  if (sizeBytes > maxBytes && last !== undefined) {
     chunks.unshift(last.subarray(maxBytes - sizeBytes));
+  }
   return Buffer.concat(taken, Math.min(sizeBytes, maxBytes));
 }

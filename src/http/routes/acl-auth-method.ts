@@ -1,4 +1,7 @@
-/** `/v1/acl/auth-method`, `/v1/acl/binding-rule` and logins (Consul HTTP API, "ACL Auth Methods", "ACL Binding Rules"). */
+/**
+ * `/v1/acl/auth-method`, `/v1/acl/binding-rule` and logins (Consul HTTP API, "ACL Auth Methods",
+ * "ACL Binding Rules").
+ */
 import { RollcallError } from "../../errors/index.ts";
 import {
   AclAuthMethod,

@@ -1,8 +1,9 @@
 /**
  * `/v1/acl/explain`: which rule of which policy allows or denies an access.
  *
- * The agent reads the token, its roles and its policies with the caller's token, and decides like a server. Therefore this
- * also works with Consul's servers. It assumes that the servers have the `default_policy` of this agent.
+ * The agent reads the token, its roles and its policies with the caller's token, and decides like a
+ * server. Therefore this also works with Consul's servers. It assumes that the servers have the
+ * `default_policy` of this agent.
  */
 import { createAuthorizer, parseAccess, policiesOfToken } from "../../acl/index.ts";
 import { AclExplanation, list, type AclToken } from "../../model/index.ts";
@@ -40,7 +41,8 @@ async function listAllowedTokens(request: HttpRequest): Promise<HttpResponse> {
 }
 
 /**
- * @param args of the reads: they can go to another datacenter than the one for which the decision is explained
+ * @param args of the reads: they can go to another datacenter than the one for which the decision
+ *   is explained
  * @returns an explanation for each token
  * @throws {RollcallError} `request/bad`, `request/forbidden`
  */

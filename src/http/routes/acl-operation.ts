@@ -45,7 +45,10 @@ export const auditToken: Audit = ({ pathParameter, body, result: { AccessorID } 
   ];
 };
 
-/** Consul 1.8 reports missing tokens and policies with 403, and other missing records with 404 and without a text. */
+/**
+ * Consul 1.8 reports missing tokens and policies with 403, and other missing records with 404 and
+ * without a text.
+ */
 export function aclNotFound(
   request: HttpRequest,
   meta: QueryMeta,
@@ -54,8 +57,9 @@ export function aclNotFound(
   const hadText = noun === "token" || noun === "policy";
   if (request.follows("unknown ACL record")) {
     request.errorHeaders = indexHeaders(meta);
-    if (noun === "token")
+    if (noun === "token") {
       return new RollcallError("request/forbidden", "token does not exist: ACL not found");
+    }
     const text = `Requested ${noun} does not exist: ACL not found`;
     return new RollcallError("request/not-found", text);
   }

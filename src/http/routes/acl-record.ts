@@ -1,8 +1,8 @@
 /**
  * `/v1/acl/record/:accessor`: records what a token uses (`rollcall acl record`).
  *
- * All servers of the datacenter record, and also this agent, which authorizes requests about itself. A client agent does not
- * know the decisions of other client agents.
+ * All servers of the datacenter record, and also this agent, which authorizes requests about
+ * itself. A client agent does not know the decisions of other client agents.
  */
 import { parsePolicy, UsedPermissions } from "../../acl/index.ts";
 import { durationError, MILLISECOND, parseDuration } from "../../go/index.ts";

@@ -1,4 +1,7 @@
-/** `/v1/acl/restore`: the write with which `rollcall undo` reverts a change of a policy, role or binding rule. */
+/**
+ * `/v1/acl/restore`: the write with which `rollcall undo` reverts a change of a policy, role or
+ * binding rule.
+ */
 import { RollcallError } from "../../errors/index.ts";
 import { AclRestore, bool } from "../../model/index.ts";
 import { BLOCKED_TEXT, blockedChangeKinds } from "../blocked-endpoints.ts";
@@ -15,15 +18,17 @@ const readBody = jsonBodyReader(AclRestore, {
 
 async function restore(request: HttpRequest): Promise<HttpResponse> {
   // Otherwise this endpoint would make the changes that the operator has blocked at the others.
-  if (blockedChangeKinds(request.config.http.blockEndpoints, "").includes("acl"))
+  if (blockedChangeKinds(request.config.http.blockEndpoints, "").includes("acl")) {
     throw new RollcallError("request/forbidden", BLOCKED_TEXT);
+  }
   const args = { ...writeOptions(request), Restore: await readBody(request) };
   return respond(doneBody(await request.context.delegate.call("ACL.Restore", args)));
 }
 
 const audit: Audit<AclRestore> = ({ body: { Policy, Role, BindingRule, Delete, DryRun } }) => {
   const verb = DryRun ? "dry-run" : Delete ? "delete" : "restore";
-  // A deletion ignores the name in the request, so a caller could use that name to disguise which record it deletes.
+  // A deletion ignores the name in the request, so a caller could use that name to disguise which
+  // record it deletes.
   const name = Delete ? undefined : (Policy ?? Role)?.Name;
   return [
     Policy && { kind: "policy", id: Policy.ID, name, verb },

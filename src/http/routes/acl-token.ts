@@ -122,7 +122,10 @@ async function respondWithExpandedToken(
   return respond(expandedBody(expanded), indexHeaders(meta));
 }
 
-/** Without a token in the request, Consul returns the agent's default token with its secret. Rollcall does not. */
+/**
+ * Without a token in the request, Consul returns the agent's default token with its secret.
+ * Rollcall does not.
+ */
 const getOwnToken = (request: HttpRequest): Promise<HttpResponse> =>
   respondWithToken(request, { TokenID: givenTokenOf(request), TokenIDType: "secret" });
 

@@ -1,4 +1,7 @@
-/** The ACL endpoints that do not read or write a single record: bootstrap, replication, rules, permissions, and legacy tokens. */
+/**
+ * The ACL endpoints that do not read or write a single record: bootstrap, replication, rules,
+ * permissions, and legacy tokens.
+ */
 import {
   formatRule,
   parsePolicy,

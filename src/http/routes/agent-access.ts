@@ -1,7 +1,7 @@
 /**
- * The permissions for the agent's services and checks (Consul: agent/acl.go). A service needs access to its name, and a check
- * without a service to the node. A change also needs access to the records whose IDs differ only in case, because the catalog has
- * one record for all of them.
+ * The permissions for the agent's services and checks (Consul: agent/acl.go). A service needs
+ * access to its name, and a check without a service to the node. A change also needs access to the
+ * records whose IDs differ only in case, because the catalog has one record for all of them.
  */
 import {
   requireAccess,
@@ -34,7 +34,9 @@ export function canReadCheck({ authorizer }: ResolvedToken, check: HealthCheck):
 }
 
 /**
- * Returns the service that the path names; undefined if it does not exist, or the caller may not read it.
+ * Returns the service that the path names; undefined if it does not exist, or the caller may not
+ * read it.
+ *
  * @throws {RollcallError} `request/forbidden` for a caller that may read no service at all
  */
 export async function readableService(request: HttpRequest): Promise<LocalService | undefined> {
@@ -130,6 +132,7 @@ function requireServiceWrites({ context }: HttpRequest, caller: ResolvedToken, i
 
 /**
  * Requires access to all checks that the catalog does not distinguish from this ID.
+ *
  * @param ownService the ID of a service to which the caller has access
  */
 function requireCheckWrites(

@@ -1,6 +1,6 @@
 /**
- * `/v1/agent/health/service`: the health of this agent's service instances as status codes for load balancers: 200
- * passing, 429 warning, 503 critical or in maintenance, 404 unknown.
+ * `/v1/agent/health/service`: the health of this agent's service instances as status codes for load
+ * balancers: 200 passing, 429 warning, 503 critical or in maintenance, 404 unknown.
  */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
@@ -101,6 +101,7 @@ interface InstanceHealth {
 
 /**
  * The status includes all checks, and the list those that the caller may read.
+ *
  * @param checksOfNode which the health of each instance contains
  */
 function healthOf(

@@ -1,4 +1,7 @@
-/** `/v1/agent/host`: the machine of this agent. Fields that the platform does not provide are 0 or empty. */
+/**
+ * `/v1/agent/host`: the machine of this agent. Fields that the platform does not provide are 0 or
+ * empty.
+ */
 import { messageOf } from "../../errors/index.ts";
 import { any, map } from "../../model/index.ts";
 import type { Host, Platform } from "../../platform/index.ts";

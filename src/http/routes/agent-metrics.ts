@@ -96,9 +96,11 @@ function getMetrics(request: HttpRequest): HttpResponse {
     return respond(textBody(text, PROMETHEUS_TYPE));
   }
   const text = "Prometheus is not enabled since its retention time is not positive";
-  if (!request.follows("disabled Prometheus metrics"))
+  if (!request.follows("disabled Prometheus metrics")) {
     return respond(textBody(text), [], NOT_ENABLED);
-  // Clients depend on this status of Consul: some read these metrics first, and give up after an error.
+  }
+  // Clients depend on this status of Consul: some read these metrics first, and give up after an
+  // error.
   return respondEmpty(200, ["X-Consul-Reason", text]);
 }
 

@@ -114,7 +114,10 @@ export type AgentService = Static<typeof AgentService>;
 const NO_TAGS: readonly string[] = [];
 const NO_META: Readonly<Record<string, string>> = {};
 
-/** Returns a service as `/v1/agent` shows it: with other fields, in another order, than in the catalog. */
+/**
+ * Returns a service as `/v1/agent` shows it: with other fields, in another order, than in the
+ * catalog.
+ */
 export function agentService(
   service: NodeService,
   { config }: HttpRequest,
@@ -179,7 +182,10 @@ async function getService(request: HttpRequest): Promise<HttpResponse> {
   return respond(body, ["X-Consul-Contenthash", found.contentHash]);
 }
 
-/** @throws {RollcallError} `request/not-found`, also for callers without permissions; `request/forbidden` */
+/**
+ * @throws {RollcallError} `request/not-found`, also for callers without permissions;
+ *   `request/forbidden`
+ */
 async function requireService(request: HttpRequest): Promise<LocalService> {
   const found = await readableService(request);
   if (found !== undefined) return found;

@@ -1,4 +1,7 @@
-/** `/v1/agent`: the agent itself, its members and its log. Services, checks and metrics have files of their own. */
+/**
+ * `/v1/agent`: the agent itself, its members and its log. Services, checks and metrics have files
+ * of their own.
+ */
 import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseBool } from "../../go/index.ts";
 import {
@@ -189,10 +192,11 @@ function streamLog(request: HttpRequest): HttpResponse {
             droppedCount += 1;
             return;
           }
-          if (droppedCount > 0)
+          if (droppedCount > 0) {
             sink.write(
               streamPiece(`Monitor dropped ${droppedCount} logs during monitor request\n`),
             );
+          }
           droppedCount = 0;
           sink.write(streamPiece(`${record}\n`));
         },

@@ -104,8 +104,9 @@ async function listAllKinds(request: HttpRequest): Promise<HttpResponse> {
   const { value, meta } = await read(request, "ConfigEntry.List", query);
   const body = rawJsonBody(function* () {
     yield Buffer.from("[");
-    for (const [at, entry] of value.Entries.entries())
+    for (const [at, entry] of value.Entries.entries()) {
       yield Buffer.from((at === 0 ? "" : ",") + BODIES[entry.Kind as ConfigEntryKind].text(entry));
+    }
     yield Buffer.from("]");
   });
   return respond(body, indexHeaders(meta));
@@ -142,8 +143,9 @@ async function deleteEntry(request: HttpRequest): Promise<HttpResponse> {
     ModifyIndex: expectedIndex(request),
   };
   const isConditional = request.query.has("cas");
-  if (isConditional && (await hasChangedOnOldServers(request, Entry)))
+  if (isConditional && (await hasChangedOnOldServers(request, Entry))) {
     return respond(writtenBody(false));
+  }
   const { Deleted } = await request.context.delegate.call("ConfigEntry.Delete", {
     Datacenter: request.query.get("dc"),
     Token: tokenOf(request),
@@ -170,8 +172,12 @@ async function hasChangedOnOldServers(
     return Entry?.Hash === 0n && Entry.ModifyIndex !== ModifyIndex;
   } catch (error) {
     // A token can delete the entries of gateways without the permission to read them.
-    if (request.follows("hash of a config entry") && messageOf(error).includes("Permission denied"))
+    if (
+      request.follows("hash of a config entry") &&
+      messageOf(error).includes("Permission denied")
+    ) {
       return false;
+    }
     throw error;
   }
 }

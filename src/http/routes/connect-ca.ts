@@ -1,4 +1,7 @@
-/** `/v1/connect/ca` and `/v1/agent/connect/ca` (Consul HTTP API, "Certificate Authority - Connect", "Connect - Agent"). */
+/**
+ * `/v1/connect/ca` and `/v1/agent/connect/ca` (Consul HTTP API, "Certificate Authority - Connect",
+ * "Connect - Agent").
+ */
 import { parseBool } from "../../go/index.ts";
 import {
   CaConfiguration,

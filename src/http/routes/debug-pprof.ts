@@ -1,6 +1,6 @@
 /**
- * `/debug/pprof`: profiles of this agent, at the paths of Go programs, for `go tool pprof` and `consul debug`. The contents are
- * those of V8.
+ * `/debug/pprof`: profiles of this agent, at the paths of Go programs, for `go tool pprof` and
+ * `consul debug`. The contents are those of V8.
  */
 import { withoutSecretParts } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
@@ -49,7 +49,9 @@ async function getProfile(request: HttpRequest): Promise<HttpResponse> {
   }
 }
 
-/** Hides the values of `-encrypt=KEY` and `-encrypt KEY`, and secrets for clouds in `-retry-join`. */
+/**
+ * Hides the values of `-encrypt=KEY` and `-encrypt KEY`, and secrets for clouds in `-retry-join`.
+ */
 function withoutSecretFlags(words: readonly string[]): readonly string[] {
   const flagIn = (word = ""): readonly string[] => /^--?([a-z-]+)(=)?/.exec(word)?.slice(1) ?? [];
   return words.map((word, at) => {

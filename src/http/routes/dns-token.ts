@@ -1,4 +1,7 @@
-/** Explains which instances DNS omits because of its token. DNS reads the catalog with `acl.tokens.dns`, whoever asks. */
+/**
+ * Explains which instances DNS omits because of its token. DNS reads the catalog with
+ * `acl.tokens.dns`, whoever asks.
+ */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import type { CheckServiceNode } from "../../model/index.ts";
@@ -9,8 +12,9 @@ import type { HttpRequest } from "../request.ts";
 const keyOf = ({ Node, Service }: CheckServiceNode): string => `${Node.Node}\0${Service.ID}`;
 
 /**
- * Reads the service again with the token of DNS, and excludes the instances that this read lacks. It only removes instances from the
- * caller's result, so the caller learns nothing about other ones.
+ * Reads the service again with the token of DNS, and excludes the instances that this read lacks.
+ * It only removes instances from the caller's result, so the caller learns nothing about other
+ * ones.
  */
 export async function withDnsToken(
   request: HttpRequest,
@@ -23,7 +27,8 @@ export async function withDnsToken(
   if (Token === query.Token || found.Nodes.length === 0) return found;
   let reasonOf: (instance: CheckServiceNode) => string | undefined;
   try {
-    // With all statuses, a check that changes between both reads does not look like a missing permission.
+    // With all statuses, a check that changes between both reads does not look like a missing
+    // permission.
     const all = { ...query, Token, Status: "any", Filter: "", MinQueryIndex: 0 } as const;
     const { value } = await context.delegate.call(method, all, { signal });
     const readable = new Set(value.Nodes.map(keyOf));
@@ -38,7 +43,8 @@ export async function withDnsToken(
       const denied = needed.filter(
         ([resource, name]) => !authorizer.allows(resource, name, "read"),
       );
-      // This agent can have an older version of the token in its cache, and another datacenter can have other policies.
+      // This agent can have an older version of the token in its cache, and another datacenter can
+      // have other policies.
       const texts = (denied.length > 0 ? denied : needed).map(
         ([resource, name]) => `${resource}:read on ${goQuote(name)}`,
       );

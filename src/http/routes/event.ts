@@ -42,7 +42,10 @@ async function fire(request: HttpRequest): Promise<HttpResponse> {
   return respond(eventBody(event));
 }
 
-/** The index is derived from an event ID, and so not ordered: a blocking query waits while it is the same. */
+/**
+ * The index is derived from an event ID, and so not ordered: a blocking query waits while it is the
+ * same.
+ */
 async function listEvents(request: HttpRequest): Promise<HttpResponse> {
   const { agent, platform } = request.context;
   const { MaxQueryTimeMs } = blockingOf(request);
@@ -75,7 +78,10 @@ async function listEvents(request: HttpRequest): Promise<HttpResponse> {
 const filterByName = (events: readonly UserEvent[], name: string): readonly UserEvent[] =>
   name === "" ? events : events.filter((event) => event.Name === name);
 
-/** Returns the exclusive or of a UUID's two halves, as Consul does. Another ID, which any member can send, is hashed first. */
+/**
+ * Returns the exclusive or of a UUID's two halves, as Consul does. Another ID, which any member can
+ * send, is hashed first.
+ */
 function indexOfId(id: string): bigint {
   const digits = id.replaceAll("-", "");
   const isUuid = /^[0-9a-f]{32}$/i.test(digits);

@@ -1,5 +1,6 @@
 /**
- * `/v1/health` (Consul HTTP API, "Health"). Rollcall's `?explain` also lists the excluded instances and the reasons.
+ * `/v1/health` (Consul HTTP API, "Health"). Rollcall's `?explain` also lists the excluded instances
+ * and the reasons.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { parseBool } from "../../go/index.ts";
@@ -99,7 +100,10 @@ type Instances = CatalogInstances & { readonly Unsynced?: readonly Static<typeof
 type InstancesMethod = "Health.ServiceNodes" | "Health.ConnectNodes" | "Health.IngressNodes";
 type Found = { readonly reply: Answer<Instances>; readonly cache: readonly string[] };
 
-/** A blocking query does not notice a change of the config entry, so it ends after this time while no instance is healthy. */
+/**
+ * A blocking query does not notice a change of the config entry, so it ends after this time while
+ * no instance is healthy.
+ */
 const FAIL_OPEN_WAIT_MS = 5000;
 
 const checksBody = cachedJsonBody(CHECKS, (value: Checks) =>
@@ -189,8 +193,9 @@ async function readInstances(
   method: InstancesMethod,
   args: HealthServiceQuery,
 ): Promise<Found> {
-  if (!request.wantsCached || args.Status !== "passing" || request.query.has("explain"))
+  if (!request.wantsCached || args.Status !== "passing" || request.query.has("explain")) {
     return await readCacheable(request, method, args);
+  }
   // As in Consul, requests with and without `?passing` share a cached result.
   const { reply, cache } = await readCacheable(request, method, { ...args, Status: "any" });
   return { reply: { ...reply, value: passingOf(reply.value) }, cache };
@@ -217,7 +222,10 @@ async function readFailingOpen(request: HttpRequest, args: HealthServiceQuery): 
   return found;
 }
 
-/** Servers return an empty list instead, which proxies and subscriptions rely on. Another datacenter resolves the token itself. */
+/**
+ * Servers return an empty list instead, which proxies and subscriptions rely on. Another datacenter
+ * resolves the token itself.
+ */
 async function requireServiceRead(
   request: HttpRequest,
   { ServiceName, Datacenter, PeerName }: HealthServiceQuery,
@@ -232,7 +240,10 @@ async function requireServiceRead(
   if (!isAllowed && !isUnresolved) throw new RollcallError("request/forbidden");
 }
 
-/** Adds the instances of this agent that the servers refused to register, if the caller may see them. */
+/**
+ * Adds the instances of this agent that the servers refused to register, if the caller may see
+ * them.
+ */
 async function withRefused(
   request: HttpRequest,
   method: "Health.ServiceNodes" | "Health.ConnectNodes",
@@ -266,7 +277,9 @@ async function withRefused(
   return { ...found, Excluded: [...found.Excluded, ...added] };
 }
 
-/** Adds the nodes whose checks may be outdated. The caller may read each node that the result names. */
+/**
+ * Adds the nodes whose checks may be outdated. The caller may read each node that the result names.
+ */
 function withUnsynced(
   { config: { datacenter }, context }: HttpRequest,
   { Datacenter, PeerName }: HealthServiceQuery,

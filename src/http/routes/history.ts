@@ -27,11 +27,13 @@ async function listChanges(request: HttpRequest): Promise<HttpResponse> {
   const named = kindsOf(query.get("kind"));
   const blocked = blockedChangeKinds(request.config.http.blockEndpoints, Prefix);
   const hidesAuthors = blocked.includes("acl");
-  if (named?.some((kind) => blocked.includes(kind)) || (hidesAuthors && Author !== ""))
+  if (named?.some((kind) => blocked.includes(kind)) || (hidesAuthors && Author !== "")) {
     throw new RollcallError("request/forbidden", BLOCKED_TEXT);
+  }
   const Limit = numberOf(request, "limit") ?? DEFAULT_LIMIT;
-  if (Limit < 1 || Limit > HISTORY_PAGE_ROWS_MAX)
+  if (Limit < 1 || Limit > HISTORY_PAGE_ROWS_MAX) {
     throw badRequest(`Invalid limit: use 1 to ${HISTORY_PAGE_ROWS_MAX}`);
+  }
   const Request = numberOf(request, "request");
   if (Request === 0) throw badRequest("Invalid request: indexes start at 1");
   const { value, meta } = await read(request, "Internal.RecentChanges", {
@@ -80,8 +82,9 @@ function timeOf({ query, context }: HttpRequest, name: string): number {
   if (text === "") return 0;
   const [agoNs, time] = [parseDuration(text), parseTime(text)];
   if (time !== undefined) return Math.max(1, Math.floor(wallMsOf(time)));
-  if (agoNs !== undefined && agoNs >= 0)
+  if (agoNs !== undefined && agoNs >= 0) {
     return Math.max(1, Math.floor(context.platform.clock.wallMs() - agoNs / MILLISECOND));
+  }
   throw badRequest(`Invalid ${name}: use a duration such as 2h, or a time of RFC 3339`);
 }
 

@@ -1,4 +1,7 @@
-/** `/v1/connect/intentions/exact` (Consul HTTP API, "Intentions - Connect"): intentions by their source and destination. */
+/**
+ * `/v1/connect/intentions/exact` (Consul HTTP API, "Intentions - Connect"): intentions by their
+ * source and destination.
+ */
 import { parseServiceName, parseSourceName } from "../../connect/intentions/index.ts";
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";

@@ -1,4 +1,7 @@
-/** `/v1/connect/intentions` and `/v1/agent/connect/authorize` (Consul HTTP API, "Intentions - Connect", "Connect - Agent"). */
+/**
+ * `/v1/connect/intentions` and `/v1/agent/connect/authorize` (Consul HTTP API, "Intentions -
+ * Connect", "Connect - Agent").
+ */
 import { requireAccess } from "../../acl/index.ts";
 import {
   decidingIntention,
@@ -117,11 +120,12 @@ export async function applyIntention(
 async function createIntention(request: HttpRequest): Promise<HttpResponse> {
   const intention = await readIntentionWithId(request);
   for (const field of ["SourceNS", "DestinationNS"] as const) {
-    if (isOtherNamespace(intention[field]))
+    if (isOtherNamespace(intention[field])) {
       throw new RollcallError(
         "request/bad",
         `Invalid ${field}(${intention[field]}): ${NO_NAMESPACES}`,
       );
+    }
   }
   const ID = await applyIntention(request, "create", intention);
   return respond(createdBody({ ID }));
@@ -148,8 +152,9 @@ export async function respondWithIntention(
   try {
     const { value, meta } = await reading;
     const [found] = value.Intentions;
-    if (found !== undefined)
+    if (found !== undefined) {
       return respond(intentionBodies(request).one(found), indexHeaders(meta));
+    }
   } catch (error) {
     if (!messageOf(error).includes("Intention not found")) throw error;
   }
@@ -188,7 +193,8 @@ async function matchIntentions(request: HttpRequest): Promise<HttpResponse> {
   const query = { ...queryOptions(request), By, Names: names.map(parseServiceName) } as const;
   const { reply, cache } = await readCacheable(request, "Intention.Match", query);
   const { value, meta } = reply;
-  // Proxies authorize their callers again when this query returns, and the cache may get the change later.
+  // Proxies authorize their callers again when this query returns, and the cache may get the change
+  // later.
   if (By === "destination") {
     const cached = authorizationQuery(request, query.Names);
     request.context.cache.discardOlder("Intention.Match", cached, meta.Index);

@@ -1,4 +1,7 @@
-/** Intentions by their names, on servers that know them only by ID: those of Consul 1.8, and older ones of Rollcall. */
+/**
+ * Intentions by their names, on servers that know them only by ID: those of Consul 1.8, and older
+ * ones of Rollcall.
+ */
 import { messageOf, refused } from "../../errors/index.ts";
 import { foldedNamesOf, unenforceableFieldsOf, type Intention } from "../../model/index.ts";
 import { DEFAULT_QUERY, type QueryOptions } from "../../rpc/index.ts";

@@ -1,5 +1,6 @@
 /**
  * The proxy for metrics, with the keys below `ui_config` that configure it.
+ *
  * @module-tag slow
  */
 import { createServer } from "node:http";

@@ -1,4 +1,7 @@
-/** `/v1/internal/ui/metrics-proxy/`: forwards the queries of the web UI to a metrics backend, which browsers need not reach. */
+/**
+ * `/v1/internal/ui/metrics-proxy/`: forwards the queries of the web UI to a metrics backend, which
+ * browsers need not reach.
+ */
 import { requireReadOfAll } from "../../acl/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { callerOf } from "../permission.ts";
@@ -8,7 +11,10 @@ import { bytesBody, respond, respondEmpty, textBody, type HttpResponse } from ".
 import { defineRoute } from "../route.ts";
 
 const FETCH_LIMITS = { timeoutMs: 120_000, bodyMaxBytes: 16 * 1024 * 1024 };
-/** Every response is sent as JSON: a page of the backend must not run with the origin of the web UI, which has the user's token. */
+/**
+ * Every response is sent as JSON: a page of the backend must not run with the origin of the web UI,
+ * which has the user's token.
+ */
 const NO_SNIFFING = ["X-Content-Type-Options", "nosniff"];
 
 async function forward(request: HttpRequest): Promise<HttpResponse> {

@@ -1,4 +1,7 @@
-/** `/v1/operator/autopilot/configuration`: unsigned 64-bit numbers. The error texts are from Consul 1.8.7. */
+/**
+ * `/v1/operator/autopilot/configuration`: unsigned 64-bit numbers. The error texts are from Consul
+ * 1.8.7.
+ */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { DEFAULT_AUTOPILOT, type AutopilotConfig } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";

@@ -248,7 +248,10 @@ function casOf({ query }: HttpRequest): number | undefined {
 
 const UNHEALTHY = 429;
 
-/** Returns the servers for a stale read while there is no leader, which alone knows their health; otherwise undefined. */
+/**
+ * Returns the servers for a stale read while there is no leader, which alone knows their health;
+ * otherwise undefined.
+ */
 async function findLeaderlessServers(request: HttpRequest) {
   const options = queryOptions(request);
   if (options.Consistency !== "stale") return undefined;

@@ -1,4 +1,7 @@
-/** `/v1/peering` and the lists of exported and imported services (Consul HTTP API, "Cluster Peering", "Exported Services"). */
+/**
+ * `/v1/peering` and the lists of exported and imported services (Consul HTTP API, "Cluster
+ * Peering", "Exported Services").
+ */
 import { RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {

@@ -187,13 +187,19 @@ function connectOf(given: string): boolean {
   throw refused(`Error parsing 'connect' value: ${error}`);
 }
 
-/** Returns the address in X-Forwarded-For or of the client, for `?near=_ip`; "" if neither is an IP address. */
+/**
+ * Returns the address in X-Forwarded-For or of the client, for `?near=_ip`; "" if neither is an IP
+ * address.
+ */
 function sourceIp(request: HttpRequest): string {
   const [forwarded = ""] = request.header("x-forwarded-for").split(",");
   return [forwarded.trim(), request.peerHost].find((host) => ipVersion(host) !== 0) ?? "";
 }
 
-/** Consul handles other methods differently for these paths: the Allow header of an error has no OPTIONS. */
+/**
+ * Consul handles other methods differently for these paths: the Allow header of an error has no
+ * OPTIONS.
+ */
 function otherMethods(method: string, path: string): HttpResponse {
   const allow = actionOf(path) === undefined ? "GET,PUT,DELETE" : "GET";
   if (method === "OPTIONS") return respond(plainJsonBody({}), ["Allow", `OPTIONS,${allow}`]);
@@ -202,7 +208,10 @@ function otherMethods(method: string, path: string): HttpResponse {
 
 const TAG = "Prepared Queries";
 
-/** The ID of a query lets anyone run it with its token, so the log gets no ID that the path does not have. */
+/**
+ * The ID of a query lets anyone run it with its token, so the log gets no ID that the path does not
+ * have.
+ */
 const auditQuery: Audit<PreparedQuery> = ({ pathParameter: id, body }) => [
   { kind: "query", id, name: body.Name },
   body.Service && { kind: "service", name: body.Service.Service },

@@ -1,4 +1,6 @@
-/** Finds routes without loading the code of all of them, which would delay the start of an agent. */
+/**
+ * Finds routes without loading the code of all of them, which would delay the start of an agent.
+ */
 import { Router, type Route } from "../route.ts";
 import { catalogRoutes } from "./catalog.ts";
 import { healthRoutes } from "./health.ts";
@@ -6,9 +8,15 @@ import { kvRoutes } from "./kv.ts";
 import { ROUTES } from "./routes.ts";
 import { statusRoutes } from "./status.ts";
 
-/** Parameters for names that a request body can set to any text. Keys are not among them: transactions can address each key. */
+/**
+ * Parameters for names that a request body can set to any text. Keys are not among them:
+ * transactions can address each key.
+ */
 const NAME_PARAMETERS = new Set(["service", "check", "node", "gateway", "kindAndName"]);
-/** Issues a certificate for any name. With `..`, a reverse proxy that allows only some paths would take the request for another one. */
+/**
+ * Issues a certificate for any name. With `..`, a reverse proxy that allows only some paths would
+ * take the request for another one.
+ */
 const LEAF_PREFIX = "/v1/agent/connect/ca/leaf/";
 
 export class RouteFinder {
@@ -22,7 +30,10 @@ export class RouteFinder {
   readonly #pages: readonly Route[];
   /** Undefined until the first request for another route. */
   #all: Router | undefined;
-  /** The last search in `#frequent`. Each request calls `isRedirected` and `find` with the same path. */
+  /**
+   * The last search in `#frequent`. Each request calls `isRedirected` and `find` with the same
+   * path.
+   */
   #last: { readonly path: string; readonly route?: Route | undefined } = { path: "" };
 
   /** @param pages the routes outside of the API */

@@ -84,7 +84,9 @@ function withDefaults(session: Session, nodeName: string): Session {
   };
 }
 
-/** `Checks` is the older name of `NodeChecks`. If either is empty, the session has no node checks. */
+/**
+ * `Checks` is the older name of `NodeChecks`. If either is empty, the session has no node checks.
+ */
 function checksOf({ NodeChecks, Checks }: Session): Pick<Session, "NodeChecks" | "Checks"> {
   if (Checks === null || Checks.length === 0) return { NodeChecks: [], Checks: null };
   const isDefault = Checks.length === 1 && Checks[0] === SERF_HEALTH;

@@ -41,7 +41,11 @@ async function startServer(
 const ARCHIVE = Buffer.alloc(100_000, "archive");
 const COMPRESSED = gzipSync(ARCHIVE, { level: 0 });
 
-/** Decodes the chunked transfer coding (RFC 9112 §7.1). @returns undefined if the last chunk is missing */
+/**
+ * Decodes the chunked transfer coding (RFC 9112 §7.1).
+ *
+ * @returns undefined if the last chunk is missing
+ */
 function decodeChunks(body: string): string | undefined {
   let text = "";
   for (let at = 0; ;) {

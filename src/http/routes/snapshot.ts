@@ -29,7 +29,9 @@ async function save(request: HttpRequest): Promise<HttpResponse> {
 }
 
 /**
- * Yields an empty chunk, and then the archive. A remote archive ends with its connection, even if the remote server crashes.
+ * Yields an empty chunk, and then the archive. A remote archive ends with its connection, even if
+ * the remote server crashes.
+ *
  * @throws {RollcallError} `wire/malformed` at the end of an incomplete archive
  */
 async function* requireComplete(
@@ -48,8 +50,9 @@ async function* requireComplete(
       yield bytes;
     }
     gunzip.end();
-    if (!(await onThreads(clock, isComplete)))
+    if (!(await onThreads(clock, isComplete))) {
       throw new RollcallError("wire/malformed", "the snapshot is incomplete");
+    }
   } finally {
     gunzip.destroy();
     await archive.return();

@@ -1,4 +1,6 @@
-/** `/v1/operator/top` and `/v1/agent/top`: the callers that cause the most load (`rollcall top`). */
+/**
+ * `/v1/operator/top` and `/v1/agent/top`: the callers that cause the most load (`rollcall top`).
+ */
 import { requireAccess } from "../../acl/index.ts";
 import { durationError, ipText, MILLISECOND, parseDuration, parseIp } from "../../go/index.ts";
 import { checkTopQuery, leadingRows, Top, type TopQuery } from "../../model/index.ts";

@@ -98,7 +98,8 @@ const limitExceeded = (text: string): RollcallError => new RollcallError("reques
 const NO_OP: TxnOp = { KV: null, Node: null, Service: null, Check: null };
 
 /**
- * Converts an operation to its form in the Raft log. Of several kinds the first counts; empty operations are ignored.
+ * Converts an operation to its form in the Raft log. Of several kinds the first counts; empty
+ * operations are ignored.
  */
 function toTxnOp(request: HttpRequest, op: ApiTxnOp): TxnOp | undefined {
   if (op.KV !== null) return { KV: kvOp(request, op.KV), Node: null, Service: null, Check: null };
@@ -180,8 +181,9 @@ const auditTransaction: Audit<ApiTxnOps> = ({ body }) =>
     const { KV, Node, Service, Check } = op ?? {};
     if (KV) return { kind: "key", name: KV.Key, verb: KV.Verb };
     if (Node) return { kind: "node", name: Node.Node.Node, id: Node.Node.ID, verb: Node.Verb };
-    if (Service)
+    if (Service) {
       return { ...serviceObject(Service.Service), node: Service.Node, verb: Service.Verb };
+    }
     return Check && { ...checkObject(Check.Check), node: Check.Check.Node, verb: Check.Verb };
   });
 

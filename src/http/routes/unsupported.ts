@@ -1,4 +1,7 @@
-/** Endpoints of Consul that are not supported. They refuse every request: an empty result could be false. */
+/**
+ * Endpoints of Consul that are not supported. They refuse every request: an empty result could be
+ * false.
+ */
 import { RollcallError } from "../../errors/index.ts";
 import { defineRoute, type Operation, type Route } from "../route.ts";
 

@@ -1,4 +1,7 @@
-/** `/v1/usage`: who uses a service, a key or a token (`rollcall usage`). Consul does not have these endpoints. */
+/**
+ * `/v1/usage`: who uses a service, a key or a token (`rollcall usage`). Consul does not have these
+ * endpoints.
+ */
 import { RollcallError } from "../../errors/index.ts";
 import { goQuote, MILLISECOND, parseDuration } from "../../go/index.ts";
 import { DAY_MS, USAGE_DAYS, UsageReport, type UsageRequest } from "../../model/index.ts";
@@ -35,10 +38,12 @@ function kindsOf({ query }: HttpRequest): UsageRequest["Kinds"] {
 
 async function report(Question: Question, request: HttpRequest): Promise<HttpResponse> {
   const { config, context, query, pathParameter, signal } = request;
-  if (blockedChangeKinds(config.http.blockEndpoints, "").some((kind) => NAMED_KINDS.has(kind)))
+  if (blockedChangeKinds(config.http.blockEndpoints, "").some((kind) => NAMED_KINDS.has(kind))) {
     throw new RollcallError("request/forbidden", BLOCKED_TEXT);
-  if (pathParameter === "" && ["service", "token", "policy"].includes(Question))
+  }
+  if (pathParameter === "" && ["service", "token", "policy"].includes(Question)) {
     throw badRequest(`Missing ${Question}: add it to the path`);
+  }
   const args = {
     Datacenter: query.get("dc"),
     Token: tokenOf(request),

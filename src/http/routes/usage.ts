@@ -1,4 +1,7 @@
-/** `/v1/operator/usage`: how many nodes, services and instances datacenters have. In Consul since version 1.14. */
+/**
+ * `/v1/operator/usage`: how many nodes, services and instances datacenters have. In Consul since
+ * version 1.14.
+ */
 import { map, ServiceUsage, struct } from "../../model/index.ts";
 import { queryOptions, READ_PARAMETERS } from "../query-options.ts";
 import { discoveryHeaders, META_FIELDS, metaFields, read } from "../read.ts";

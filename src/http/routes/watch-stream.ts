@@ -1,6 +1,7 @@
 /**
- * Shared watches of `/v1/watch`. All subscribers of the same read share one blocking query, and each change is computed
- * and encoded once. The query goes through the delegate, so watches work on client agents too.
+ * Shared watches of `/v1/watch`. All subscribers of the same read share one blocking query, and
+ * each change is computed and encoded once. The query goes through the delegate, so watches work on
+ * client agents too.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Account, MemoryBudget } from "../../limits/index.ts";
@@ -14,7 +15,10 @@ const RETRY_MS = 500;
 /** The JSON of each item by its key. V8 cannot hash keys of more than 16,383 characters. */
 export type Items = ReadonlyMap<string, string>;
 
-/** Server-sent events (WHATWG HTML, "Server-sent events"), or lines of JSON. The JSON is the same in both. */
+/**
+ * Server-sent events (WHATWG HTML, "Server-sent events"), or lines of JSON. The JSON is the same in
+ * both.
+ */
 export type WatchFormat = "events" | "lines";
 export const CONTENT_TYPES: Readonly<Record<WatchFormat, string>> = {
   events: "text/event-stream",
@@ -54,7 +58,11 @@ export class WatchEvent {
     return new WatchEvent("change", index, `,"Set":[${set.join()}],"Removed":[${removed.join()}]`);
   }
 
-  /** Confirms that nothing has changed up to `index`. @param error why the servers cannot be queried at the moment */
+  /**
+   * Confirms that nothing has changed up to `index`.
+   *
+   * @param error why the servers cannot be queried at the moment
+   */
   static heartbeat(index: number, error: string | undefined): WatchEvent {
     const fields = error === undefined ? "" : `,"Error":${JSON.stringify(error)}`;
     return new WatchEvent("heartbeat", index, fields);
@@ -78,8 +86,9 @@ export interface SubscriberOptions {
 }
 
 /**
- * A client that receives the events of a watch. A slow client misses changes, and receives the full state again once
- * its backlog is sent. A client that reads nothing between two heartbeats is disconnected.
+ * A client that receives the events of a watch. A slow client misses changes, and receives the full
+ * state again once its backlog is sent. A client that reads nothing between two heartbeats is
+ * disconnected.
  */
 export class Subscriber implements Disposable {
   readonly #options: SubscriberOptions;
@@ -88,7 +97,10 @@ export class Subscriber implements Disposable {
   #format: WatchFormat = "events";
   #isBehind = false;
   #writtenBytes = 0;
-  /** Bytes sent by the last heartbeat. The client has until the second heartbeat to read some of the first state. */
+  /**
+   * Bytes sent by the last heartbeat. The client has until the second heartbeat to read some of the
+   * first state.
+   */
   #sentBytes = Number.NEGATIVE_INFINITY;
 
   constructor(options: SubscriberOptions) {
@@ -204,7 +216,9 @@ export class SharedWatch {
     return [...this.#last.items.keys()].some((key) => !items.has(key));
   }
 
-  /** @param knownIndex last index that the client has seen; if it is current, the state is not sent */
+  /**
+   * @param knownIndex last index that the client has seen; if it is current, the state is not sent
+   */
   start(subscriber: Subscriber, sink: StreamSink, format: WatchFormat, knownIndex: number): void {
     if (!this.#subscribers.has(subscriber)) return;
     const isCurrent = knownIndex === this.#last.index;
@@ -281,7 +295,11 @@ export class SharedWatch {
     }
   }
 
-  /** Replaces the last result in the account. A single watch can have any size. @throws {LimitError} */
+  /**
+   * Replaces the last result in the account. A single watch can have any size.
+   *
+   * @throws {LimitError}
+   */
   #hold({ items }: WatchResult): void {
     this.#account.release(this.#last.items);
     if (!this.#account.hold(items, sizeOf(items))) throw this.#account.exceeded();
@@ -297,7 +315,8 @@ export class SharedWatch {
     this.#last = next;
     // The items can differ at the same index, after a change of permissions.
     this.#state = undefined;
-    // A lower index means that an older snapshot was restored: changes from the known state could be wrong.
+    // A lower index means that an older snapshot was restored: changes from the known state could
+    // be wrong.
     const event =
       next.index < before.index
         ? this.#stateEvent()
@@ -367,14 +386,17 @@ export class SharedWatches {
   }
 
   /**
-   * Stops sharing the running watch with new clients if it has items that their token may no longer read.
+   * Stops sharing the running watch with new clients if it has items that their token may no longer
+   * read.
+   *
    * @param read returns the current result for this token
    */
   async unshareIfForbidden(key: string, read: () => Promise<WatchResult>): Promise<void> {
     const running = this.#watches.get(key);
     if (running === undefined) return;
     const { items } = await read();
-    if (this.#watches.get(key) === running && running.hasItemsMissingFrom(items))
+    if (this.#watches.get(key) === running && running.hasItemsMissingFrom(items)) {
       this.#watches.delete(key);
+    }
   }
 }

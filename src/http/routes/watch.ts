@@ -1,6 +1,6 @@
 /**
- * `/v1/watch`: streams the current state and then each change in one response. Consul has no such endpoints; the data
- * is that of its blocking queries.
+ * `/v1/watch`: streams the current state and then each change in one response. Consul has no such
+ * endpoints; the data is that of its blocking queries.
  */
 import { LIMITS, replyTooLarge } from "../../limits/index.ts";
 import {
@@ -56,8 +56,9 @@ type Value<M extends MethodName> = Methods[M]["reply"] extends { readonly value:
 type LazyItems = Generator<readonly [key: string, item: string], undefined>;
 
 function* servicesOf({ Services }: Value<"Catalog.ListServices">): LazyItems {
-  for (const [Name, Tags] of entriesOf(Services))
+  for (const [Name, Tags] of entriesOf(Services)) {
     yield [nameJson({ Name }), serviceJson({ Name, Tags })];
+  }
 }
 function* instancesOf({ Nodes }: Value<"Health.ServiceNodes">): LazyItems {
   for (const instance of Nodes) {
@@ -75,6 +76,7 @@ const AT_ONCE_MAX_CHARS = 1024 * 1024;
 
 /**
  * Encodes a small result at once, and a large one in portions.
+ *
  * @throws {LimitError}
  */
 function encodeItems<V>(
@@ -88,12 +90,13 @@ function encodeItems<V>(
   for (const [key, item] of itemsOf(value)) {
     sizeChars += item.length;
     // Starts again, so that a waiting result keeps no text in memory.
-    if (sizeChars > AT_ONCE_MAX_CHARS)
+    if (sizeChars > AT_ONCE_MAX_CHARS) {
       return request.encodeLarge(
         (pause) => encodeLargeItems(itemsOf(value), pause),
         Object(value),
         signal,
       );
+    }
     items.set(key, item);
   }
   return items;
@@ -146,7 +149,9 @@ function watchKeys(request: HttpRequest): Promise<HttpResponse> {
   );
 }
 
-/** Returns options without index and wait time, because clients with the same options share a watch. */
+/**
+ * Returns options without index and wait time, because clients with the same options share a watch.
+ */
 function watchOptions(request: HttpRequest): QueryOptions {
   return { ...queryOptions(request), MinQueryIndex: 0, MaxQueryTimeMs: 0 };
 }
@@ -172,8 +177,9 @@ async function watch<M extends ListMethod>(
   };
   const key = hashableKeyOf(JSON.stringify([method, args]));
   request.errorHeaders = FAILED_READ_HEADERS;
-  if (request.config.acl.enabled)
+  if (request.config.acl.enabled) {
     await request.watches.unshareIfForbidden(key, () => read(0, request.signal));
+  }
   const shared = request.watches.get(key, read, clientOfToken(args.Token), request.peerHost);
   const subscriber = shared.subscribe();
   const unsubscribe = (): void => subscriber[Symbol.dispose]();

@@ -1,6 +1,6 @@
 /**
- * The `Hash` of ACL records, with the same bytes as Consul's: BLAKE2b-256 of the fields that can change. Secondary
- * datacenters compare it to find changed records.
+ * The `Hash` of ACL records, with the same bytes as Consul's: BLAKE2b-256 of the fields that can
+ * change. Secondary datacenters compare it to find changed records.
  */
 import type { AclPolicy, AclRole, AclToken } from "./acl.ts";
 import { blake2b256 } from "./blake2b.ts";

@@ -1,4 +1,7 @@
-/** Tokens, policies, roles, binding rules and auth methods of access control (Consul HTTP API, "ACLs"). */
+/**
+ * Tokens, policies, roles, binding rules and auth methods of access control (Consul HTTP API,
+ * "ACLs").
+ */
 import { RAFT_INDEXES } from "../schema/common-meanings.ts";
 import { foldCase } from "../catalog/fold-case.ts";
 import {
@@ -75,7 +78,10 @@ export const REDACTED_SECRET = "<hidden>";
 /** Names that service and node identities can have. */
 export const IDENTITY_NAME = /^[a-z0-9]([a-z0-9\-_]{0,254}[a-z0-9])?$/;
 
-/** A link from a token or role to a policy or role. Servers resolve a name to its ID, and store the current name. */
+/**
+ * A link from a token or role to a policy or role. Servers resolve a name to its ID, and store the
+ * current name.
+ */
 const link = (name: string) =>
   struct(name, {
     ID: text({

@@ -1,4 +1,7 @@
-/** Nodes, services and checks, in the format of Consul's HTTP API ("Catalog", "Health") and of its Raft log. */
+/**
+ * Nodes, services and checks, in the format of Consul's HTTP API ("Catalog", "Health") and of its
+ * Raft log.
+ */
 import { MESH_MEANINGS } from "../mesh/mesh-meanings.ts";
 import { CHECK_MEANINGS } from "./check-meanings.ts";
 import { NODE_MEANINGS, SERVICE_MEANINGS } from "./catalog-meanings.ts";
@@ -30,13 +33,18 @@ import {
 } from "../schema/schema.ts";
 import { zeroValue } from "../schema/zero-value.ts";
 
-/** Where a node or a service runs. In Consul since version 1.17. Stored and returned without change. */
+/**
+ * Where a node or a service runs. In Consul since version 1.17. Stored and returned without change.
+ */
 export const Locality = struct("Locality", {
   Region: omitEmpty(text({ description: COMMON_MEANINGS.Region })),
   Zone: omitEmpty(text({ description: COMMON_MEANINGS.Zone })),
 });
 
-/** Role of a service among AI workloads, with its settings. In Consul since version 2.0. Stored and returned without change. */
+/**
+ * Role of a service among AI workloads, with its settings. In Consul since version 2.0. Stored and
+ * returned without change.
+ */
 export const ServiceAi = map(any(), {
   description:
     "The role of the service among AI workloads, with its settings. It is only stored and returned.",
@@ -429,7 +437,10 @@ export const HealthCheckDefinition = struct("HealthCheckDefinition", {
 export type HealthCheckDefinition = Static<typeof HealthCheckDefinition>;
 export const ZERO_CHECK_DEFINITION = zeroValue(HealthCheckDefinition);
 
-/** Returns the `Type` of a catalog check; empty if its definition has none. If it has several, the order is that of Consul 1.8. */
+/**
+ * Returns the `Type` of a catalog check; empty if its definition has none. If it has several, the
+ * order is that of Consul 1.8.
+ */
 export function catalogCheckType(of: HealthCheckDefinition): string {
   const isAlias = of.AliasNode !== "" || of.AliasService !== "";
   if (of.Interval <= 0) return of.TTL > 0 ? "ttl" : isAlias ? "alias" : "";
@@ -558,8 +569,9 @@ export const NodeInfo = struct(
 export type NodeInfo = Static<typeof NodeInfo>;
 
 /**
- * Set if the token of a catalog write belongs to the client that requested the change. Without it, the write can be the sync of an agent,
- * which uses a stored token whoever caused the change. Only the history uses it, and no log command contains it.
+ * Set if the token of a catalog write belongs to the client that requested the change. Without it,
+ * the write can be the sync of an agent, which uses a stored token whoever caused the change. Only
+ * the history uses it, and no log command contains it.
  */
 const FROM_CALLER = { IsFromCaller: extension(bool()) };
 
@@ -626,7 +638,10 @@ export type DeregisterRequest = Static<typeof DeregisterRequest>;
 /** The service of each server, and the check with the gossip state of each node. */
 export const CONSUL_SERVICE = "consul";
 export const SERF_HEALTH = "serfHealth";
-/** With "true" for this key in the `Meta` of its `service-defaults`, a service fails open (rpc/feeds/fail-open.ts). */
+/**
+ * With "true" for this key in the `Meta` of its `service-defaults`, a service fails open
+ * (rpc/feeds/fail-open.ts).
+ */
 export const FAIL_OPEN = "fail-open";
 /** With "true" for this key in the `Meta` of a node, the servers run its checks. */
 export const EXTERNAL_NODE_META = "external-node";
@@ -648,7 +663,10 @@ export const isMaintenance = ({ CheckID }: HealthCheck): boolean =>
 export const isNodeFailure = ({ CheckID, Status }: HealthCheck): boolean =>
   CheckID === SERF_HEALTH && Status === "critical";
 
-/** Returns the ID of the service whose maintenance mode a check with this ID enables; undefined for other checks. */
+/**
+ * Returns the ID of the service whose maintenance mode a check with this ID enables; undefined for
+ * other checks.
+ */
 export const serviceOfMaintenance = (checkId: string): string | undefined =>
   foldCase(checkId).startsWith(SERVICE_MAINTENANCE_PREFIX)
     ? checkId.slice(SERVICE_MAINTENANCE_PREFIX.length)

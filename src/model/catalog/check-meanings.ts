@@ -1,4 +1,7 @@
-/** The meanings of the fields of health checks, which definitions, catalog records and transactions repeat. */
+/**
+ * The meanings of the fields of health checks, which definitions, catalog records and transactions
+ * repeat.
+ */
 
 /** The fields of a check and of its definition. */
 export const CHECK_MEANINGS = {

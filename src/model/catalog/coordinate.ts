@@ -1,6 +1,6 @@
 /**
- * Network coordinates. The distance between two nodes is their estimated round-trip time (Consul docs: "Network
- * Coordinates"; Vivaldi, Dabek et al., SIGCOMM 2004).
+ * Network coordinates. The distance between two nodes is their estimated round-trip time (Consul
+ * docs: "Network Coordinates"; Vivaldi, Dabek et al., SIGCOMM 2004).
  */
 import { NODE_MEANINGS } from "./catalog-meanings.ts";
 import { COMMON_MEANINGS } from "../schema/common-meanings.ts";
@@ -57,7 +57,10 @@ export function validateCoordinate(coordinate: NetworkCoordinate | null): string
 
 const NANOSECONDS_PER_SECOND = 1e9;
 
-/** Returns the estimated round-trip time in nanoseconds, or Infinity if a coordinate is missing or incompatible. */
+/**
+ * Returns the estimated round-trip time in nanoseconds, or Infinity if a coordinate is missing or
+ * incompatible.
+ */
 export function distanceNs(
   a: NetworkCoordinate | null | undefined,
   b: NetworkCoordinate | null | undefined,

@@ -1,6 +1,7 @@
 /**
- * Definitions of services and checks (Consul docs: "Services", "Checks"): the bodies of `/v1/agent/service/register` and
- * `/v1/agent/check/register`, and the `service` and `check` blocks of configuration files, which have snake_case keys.
+ * Definitions of services and checks (Consul docs: "Services", "Checks"): the bodies of
+ * `/v1/agent/service/register` and `/v1/agent/check/register`, and the `service` and `check` blocks
+ * of configuration files, which have snake_case keys.
  */
 import { CHECK_MEANINGS } from "./check-meanings.ts";
 import { SERVICE_MEANINGS } from "./catalog-meanings.ts";

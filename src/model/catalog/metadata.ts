@@ -1,6 +1,6 @@
 /**
- * Validates the metadata of nodes and services (Consul docs: "node_meta", "Services"). Consul's error texts say "node"
- * for services too.
+ * Validates the metadata of nodes and services (Consul docs: "node_meta", "Services"). Consul's
+ * error texts say "node" for services too.
  */
 import { compareKeys } from "../../go/index.ts";
 import type { NodeService } from "./catalog.ts";
@@ -46,8 +46,9 @@ export function validateServiceMeta({
 function validatePair(key: string, value: string, allowConsulPrefix: boolean): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!/^[A-Za-z0-9_-]+$/.test(key)) return "Key contains invalid characters";
-  if (key.length > META_KEY_MAX_CHARS)
+  if (key.length > META_KEY_MAX_CHARS) {
     return `Key is too long (limit: ${META_KEY_MAX_CHARS} characters)`;
+  }
   if (key.startsWith(RESERVED_PREFIX) && !allowConsulPrefix) {
     return `Key prefix '${RESERVED_PREFIX}' is reserved for internal use`;
   }

@@ -11,7 +11,10 @@ export function sameRecord(a: object, b: object): boolean {
   return sameFields(a, b, INDEX_FIELDS);
 }
 
-/** Returns whether the catalog takes a write of the node for no change. Like Consul, it ignores the locality and the case of the name. */
+/**
+ * Returns whether the catalog takes a write of the node for no change. Like Consul, it ignores the
+ * locality and the case of the name.
+ */
 export const isSameNode = (known: Node, node: Node): boolean =>
   foldCase(known.Node) === foldCase(node.Node) &&
   sameRecord(known, { ...node, Node: known.Node, Locality: known.Locality });
@@ -20,15 +23,18 @@ export const isSameNode = (known: Node, node: Node): boolean =>
 export const isSameService = (known: NodeService, service: NodeService): boolean =>
   sameRecord(known, { ...service, SocketPath: known.SocketPath, Locality: known.Locality });
 
-/** Like `isSameNode`, for two checks of one node. Consul stores a new type, interval, timeout or exposed port only with another change. */
+/**
+ * Like `isSameNode`, for two checks of one node. Consul stores a new type, interval, timeout or
+ * exposed port only with another change.
+ */
 export function isSameCheck(known: HealthCheck, check: HealthCheck): boolean {
   const { Node, Type, Interval, Timeout, ExposedPort } = known;
   return sameRecord(known, { ...check, Node, Type, Interval, Timeout, ExposedPort });
 }
 
 /**
- * Returns a record as a server with Consul 1.8 stores it, if `stored` comes from such a server: it drops the fields that are
- * marked with `extension`.
+ * Returns a record as a server with Consul 1.8 stores it, if `stored` comes from such a server: it
+ * drops the fields that are marked with `extension`.
  */
 export const withStoredExtensions = <T extends TSchema>(
   schema: T,

@@ -1,5 +1,6 @@
 /**
- * Services with several named ports (Consul docs: "Multi-port services", since version 1.22). One port is the default.
+ * Services with several named ports (Consul docs: "Multi-port services", since version 1.22). One
+ * port is the default.
  *
  * `Port` has the number of the default port. Clients and servers that do not know `Ports` use it.
  */
@@ -22,7 +23,9 @@ export function portNamed({ Ports }: Pick<NodeService, "Ports">, name: string): 
 }
 
 /**
- * Accepts a `Port` that is the default port, unlike Consul: responses have both fields, and clients register what they have read.
+ * Accepts a `Port` that is the default port, unlike Consul: responses have both fields, and clients
+ * register what they have read.
+ *
  * @returns a text with all errors, or undefined
  */
 export function validatePorts(service: PortFields): string | undefined {

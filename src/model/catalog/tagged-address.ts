@@ -1,4 +1,7 @@
-/** Selects the address of a node or service to return: its own, or one tagged for a network (`translate_wan_addrs`). */
+/**
+ * Selects the address of a node or service to return: its own, or one tagged for a network
+ * (`translate_wan_addrs`).
+ */
 import type { Node, NodeService } from "./catalog.ts";
 
 export interface AddressPreference {

@@ -1,6 +1,7 @@
 /**
- * Validates definitions of services and checks with Consul's error texts, and completes the checks of a service. Used for
- * the HTTP API and for configuration files. Callers add their own prefix (`Invalid check: …`).
+ * Validates definitions of services and checks with Consul's error texts, and completes the checks
+ * of a service. Used for the HTTP API and for configuration files. Callers add their own prefix
+ * (`Invalid check: …`).
  */
 import { formatErrorList } from "../../errors/index.ts";
 import { serviceOfMaintenance, type ConnectProxyConfig, type Weights } from "./catalog.ts";
@@ -43,8 +44,9 @@ export function validateCheckDefinition(def: CheckDefinition): string | undefine
   const targets = [def.HTTP, def.TCP, def.GRPC, def.UDP, def.H2PING, def.OSService];
   const isScheduled = hasScript(def) || targets.some((target) => target !== "");
   const maintained = serviceOfMaintenance(def.CheckID || def.Name) ?? def.ServiceID;
-  if (foldCase(maintained) !== foldCase(def.ServiceID))
+  if (foldCase(maintained) !== foldCase(def.ServiceID)) {
     return "the ID is reserved for the maintenance mode of another service";
+  }
   if (def.Interval > 0 && def.TTL > 0) return "Interval and TTL cannot both be specified";
   if (isScheduled && def.Interval <= 0) {
     return "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks";
@@ -70,7 +72,10 @@ export function validateCheckDefinition(def: CheckDefinition): string | undefine
 const hasScript = (def: CheckDefinition): boolean => (def.ScriptArgs ?? []).length > 0;
 const isAlias = (def: CheckDefinition): boolean => def.AliasNode !== "" || def.AliasService !== "";
 
-/** The invalid part of a service definition, which determines the caller's prefix, and the error text. */
+/**
+ * The invalid part of a service definition, which determines the caller's prefix, and the error
+ * text.
+ */
 export interface ServiceProblem {
   readonly aspect: "meta" | "weights" | "proxy" | "ports";
   readonly text: string;
@@ -93,7 +98,11 @@ type MeshFields = Pick<ServiceDefinition, "Kind" | "Port" | "SocketPath"> & {
   readonly Connect: { readonly Native: boolean; readonly SidecarService?: unknown } | null;
 };
 
-/** Also used by the catalog. @returns a text with all errors, or undefined */
+/**
+ * Also used by the catalog.
+ *
+ * @returns a text with all errors, or undefined
+ */
 export function validateMeshFields(def: MeshFields): string | undefined {
   const problems = [
     ...(def.Kind === "connect-proxy" ? proxyProblems(def) : []),
@@ -126,7 +135,9 @@ const GATEWAY_KINDS: ReadonlySet<string> = new Set([
   "terminating-gateway",
 ]);
 
-/** Whether instances of this kind forward requests to other services, as sidecars and gateways do. */
+/**
+ * Whether instances of this kind forward requests to other services, as sidecars and gateways do.
+ */
 export const isProxyKind = (kind: string): boolean =>
   kind === "connect-proxy" || GATEWAY_KINDS.has(kind);
 
@@ -176,8 +187,9 @@ function validateWeights({ Passing, Warning }: Weights): string | undefined {
 }
 
 /**
- * Returns the checks of a service definition, `Check` first, with default IDs, names and tokens. The ID is `service:web`,
- * or `service:web:1` and so on for several checks. A check with its own ID also uses a number.
+ * Returns the checks of a service definition, `Check` first, with default IDs, names and tokens.
+ * The ID is `service:web`, or `service:web:1` and so on for several checks. A check with its own ID
+ * also uses a number.
  */
 export function checksOfService(def: ServiceDefinition): CheckDefinition[] {
   if (def.Check === null && def.Checks === null) return [];

@@ -1,13 +1,13 @@
 /**
  * Compiles filter expressions for a type of record (Consul docs: "Filtering").
  *
- * All errors in an expression are found at compile time. Later, a filter fails only if its regular expressions take too
- * long (regex.ts). Three rules of go-bexpr are unexpected:
+ * All errors in an expression are found at compile time. Later, a filter fails only if its regular
+ * expressions take too long (regex.ts). Three rules of go-bexpr are unexpected:
  *
- *   1. A selector through a list matches if any element satisfies the operator, also for `!=` and `not` operators:
- *      `Checks.Status != passing` means that at least one check is not passing.
- *   2. A missing key of a map satisfies `!=`, `not in`, `matches` and `not matches`.
- *   3. Selectors are always validated, even if no record needs them.
+ * 1. A selector through a list matches if any element satisfies the operator, also for `!=` and `not`
+ *    operators: `Checks.Status != passing` means that at least one check is not passing.
+ * 2. A missing key of a map satisfies `!=`, `not in`, `matches` and `not matches`.
+ * 3. Selectors are always validated, even if no record needs them.
  */
 import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseBool, parseInt64, type Parsed } from "../../go/index.ts";
@@ -42,7 +42,8 @@ interface Budget {
 /**
  * @param expression empty matches all records
  * @param schema the schema of the records
- * @returns a function that reports whether a record matches; throws {LimitError} if it takes too long
+ * @returns a function that reports whether a record matches; throws {LimitError} if it takes too
+ *   long
  * @throws {RollcallError} `request/refused`
  */
 export function compileFilter(expression: string, schema: TSchema): (record: object) => boolean {
@@ -142,7 +143,10 @@ function invalidSelector(match: Match, depth: number): RollcallError {
 /** Characters that count as one operator, for usual texts and for the slowest searches. */
 const USUAL_CHARS = 64;
 const SLOWEST_CHARS = 2;
-/** Searches of a filter that count as usual ones. Their time is proportional to the size of the records in any case. */
+/**
+ * Searches of a filter that count as usual ones. Their time is proportional to the size of the
+ * records in any case.
+ */
 const USUAL_SEARCHES_MAX = 4;
 /** Elements of a list that count as one operator. */
 const ELEMENTS_PER_OPERATOR = 4;
@@ -154,7 +158,10 @@ class WorkBudget {
   #left = LIMITS.filter_work.value;
   #searchCount = 0;
 
-  /** Returns the number of characters that count as one operator, for the next operator of the expression. */
+  /**
+   * Returns the number of characters that count as one operator, for the next operator of the
+   * expression.
+   */
   charsOf(operator: MatchOperator): number {
     if (!MEMBERSHIP.includes(operator) && !PATTERN.includes(operator)) return USUAL_CHARS;
     this.#searchCount += 1;
@@ -170,8 +177,9 @@ class WorkBudget {
   /** @throws {LimitError} */
   take(count: number): void {
     // All records are filtered in one turn: it ends before the microtask runs.
-    if (this.#left === LIMITS.filter_work.value)
+    if (this.#left === LIMITS.filter_work.value) {
       queueMicrotask(() => (this.#left = LIMITS.filter_work.value));
+    }
     this.#left -= count;
     if (this.#left >= 0) return;
     const text = "Filter takes too long: it has too many operators for these records, or slow ones";

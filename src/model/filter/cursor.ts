@@ -1,12 +1,13 @@
 /**
  * A position in a filter expression, and the tokens that the parser expected there.
  *
- * go-bexpr's parser is generated from a PEG grammar. Its errors name the farthest position that a rule reached, with all
- * tokens that a rule expected there:
+ * go-bexpr's parser is generated from a PEG grammar. Its errors name the farthest position that a
+ * rule reached, with all tokens that a rule expected there:
  *
  *     1:8 (7): no match found, expected: ".", "[", [ \t\r\n], [a-zA-Z0-9_] or EOF
  *
- * This class records them at each attempt to match a token. An error that a rule reports itself replaces this text.
+ * This class records them at each attempt to match a token. An error that a rule reports itself
+ * replaces this text.
  */
 const EOF = "EOF";
 /** Later errors are not reported, because finding the line and column of each takes linear time. */
@@ -67,7 +68,10 @@ export class Cursor {
     return succeeded;
   }
 
-  /** Consumes the text up to and including `character`. Without one, consumes the rest and returns false. */
+  /**
+   * Consumes the text up to and including `character`. Without one, consumes the rest and returns
+   * false.
+   */
   skipThrough(character: string): boolean {
     const found = this.#text.indexOf(character, this.#at);
     this.#at = found === -1 ? this.#text.length : found + 1;
@@ -99,7 +103,10 @@ export class Cursor {
     return false;
   }
 
-  /** Formats `line:column (offset)`. Columns are characters from 1, but 0 at a line break; offsets are bytes from 0. */
+  /**
+   * Formats `line:column (offset)`. Columns are characters from 1, but 0 at a line break; offsets
+   * are bytes from 0.
+   */
   #place(at: number): string {
     const before = this.#text.slice(0, at);
     const isBreak = this.#text[at] === "\n";

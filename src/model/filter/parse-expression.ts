@@ -1,14 +1,14 @@
 /**
- * Parses filter expressions (Consul docs: "Filtering"). The grammar has the same alternatives as go-bexpr's, since error
- * texts list them (see cursor.ts).
+ * Parses filter expressions (Consul docs: "Filtering"). The grammar has the same alternatives as
+ * go-bexpr's, since error texts list them (see cursor.ts).
  *
  *     or    := and ( _ "or" _ and )*               and := not ( _ "and" _ not )*
  *     not   := "not" _ not | "(" or ")" | match
  *     match := selector ("==" | "!=" | "contains" | "not contains" | "matches" | "not matches") value
  *            | selector ("is empty" | "is not empty") | value ("in" | "not in") selector
  *
- * A prefix that several alternatives share is parsed only once. So nested parentheses take linear time, unlike in
- * go-bexpr.
+ * A prefix that several alternatives share is parsed only once. So nested parentheses take linear
+ * time, unlike in go-bexpr.
  */
 import { refused } from "../../errors/index.ts";
 import { decodeKeyText, ONE_LETTER_ESCAPES } from "../../go/index.ts";

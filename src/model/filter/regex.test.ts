@@ -153,7 +153,8 @@ test("a long text does not use up the budget of later captures", () => {
   expect(find("a".repeat(100))).toHaveLength(2);
 });
 
-// Splitting the first pattern once took cubic time. Each "(?i)[a-\\x{ffff}]" compares 65,000 characters.
+// Splitting the first pattern once took cubic time. Each "(?i)[a-\\x{ffff}]" compares 65,000
+// characters.
 test.each([
   "[:",
   "[[:a]",

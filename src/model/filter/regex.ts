@@ -1,10 +1,11 @@
 /**
- * Regular expressions in RE2's syntax (go.dev/s/re2syntax). They come from clients, and compiling or matching one blocks
- * the event loop, so a `RegexBudget` limits both.
+ * Regular expressions in RE2's syntax (go.dev/s/re2syntax). They come from clients, and compiling
+ * or matching one blocks the event loop, so a `RegexBudget` limits both.
  *
- * re2js matches most patterns with a DFA that it builds while it reads: a few nanoseconds a character. Some patterns
- * need more states than fit into the DFA's cache. Matching them takes up to one step for each instruction of the program
- * at each character. The budget limits these steps, and separately those that build the DFA:
+ * re2js matches most patterns with a DFA that it builds while it reads: a few nanoseconds a
+ * character. Some patterns need more states than fit into the DFA's cache. Matching them takes up
+ * to one step for each instruction of the program at each character. The budget limits these steps,
+ * and separately those that build the DFA:
  *
  *     steps for n records  ≤  STEPS_MAX + n * STEPS_PER_RECORD
  */
@@ -76,7 +77,8 @@ export function compileRegex(pattern: string, budget: RegexBudget): (text: strin
   let lengthChars = 0;
   const compiled = weakly(() => {
     const { regex } = parse(pattern, size);
-    // The one-pass engine takes a step for each group and assertion at each character, which the budget would not notice.
+    // The one-pass engine takes a step for each group and assertion at each character, which the
+    // budget would not notice.
     Reflect.set(regex.re2(), "onepass", null);
     const { dfa } = regex.re2();
     dfa.stateBudget = DFA_MAX_BYTES;
@@ -114,8 +116,9 @@ function countTransitions(dfa: ReturnType<RE2JS["re2"]>["dfa"], budget: RegexBud
 }
 
 /**
- * Calls `create` at once, and again whenever the garbage collector has removed its result. A pattern of a hundred characters can need a
- * megabyte, and thousands of blocking queries or templates can each have one.
+ * Calls `create` at once, and again whenever the garbage collector has removed its result. A
+ * pattern of a hundred characters can need a megabyte, and thousands of blocking queries or
+ * templates can each have one.
  */
 function weakly<T extends object>(create: () => T): () => T {
   let reference = new WeakRef(create());
@@ -146,8 +149,9 @@ export function regexMatcher(pattern: string): (text: string) => boolean {
 /**
  * Compiles a pattern with capture groups.
  *
- * @returns a function that returns the groups of the leftmost match, or undefined without one. Group 0 is the whole match;
- *   a group that did not match is "". Throws {LimitError} when the budget is used up
+ * @returns a function that returns the groups of the leftmost match, or undefined without one.
+ *   Group 0 is the whole match; a group that did not match is "". Throws {LimitError} when the
+ *   budget is used up
  * @throws {RollcallError} `request/refused`, with Go's error text
  */
 export function submatchFinder(pattern: string): (text: string) => readonly string[] | undefined {
@@ -157,7 +161,8 @@ export function submatchFinder(pattern: string): (text: string) => readonly stri
   const { addedGroups } = compiled();
   const stepsPerChar = compiled().regex.programSize() * (1 + groupCount / GROUPS_PER_STEP);
   return (text) => {
-    // Each text is a request, which must not use up the budget of others. An empty text needs steps too.
+    // Each text is a request, which must not use up the budget of others. An empty text needs steps
+    // too.
     new RegexBudget().takeSteps(stepsPerChar * (text.length + 1));
     const groups = compiled().regex.exec(text) as readonly (string | undefined)[] | null;
     if (groups === null) return undefined;
@@ -167,13 +172,19 @@ export function submatchFinder(pattern: string): (text: string) => readonly stri
 
 /** RE2 has about 700,000 instructions, and needs several for each range of a class. */
 const ENVOY_SIZE_MAX = 100_000;
-/** Capture groups: the name of a Unicode class, a code above 255. Later releases of Envoy match bytes, and refuse such a code. */
+/**
+ * Capture groups: the name of a Unicode class, a code above 255. Later releases of Envoy match
+ * bytes, and refuse such a code.
+ */
 const ESCAPE = /\\(?:p\{\^?([^}]*)|(x\{0*[1-9a-f][\da-f]{2,}\}|[4-7][0-7]{2})|.)/gis;
 /** re2js has further classes that RE2 does not know. */
 const ENVOY_CLASS =
   /^(?!Cn|Lc)(?:[CLMNPSZ][a-z]?|Any|Arabic|Armenian|Bengali|Common|Cyrillic|Devanagari|Georgian|Greek|Han|Hangul|Hebrew|Hiragana|Katakana|Latin|Tamil|Thai)$/;
 
-/** Returns an error that starts with the name of the field, unless Envoy accepts the pattern. Only parses it. */
+/**
+ * Returns an error that starts with the name of the field, unless Envoy accepts the pattern. Only
+ * parses it.
+ */
 export function validateEnvoyRegex(field: string, pattern: string): string | undefined {
   const fault = faultForEnvoy(pattern);
   return fault && `${field} is not a regular expression that Envoy accepts: ${fault}`;
@@ -196,9 +207,13 @@ function faultForEnvoy(pattern: string): string | undefined {
   }
 }
 
-/** re2js analyzes a pattern that begins with `^` for its one-pass engine, which takes cubic time. */
+/**
+ * re2js analyzes a pattern that begins with `^` for its one-pass engine, which takes cubic time.
+ */
 const ONE_PASS_INSTRUCTIONS_MAX = 64;
-/** Prevents this analysis. It matches the empty text, and a repetition after it is still an error. */
+/**
+ * Prevents this analysis. It matches the empty text, and a repetition after it is still an error.
+ */
 const EMPTY_GROUP = "()*?";
 
 /** @param size the estimated number of instructions */
@@ -206,7 +221,8 @@ function parse(pattern: string, size: number): { regex: RE2JS; addedGroups: numb
   if (size > ONE_PASS_INSTRUCTIONS_MAX) {
     try {
       const regex = RE2JS.compile(EMPTY_GROUP + pattern);
-      // The prefilter searches for the literals of the pattern with `String.indexOf`, which can take quadratic time.
+      // The prefilter searches for the literals of the pattern with `String.indexOf`, which can
+      // take quadratic time.
       regex.re2().prefilter = null;
       return { regex, addedGroups: 1 };
     } catch {
@@ -229,8 +245,8 @@ function compile(pattern: string): RE2JS {
 }
 
 /**
- * Matches at every position without backtracking, so that splitting a pattern takes linear time. A class, name or quotation
- * that the pattern does not close extends to its end.
+ * Matches at every position without backtracking, so that splitting a pattern takes linear time. A
+ * class, name or quotation that the pattern does not close extends to its end.
  */
 const TOKEN =
   /\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}?|\\.|\[\^?\]?(?:\\.?|\[:\^?[a-z]*:\]|[^\]\\])*\]?|\{(\d+)(?:,(\d*))?\}|./gsu;
@@ -282,8 +298,8 @@ interface SyntaxNode {
 }
 
 /**
- * Counts the instructions with re2js's own parser, up to the first above `INSTRUCTIONS_MAX`. Only it knows which part a repetition
- * repeats: in `(abc)(?i){1000}`, it is the first group.
+ * Counts the instructions with re2js's own parser, up to the first above `INSTRUCTIONS_MAX`. Only
+ * it knows which part a repetition repeats: in `(abc)(?i){1000}`, it is the first group.
  *
  * @returns 0 for an invalid pattern
  */
@@ -297,7 +313,11 @@ function countInstructions(pattern: string): number {
   }
 }
 
-/** Adds the sizes of all nodes, until they exceed `max`. @throws {RE2JSException} for an invalid pattern */
+/**
+ * Adds the sizes of all nodes, until they exceed `max`.
+ *
+ * @throws {RE2JSException} for an invalid pattern
+ */
 function measureSyntax(
   pattern: string,
   max: number,

@@ -42,7 +42,10 @@ function printSelector([first = "", ...rest]: readonly string[]): string {
   return first + steps.join("");
 }
 
-/** Returns a Go string literal. Quotes are escaped as bytes, since the grammar ends a string at the first quote. */
+/**
+ * Returns a Go string literal. Quotes are escaped as bytes, since the grammar ends a string at the
+ * first quote.
+ */
 function quote(text: string): string {
   const escaped = text.replace(/\\/g, "\\\\").replace(/"/g, "\\x22").replace(/\n/g, "\\n");
   return `"${escaped}"`;

@@ -27,7 +27,10 @@ export class Abort extends Error {
 export interface DecodeContext {
   /** The first error. */
   error: DecodeError | undefined;
-  /** `Struct.Path.To.Field`: the innermost struct and the path from the outermost one. Undefined at the top level. */
+  /**
+   * `Struct.Path.To.Field`: the innermost struct and the path from the outermost one. Undefined at
+   * the top level.
+   */
   field: string | undefined;
   /** `.Path.To.Field`, or empty. */
   path: string;
@@ -54,7 +57,9 @@ export function decodeField<T>(
   }
 }
 
-/** Records a value of the wrong type. Go's text has more than the kind in `found` for some types. */
+/**
+ * Records a value of the wrong type. Go's text has more than the kind in `found` for some types.
+ */
 export function addTypeError(
   context: DecodeContext,
   value: JsonValue,

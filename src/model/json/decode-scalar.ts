@@ -130,8 +130,9 @@ function decodeTime(value: JsonValue, context: DecodeContext): GoTime | undefine
 }
 
 /**
- * Maximum depth of values without a schema, so that code can recurse over them. Must be below the limit for log entries,
- * which may contain such a value in another one: an entry that cannot be read stops every server.
+ * Maximum depth of values without a schema, so that code can recurse over them. Must be below the
+ * limit for log entries, which may contain such a value in another one: an entry that cannot be
+ * read stops every server.
  */
 const ANY_DEPTH_MAX = 200;
 

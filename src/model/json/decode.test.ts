@@ -47,7 +47,8 @@ test("missing and null fields have Go's zero value, and fields have the schema's
   expect(register("null")).toEqual(register("{}"));
 });
 
-// A key in another case selects the full decoder, which must return the same records as the fast one.
+// A key in another case selects the full decoder, which must return the same records as the fast
+// one.
 test("the fast and the full decoder return the same records", { tags: "slow" }, () => {
   const texts = fc.string({ maxLength: 5 });
   const checkFields = {

@@ -1,11 +1,11 @@
 /**
- * Decodes JSON to records like Go's encoding/json: keys are case-insensitive, missing and null fields have Go's zero
- * value, and errors have Go's texts
- * (`json: cannot unmarshal string into Go struct field Weights.Weights.Passing of type int`).
+ * Decodes JSON to records like Go's encoding/json: keys are case-insensitive, missing and null
+ * fields have Go's zero value, and errors have Go's texts (`json: cannot unmarshal string into Go
+ * struct field Weights.Weights.Passing of type int`).
  *
- * Clients see which of several errors Go reports. After a value of the wrong type Go continues, and reports the first
- * such error at the end. An error in a struct with its own UnmarshalJSON (`ownDecoderOf`) stops decoding, and names
- * only the field that contains the struct.
+ * Clients see which of several errors Go reports. After a value of the wrong type Go continues, and
+ * reports the first such error at the end. An error in a struct with its own UnmarshalJSON
+ * (`ownDecoderOf`) stops decoding, and names only the field that contains the struct.
  *
  * Durations are decoded after the other fields of their struct, like in Consul.
  */
@@ -44,16 +44,18 @@ export interface DecodeOptions<T extends TSchema> {
   /** Values of fields that are missing or null in the JSON, if not Go's zero value. */
   readonly initial?: Partial<Static<T>>;
   /**
-   * Replaces `decode(decodeKeyText(json))` for unusual JSON, to check its limits. Usual JSON has no long texts, no large lists or
-   * maps, and no keys that are long integers.
+   * Replaces `decode(decodeKeyText(json))` for unusual JSON, to check its limits. Usual JSON has no
+   * long texts, no large lists or maps, and no keys that are long integers.
    */
   readonly decodeUnusual?: (json: Uint8Array, decode: (text: string) => Static<T>) => Static<T>;
 }
 
 /**
- * Creates a decoder for a schema. It is compiled at its first use: an agent has hundreds and uses few.
+ * Creates a decoder for a schema. It is compiled at its first use: an agent has hundreds and uses
+ * few.
  *
- * @returns a function that throws {RollcallError} `request/bad`; its message is Go's text without a prefix
+ * @returns a function that throws {RollcallError} `request/bad`; its message is Go's text without a
+ *   prefix
  */
 export function jsonDecoder<T extends TSchema>(
   schema: T,
@@ -87,8 +89,9 @@ function fullDecoder(
   return (json) => {
     const context = newContext();
     const value = decodeOrAbort(() => decode(json, context), context);
-    if (context.error !== undefined)
+    if (context.error !== undefined) {
       throw new RollcallError("request/bad", formatDecodeError(context.error));
+    }
     return value ?? zero();
   };
 }
@@ -217,7 +220,10 @@ function compileStruct(
   return own === undefined ? fill : withOwnDecoder(fill);
 }
 
-/** Decodes like a struct's own UnmarshalJSON: without knowledge of the outer struct, and stopping at the first error. */
+/**
+ * Decodes like a struct's own UnmarshalJSON: without knowledge of the outer struct, and stopping at
+ * the first error.
+ */
 function withOwnDecoder(fill: Decode): Decode {
   return (value, outer) => {
     const inner = newContext();

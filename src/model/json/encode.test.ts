@@ -30,7 +30,10 @@ import {
 const partsOf = (json: Buffer | Iterable<Buffer>): readonly string[] =>
   Array.from(Buffer.isBuffer(json) ? [json] : json, String);
 
-/** Returns the compact text. The pretty text must equal the indented compact text, and the parts must equal both. */
+/**
+ * Returns the compact text. The pretty text must equal the indented compact text, and the parts
+ * must equal both.
+ */
 function encode(schema: TSchema, value: unknown): string {
   const compact = jsonEncoder(schema)(value);
   expect(jsonEncoder(schema, "pretty")(value)).toBe(prettyJson(compact));

@@ -1,8 +1,9 @@
 /**
- * Encodes records as JSON with the same bytes as Go's encoding/json: fields in the schema's order, without empty
- * `omitempty` fields, map keys sorted by bytes, `<`, `>` and `&` escaped.
+ * Encodes records as JSON with the same bytes as Go's encoding/json: fields in the schema's order,
+ * without empty `omitempty` fields, map keys sorted by bytes, `<`, `>` and `&` escaped.
  *
- * A schema is compiled once, to a tree of closures. Frequent structs get generated code (`specialize`).
+ * A schema is compiled once, to a tree of closures. Frequent structs get generated code
+ * (`specialize`).
  */
 import {
   numbered,
@@ -48,9 +49,10 @@ export function jsonEncoder<T extends TSchema>(
 }
 
 /**
- * Like `jsonEncoder`, but returns UTF-8, for callers that must not block. If a list or a map is expected to exceed `bytesMax`, the encoder
- * returns the parts of the text instead, and encodes each when it is requested. A part, which can be empty, follows each failed attempt to
- * encode an item at once, which takes as long as encoding `bytesMax`.
+ * Like `jsonEncoder`, but returns UTF-8, for callers that must not block. If a list or a map is
+ * expected to exceed `bytesMax`, the encoder returns the parts of the text instead, and encodes
+ * each when it is requested. A part, which can be empty, follows each failed attempt to encode an
+ * item at once, which takes as long as encoding `bytesMax`.
  */
 export function partialJsonEncoder<T extends TSchema>(
   schema: T,
@@ -70,7 +72,10 @@ export function partialJsonEncoder<T extends TSchema>(
   };
 }
 
-/** The texts around the items of a list or an object. They are compiled once, since a schema defines each value's depth. */
+/**
+ * The texts around the items of a list or an object. They are compiled once, since a schema defines
+ * each value's depth.
+ */
 interface Layout {
   /** Before the first item, before each other item, and after the last one. */
   readonly first: string;
@@ -262,7 +267,10 @@ function emptyTest(schema: FieldSchema): ((value: unknown) => boolean) | undefin
   }
 }
 
-/** After this number of items, the length of a list is estimated, so that little work is lost if it is too long. */
+/**
+ * After this number of items, the length of a list is estimated, so that little work is lost if it
+ * is too long.
+ */
 const ESTIMATED_ITEMS = 64;
 
 function listEncoder(encode: Encode, layout: Layout): Encode {
@@ -309,7 +317,10 @@ function mapEncoder(encode: Encode, layout: Layout): Encode {
   };
 }
 
-/** Returns an encoder for values without a schema. `undefined` becomes null, as do NaN and infinities, which msgpack has. */
+/**
+ * Returns an encoder for values without a schema. `undefined` becomes null, as do NaN and
+ * infinities, which msgpack has.
+ */
 function anyEncoder(layout: Layout): Encode {
   let inner: Encode | undefined;
   const encodeInner: Encode = (into, value) => (inner ??= anyEncoder(layout.inner()))(into, value);
@@ -357,7 +368,9 @@ function compilePartial(schema: FieldSchema, layout: Layout): PartialEncoder {
   return { encode: compile(schema, layout), split };
 }
 
-/** Yields the items of a list, or the fields of a struct or a map, in the order of their encoding. */
+/**
+ * Yields the items of a list, or the fields of a struct or a map, in the order of their encoding.
+ */
 function* itemsOf(
   schema: FieldSchema,
   value: unknown,

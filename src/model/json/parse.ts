@@ -1,9 +1,10 @@
 /**
  * Parses JSON like Go's decoder: the last of equal keys wins, and errors have Go's texts.
  *
- * `parseJson` calls JSON.parse where the result is the same: for texts without deep nesting, without numbers that
- * lose digits as a double, and without escaped surrogates. `Scanner` parses all others, and every text that JSON.parse
- * rejects. It returns such numbers as text. It has a stack of its own, so nesting cannot overflow the call stack.
+ * `parseJson` calls JSON.parse where the result is the same: for texts without deep nesting,
+ * without numbers that lose digits as a double, and without escaped surrogates. `Scanner` parses
+ * all others, and every text that JSON.parse rejects. It returns such numbers as text. It has a
+ * stack of its own, so nesting cannot overflow the call stack.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { setEntry } from "../../msgpack/index.ts";
@@ -66,7 +67,8 @@ export function parseJson(text: string, maxDepth = DEPTH_MAX): JsonValue {
 /**
  * Parses a text that has one value and nothing after it.
  *
- * @throws {RollcallError} `request/bad`: `invalid character '}' looking for beginning of value (line 1, column 6)`
+ * @throws {RollcallError} `request/bad`: `invalid character '}' looking for beginning of value
+ *   (line 1, column 6)`
  */
 export function parseJsonDocument(
   text: string,
@@ -92,7 +94,8 @@ function mayLosePrecision(text: string): boolean {
   if (SURROGATE.test(text)) return true;
   if (text.includes("\\u") && ESCAPED_SURROGATE.test(text)) return true;
   if (isInexactNumberAt(text, 0)) return true;
-  // Searching for what precedes a number is several times faster than a pattern: long texts are mostly strings.
+  // Searching for what precedes a number is several times faster than a pattern: long texts are
+  // mostly strings.
   for (const before of [":", ",", "["]) {
     for (let at = text.indexOf(before); at !== -1; at = text.indexOf(before, at + 1)) {
       if (text.charCodeAt(at + 1) !== QUOTE && isInexactNumberAt(text, at + 1)) return true;

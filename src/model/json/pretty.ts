@@ -1,4 +1,7 @@
-/** Indents compact JSON by four spaces per level, like Go's json.Indent. Empty objects and lists stay on one line. */
+/**
+ * Indents compact JSON by four spaces per level, like Go's json.Indent. Empty objects and lists
+ * stay on one line.
+ */
 import { closingQuote } from "../../msgpack/index.ts";
 
 const INDENT = "    ";

@@ -1,4 +1,7 @@
-/** Reads the usual forms of JSON values from bytes, for json-decode-fast.ts. Reports no errors: it only tells that it cannot continue. */
+/**
+ * Reads the usual forms of JSON values from bytes, for json-decode-fast.ts. Reports no errors: it
+ * only tells that it cannot continue.
+ */
 import { dataViewOf, decodeGoText, HASHED_MAX_CHARS } from "../../msgpack/index.ts";
 import { tryDecodeBase64 } from "../../go/index.ts";
 
@@ -52,6 +55,7 @@ export class JsonReader {
 
   /**
    * Consumes a key and its colon.
+   *
    * @param keys with their quotes
    * @param first the index of the most probable one
    * @returns its index, or -1
@@ -71,7 +75,10 @@ export class JsonReader {
     return this.#takeBytes(FALSE) ? false : NOT_DECODED;
   }
 
-  /** Reads digits without a sign. The caller finds a fraction or an exponent instead of the next token. */
+  /**
+   * Reads digits without a sign. The caller finds a fraction or an exponent instead of the next
+   * token.
+   */
   integer(): number | NotDecoded {
     if (this.take(DIGIT_ZERO)) return 0;
     const start = this.#at;
@@ -84,7 +91,10 @@ export class JsonReader {
     return this.#at === start || this.#at - start > DIGITS_MAX ? NOT_DECODED : value;
   }
 
-  /** Does not read a text that can have more than `HASHED_MAX_CHARS` characters, so that callers need not search the result for one. */
+  /**
+   * Does not read a text that can have more than `HASHED_MAX_CHARS` characters, so that callers
+   * need not search the result for one.
+   */
   text(): string | NotDecoded {
     if (!this.take(QUOTE)) return NOT_DECODED;
     const bytes = this.#bytes;

@@ -11,7 +11,10 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   "\t": "\\t",
 };
 
-/** Longer texts are escaped in a buffer: `replace` needs a microsecond for each escape, and clients can send millions. */
+/**
+ * Longer texts are escaped in a buffer: `replace` needs a microsecond for each escape, and clients
+ * can send millions.
+ */
 const REPLACED_MAX_CHARS = 4096;
 const ESCAPE_MAX_CHARS = 6;
 

@@ -1,6 +1,6 @@
 /**
- * Writes the parts of a JSON text as UTF-8, into a reusable buffer. V8 needs more time to join the same parts as strings and to convert
- * the result, and keeps all of them until then.
+ * Writes the parts of a JSON text as UTF-8, into a reusable buffer. V8 needs more time to join the
+ * same parts as strings and to convert the result, and keeps all of them until then.
  */
 import { base64PairOf, encodeBase64 } from "../../go/index.ts";
 import { encodeString, isPlainAscii } from "./string.ts";
@@ -19,7 +19,10 @@ const IS_PLAIN = Uint8Array.from({ length: 0x80 }, (_, code) => Number(isPlainAs
 /** The two characters for each value of twelve bits. Filled at the first use. */
 const BASE64_PAIRS = new Uint16Array(4096);
 
-/** A constant part of a text, in words of eight bytes. Valid UTF-8 is never a NaN, whose bits V8 could change. */
+/**
+ * A constant part of a text, in words of eight bytes. Valid UTF-8 is never a NaN, whose bits V8
+ * could change.
+ */
 export interface Literal {
   readonly words: Float64Array;
   readonly lengthBytes: number;
@@ -139,9 +142,11 @@ export class JsonWriter {
 }
 
 /**
- * Replaces bytes by their Base64. One read of a word is faster than three of a byte, but needs a DataView.
+ * Replaces bytes by their Base64. One read of a word is faster than three of a byte, but needs a
+ * DataView.
  *
- * @param groupCount number of groups of three bytes. They begin this number of bytes after `start`, so that no character overwrites an unread byte.
+ * @param groupCount number of groups of three bytes. They begin this number of bytes after `start`,
+ *   so that no character overwrites an unread byte.
  */
 function expandToBase64(view: DataView, start: number, groupCount: number): void {
   const pairs = BASE64_PAIRS;

@@ -1,4 +1,7 @@
-/** The ID under which the built-in certificate authority stores its key: a hash of the settings that require another key. */
+/**
+ * The ID under which the built-in certificate authority stores its key: a hash of the settings that
+ * require another key.
+ */
 import { createHash } from "node:crypto";
 
 interface KeySource {
@@ -11,7 +14,10 @@ export const providerIdOf = (
   isPrimary: boolean,
 ): string => hashOf([privateKey, rootCert, key.type, key.bits, isPrimary]);
 
-/** Returns the ID of Consul 1.8. Consul 1.16 moves a key from there to its own ID, where 1.8 does not find it. */
+/**
+ * Returns the ID of Consul 1.8. Consul 1.16 moves a key from there to its own ID, where 1.8 does
+ * not find it.
+ */
 export const legacyProviderIdOf = (
   { privateKey, rootCert }: KeySource,
   isPrimary: boolean,

@@ -1,8 +1,9 @@
 /**
  * The msgpack of config entries, in log commands, snapshots and RPC messages.
  *
- * An entry is read as an opaque record, so that it keeps the fields and kinds of later versions. Its kind is a text in front of it:
- * the field `Kind` can be empty or missing. Records always have `Kind` and `Name`; Consul skips them where its struct does not.
+ * An entry is read as an opaque record, so that it keeps the fields and kinds of later versions.
+ * Its kind is a text in front of it: the field `Kind` can be empty or missing. Records always have
+ * `Kind` and `Name`; Consul skips them where its struct does not.
  */
 import { RollcallError } from "../../errors/index.ts";
 import {
@@ -131,7 +132,10 @@ export function entryRecordCodec(Kind: string): ValueCodec<OpaqueRecord> {
   };
 }
 
-/** A `ConfigEntryRequest`: the body of log command 22, its snapshot record, and the arguments of writes. */
+/**
+ * A `ConfigEntryRequest`: the body of log command 22, its snapshot record, and the arguments of
+ * writes.
+ */
 export const CONFIG_ENTRY_REQUEST: Codec<OpaqueRecord> = rawCodec<OpaqueRecord>(
   {},
   {
@@ -157,6 +161,7 @@ const sources = new WeakMap<ConfigEntry, OpaqueRecord>();
 
 /**
  * Decodes the fields of a record that this version knows; `unknownFieldsOf` names the others.
+ *
  * @throws {RollcallError} `wire/malformed`, also for an unknown kind
  */
 export function entryOfRecord(record: OpaqueRecord): ConfigEntry {
@@ -170,7 +175,10 @@ export function entryOfRecord(record: OpaqueRecord): ConfigEntry {
   return entry;
 }
 
-/** Returns the record of an entry. If `entryOfRecord` has returned this entry, the record has the unknown fields too. */
+/**
+ * Returns the record of an entry. If `entryOfRecord` has returned this entry, the record has the
+ * unknown fields too.
+ */
 export const recordOfEntry = (entry: ConfigEntry): OpaqueRecord =>
   sources.get(entry) ??
   (ANY.read(

@@ -1,4 +1,6 @@
-/** Config entries: cluster-wide settings of the service mesh (Consul docs: "Configuration Entries"). */
+/**
+ * Config entries: cluster-wide settings of the service mesh (Consul docs: "Configuration Entries").
+ */
 import { MESH_MEANINGS } from "./mesh-meanings.ts";
 import { SERVICE_MEANINGS } from "../catalog/catalog-meanings.ts";
 import { COMMON_MEANINGS } from "../schema/common-meanings.ts";
@@ -114,7 +116,9 @@ export const PROXY_MODE = {
   MutualTLSMode: later(text({ description: MESH_MEANINGS.MutualTLSMode })),
 };
 
-/** Addresses outside of the catalog, which transparent proxies reach through a terminating gateway. */
+/**
+ * Addresses outside of the catalog, which transparent proxies reach through a terminating gateway.
+ */
 export const DestinationConfig = struct("DestinationConfig", {
   Addresses: omitEmpty(
     list(text(), {

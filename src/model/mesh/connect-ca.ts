@@ -1,4 +1,7 @@
-/** Records of the certificate authority (CA) of the service mesh (Consul HTTP API, "Certificate Authority - Connect"). */
+/**
+ * Records of the certificate authority (CA) of the service mesh (Consul HTTP API, "Certificate
+ * Authority - Connect").
+ */
 import { RAFT_INDEXES } from "../schema/common-meanings.ts";
 import {
   any,

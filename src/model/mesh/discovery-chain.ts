@@ -30,7 +30,10 @@ const MEANINGS = {
   NextNode: "The key in `Nodes` of the step that handles these requests next.",
 };
 
-/** A router, a splitter or a resolver. Requests start at one of them and end at the target of a resolver. */
+/**
+ * A router, a splitter or a resolver. Requests start at one of them and end at the target of a
+ * resolver.
+ */
 export const DiscoveryNode = struct("DiscoveryGraphNode", {
   Type: text<"router" | "splitter" | "resolver">({
     description:

@@ -1,10 +1,16 @@
-/** The intentions as proxies enforce them: without sources in other namespaces and partitions, and with `deny` where a restriction is not supported. */
+/**
+ * The intentions as proxies enforce them: without sources in other namespaces and partitions, and
+ * with `deny` where a restriction is not supported.
+ */
 import { foldedNamesOf, type Intention, type JwtRequirement } from "./intention.ts";
 import { isLocalScope } from "../local-scope.ts";
 import { oncePer } from "../repeated-inputs.ts";
 import { unknownFieldsOf } from "../schema/unknown-fields.ts";
 
-/** Whether the source is a service of this cluster. A service of a peer can have the name of a local one. */
+/**
+ * Whether the source is a service of this cluster. A service of a peer can have the name of a local
+ * one.
+ */
 export const hasLocalSource = (one: Intention): boolean =>
   one.SourcePeer === "" && hasDefaultScope(one);
 
@@ -21,7 +27,10 @@ export const unknownRestrictionsOf = (one: Intention): readonly string[] => [
   ...unknownFieldsOf(one),
 ];
 
-/** Returns the names of the fields that a decision about a connection cannot enforce. Only Envoy sees the tokens of requests. */
+/**
+ * Returns the names of the fields that a decision about a connection cannot enforce. Only Envoy
+ * sees the tokens of requests.
+ */
 export const unenforceableFieldsOf = (one: Intention): readonly string[] => [
   ...([one, ...(one.Permissions ?? [])].some(requiresJwt) ? ["JWT"] : []),
   ...unknownRestrictionsOf(one),
@@ -35,14 +44,18 @@ const denying = (one: Intention): Intention => ({
   JWT: [one, ...(one.Permissions ?? [])].find(requiresJwt)?.JWT ?? null,
 });
 
-/** Returns an intention that denies all connections of the source, if a part of the given one cannot be enforced. */
+/**
+ * Returns an intention that denies all connections of the source, if a part of the given one cannot
+ * be enforced.
+ */
 export const enforceableIntention = oncePer((one: Intention): Intention =>
   unenforceableFieldsOf(one).length === 0 ? one : denying(one),
 );
 
 /**
- * Returns the intentions for local sources and for those of peers, in the same order. Consul accepts sources whose names differ only in
- * case, which are one source here: it is allowed only if all of them allow it. The result keeps the requirements for JWTs.
+ * Returns the intentions for local sources and for those of peers, in the same order. Consul
+ * accepts sources whose names differ only in case, which are one source here: it is allowed only if
+ * all of them allow it. The result keeps the requirements for JWTs.
  */
 export const enforceableIntentions = oncePer(
   (intentions: readonly Intention[]): readonly Intention[] => {

@@ -1,6 +1,7 @@
 /**
- * Federation states: the mesh gateways of each datacenter. The primary datacenter collects them, and the others copy them, so
- * that gateways find each other while servers can only be reached through them (Consul docs: "WAN Federation via Mesh Gateways").
+ * Federation states: the mesh gateways of each datacenter. The primary datacenter collects them,
+ * and the others copy them, so that gateways find each other while servers can only be reached
+ * through them (Consul docs: "WAN Federation via Mesh Gateways").
  */
 import { RAFT_INDEXES } from "../schema/common-meanings.ts";
 import { CheckServiceNode, type NodeService } from "../catalog/catalog.ts";
@@ -39,8 +40,9 @@ export const exposesServers = ({ Kind, Meta }: Pick<NodeService, "Kind" | "Meta"
   Kind === "mesh-gateway" && Meta?.[WAN_FEDERATION_KEY] === "1";
 
 /**
- * Returns the name in the certificates of a datacenter's servers. With a node, it is the name of one server, by which mesh
- * gateways select it.
+ * Returns the name in the certificates of a datacenter's servers. With a node, it is the name of
+ * one server, by which mesh gateways select it.
+ *
  * @param domain the setting `domain`
  */
 export function serverNameOf(datacenter: string, domain: string, node = ""): string {

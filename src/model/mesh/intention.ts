@@ -1,6 +1,7 @@
 /**
- * Intentions: which services may connect to which (Consul HTTP API, "Intentions - Connect"). Servers store one config entry
- * `service-intentions` for each destination. An `Intention` is the view of one of its sources.
+ * Intentions: which services may connect to which (Consul HTTP API, "Intentions - Connect").
+ * Servers store one config entry `service-intentions` for each destination. An `Intention` is the
+ * view of one of its sources.
  */
 import { MESH_MEANINGS } from "./mesh-meanings.ts";
 import { COMMON_MEANINGS, RAFT_INDEXES } from "../schema/common-meanings.ts";
@@ -145,7 +146,10 @@ const PRECEDENCE = int({
     "The rank of the intention, which the servers compute: exact names rank higher than `*`. If several intentions apply to a connection, the one with the highest number decides.",
 });
 
-/** The legacy fields belong to intentions that were created with an ID. Any other write of the entry removes them. */
+/**
+ * The legacy fields belong to intentions that were created with an ID. Any other write of the entry
+ * removes them.
+ */
 export const SourceIntention = struct("SourceIntention", {
   Name: SOURCE_NAME,
   Action: ACTION,
@@ -199,7 +203,9 @@ export const ZERO_SERVICE_INTENTIONS: ServiceIntentions = {
 
 const ServiceName = struct("ServiceName", { Name: text() });
 
-/** The change of one source in log command 12. It selects the source by its ID, or by both names. */
+/**
+ * The change of one source in log command 12. It selects the source by its ID, or by both names.
+ */
 export const IntentionMutation = struct("IntentionMutation", {
   ID: text(),
   Destination: ServiceName,
@@ -266,7 +272,10 @@ export type IntentionOrigin = "legacy" | "config";
 /** The end of a connection by which intentions are selected. */
 export type IntentionSide = "source" | "destination";
 
-/** Returns the names of an intention with folded case. Each match reads all intentions, and folding a long name can take a millisecond. */
+/**
+ * Returns the names of an intention with folded case. Each match reads all intentions, and folding
+ * a long name can take a millisecond.
+ */
 export const foldedNamesOf = oncePer(
   ({ SourceName, DestinationName }: Intention): Readonly<Record<IntentionSide, string>> => ({
     source: foldCase(SourceName),
@@ -274,7 +283,10 @@ export const foldedNamesOf = oncePer(
   }),
 );
 
-/** Returns the intention with Consul's `Hash`, by which a secondary datacenter finds the changed intentions with an ID. */
+/**
+ * Returns the intention with Consul's `Hash`, by which a secondary datacenter finds the changed
+ * intentions with an ID.
+ */
 export function withIntentionHash(one: Intention): Intention {
   const { ID, Description, SourceNS, SourceName, DestinationNS, DestinationName } = one;
   const names = [SourceNS, SourceName, DestinationNS, DestinationName];

@@ -35,14 +35,20 @@ export const LegacyIntention = struct("Intention", {
   ModifyIndex,
 });
 
-/** Returns the ID by which agents of Consul 1.8 know an intention. For one without an ID, it follows from the names. */
+/**
+ * Returns the ID by which agents of Consul 1.8 know an intention. For one without an ID, it follows
+ * from the names.
+ */
 export const legacyIdOf = oncePer((one: Intention): string => {
   if (one.ID !== "") return one.ID;
   const { source, destination } = foldedNamesOf(one);
   return createUuid(blake2b256(encodeKeyText(`${source.length} ${source}${destination}`)));
 });
 
-/** Returns the intention for an agent that may not know permissions. Those that know them ignore the action. */
+/**
+ * Returns the intention for an agent that may not know permissions. Those that know them ignore the
+ * action.
+ */
 export const toLegacyIntention = oncePer((one: Intention): Intention => {
   const enforced = enforceableIntention(one);
   if (enforced.ID !== "" && enforced.Action !== "" && enforced === one) return one;

@@ -1,4 +1,7 @@
-/** Peerings, and the services that they exchange, in the format of Consul's HTTP API ("Cluster Peering", "Exported Services"). */
+/**
+ * Peerings, and the services that they exchange, in the format of Consul's HTTP API ("Cluster
+ * Peering", "Exported Services").
+ */
 import { RAFT_INDEXES } from "../schema/common-meanings.ts";
 import { Locality } from "../catalog/catalog.ts";
 import { PEERING_STATE, type Peering, type Timestamp } from "./peering.ts";

@@ -1,6 +1,6 @@
 /**
- * The protobuf records of cluster peering and of Consul's resource storage, and their log commands. Servers only store resources. Unknown
- * fields are kept.
+ * The protobuf records of cluster peering and of Consul's resource storage, and their log commands.
+ * Servers only store resources. Unknown fields are kept.
  */
 import {
   integer,
@@ -42,7 +42,10 @@ export const Peering = messageType({
   DeletedAt: message(4, Timestamp),
   Meta: messages(5, MapEntry),
   State: integer(6, "int32"),
-  /** The ID of the peering in the cluster that is dialed. Only the dialer has it, like the name and the addresses of the servers. */
+  /**
+   * The ID of the peering in the cluster that is dialed. Only the dialer has it, like the name and
+   * the addresses of the servers.
+   */
   PeerID: text(7),
   PeerCAPems: texts(8),
   PeerServerName: text(9),

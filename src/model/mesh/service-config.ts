@@ -1,4 +1,7 @@
-/** The settings that config entries contain for the proxies of one service, as servers send them to agents. */
+/**
+ * The settings that config entries contain for the proxies of one service, as servers send them to
+ * agents.
+ */
 import { ExposeConfig, MeshGatewayConfig } from "../catalog/catalog.ts";
 import { DestinationConfig, PROXY_MODE } from "./config-entry.ts";
 import { AccessLogsConfig, EnvoyExtension } from "./proxy-settings.ts";

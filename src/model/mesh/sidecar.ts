@@ -1,6 +1,7 @@
 /**
- * Sidecars: proxies that agents register together with a service (Consul docs: "Register a service sidecar proxy"). An
- * empty `Connect.SidecarService` is enough, since everything else follows from the service.
+ * Sidecars: proxies that agents register together with a service (Consul docs: "Register a service
+ * sidecar proxy"). An empty `Connect.SidecarService` is enough, since everything else follows from
+ * the service.
  */
 import { ZERO_PROXY, type ConnectProxyConfig, type NodeService } from "../catalog/catalog.ts";
 import { CheckDefinition, type ServiceDefinition } from "../catalog/definitions.ts";
@@ -80,7 +81,10 @@ export function defaultSidecarChecks(
   ];
 }
 
-/** Returns a setting of later Consul versions that registrations keep. A proxy without it would reach another service, or skip a filter. */
+/**
+ * Returns a setting of later Consul versions that registrations keep. A proxy without it would
+ * reach another service, or skip a filter.
+ */
 export function unsupportedFieldOf(proxy: ConnectProxyConfig): string | undefined {
   const extension = proxy.EnvoyExtensions?.find(({ Name }) => !isBuiltExtension(Name));
   if (extension !== undefined) return `EnvoyExtensions ${extension.Name}`;

@@ -1,7 +1,13 @@
-/** Transparent proxies and the virtual IPs at which they reach services (Consul docs: "Transparent Proxy"). */
+/**
+ * Transparent proxies and the virtual IPs at which they reach services (Consul docs: "Transparent
+ * Proxy").
+ */
 import type { NodeService } from "../catalog/catalog.ts";
 
-/** The tagged address of a service's virtual IP. The state store adds it to each instance in the mesh. */
+/**
+ * The tagged address of a service's virtual IP. The state store adds it to each instance in the
+ * mesh.
+ */
 export const VIRTUAL_IP_TAG = "consul-virtual";
 
 export const virtualIpOf = ({ TaggedAddresses }: NodeService): string | undefined =>
@@ -12,7 +18,10 @@ export const gatewayVirtualIpTag = (service: string): string => `${VIRTUAL_IP_TA
 
 export const isGatewayVirtualIpTag = (tag: string): boolean => tag.startsWith(`${VIRTUAL_IP_TAG}:`);
 
-/** Returns the virtual IP of a service, from one of its proxies, native instances or terminating gateways. */
+/**
+ * Returns the virtual IP of a service, from one of its proxies, native instances or terminating
+ * gateways.
+ */
 export const virtualIpFor = (service: string, instance: NodeService): string | undefined =>
   instance.Kind === "terminating-gateway"
     ? instance.TaggedAddresses?.[gatewayVirtualIpTag(service)]?.Address

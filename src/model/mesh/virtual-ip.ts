@@ -1,4 +1,6 @@
-/** The records with which servers assign virtual IPs (Consul: agent/consul/state/catalog_schema.go). */
+/**
+ * The records with which servers assign virtual IPs (Consul: agent/consul/state/catalog_schema.go).
+ */
 import { COMMON_MEANINGS } from "../schema/common-meanings.ts";
 import { ServiceName } from "./gateway-service.ts";
 import {

@@ -1,4 +1,7 @@
-/** How many nodes, service instances and checks are healthy. A node or an instance counts with the worst status of its own checks. */
+/**
+ * How many nodes, service instances and checks are healthy. A node or an instance counts with the
+ * worst status of its own checks.
+ */
 import { groupBy } from "../../collections/index.ts";
 import type { HealthCheck, NodeInfo } from "../catalog/catalog.ts";
 import { int, list, omitEmpty, struct, text, type Static } from "../schema/schema.ts";

@@ -4,7 +4,10 @@ import { HealthCheck, NodeInfo, NodeService } from "../catalog/catalog.ts";
 import { timeAt } from "../../go/index.ts";
 import { zeroValue } from "../schema/zero-value.ts";
 
-/** `a: web web db | serfHealth critical, http warning web2`: a node, its services with numbers as IDs, and its checks. */
+/**
+ * `a: web web db | serfHealth critical, http warning web2`: a node, its services with numbers as
+ * IDs, and its checks.
+ */
 function node(text: string): NodeInfo {
   const [name = "", services = "", checks = ""] = text.split(/: | \| /).map((part) => part.trim());
   return {

@@ -1,4 +1,6 @@
-/** The state of all services and nodes in a compact form, for the web UI: about 100 bytes for each. */
+/**
+ * The state of all services and nodes in a compact form, for the web UI: about 100 bytes for each.
+ */
 import { CHECK_MEANINGS } from "../catalog/check-meanings.ts";
 import { NODE_MEANINGS, SERVICE_MEANINGS } from "../catalog/catalog-meanings.ts";
 import {
@@ -21,7 +23,10 @@ import {
 } from "../schema/schema.ts";
 import type { GoTime } from "../../msgpack/index.ts";
 
-/** The status of an instance, worst first. Maintenance mode hides other problems, because somebody knows about them. */
+/**
+ * The status of an instance, worst first. Maintenance mode hides other problems, because somebody
+ * knows about them.
+ */
 const INSTANCE_STATUSES = ["Maintenance", "Critical", "Warning", "Passing", "Unchecked"] as const;
 type InstanceStatus = (typeof INSTANCE_STATUSES)[number];
 
@@ -233,7 +238,9 @@ export class CatalogSummarizer {
   }
 }
 
-/** Returns the alias checks of sidecars whose instance or node fails. They are no further problem. */
+/**
+ * Returns the alias checks of sidecars whose instance or node fails. They are no further problem.
+ */
 function repeatedFailures(
   { Services }: NodeInfo,
   failing: readonly HealthCheck[],
@@ -250,7 +257,10 @@ function repeatedFailures(
   return new Set(aliases.filter(({ ServiceID }) => explained.has(ServiceID)));
 }
 
-/** Returns the worst status of the sidecars on a node, by the name and the ID of their instance. The ID "" stands for all. */
+/**
+ * Returns the worst status of the sidecars on a node, by the name and the ID of their instance. The
+ * ID "" stands for all.
+ */
 function sidecarStatuses(
   { Services }: NodeInfo,
   statuses: ReadonlyMap<string, InstanceStatus>,

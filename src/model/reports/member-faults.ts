@@ -1,6 +1,12 @@
-/** The gossip tags with which an agent reports faults that the catalog cannot show. Consul ignores them. */
+/**
+ * The gossip tags with which an agent reports faults that the catalog cannot show. Consul ignores
+ * them.
+ */
 
-/** Set while the agent cannot update the catalog, so that its checks there may be outdated. The value is a `SyncError`. */
+/**
+ * Set while the agent cannot update the catalog, so that its checks there may be outdated. The
+ * value is a `SyncError`.
+ */
 export const SYNC_ERROR_TAG = "sync_error";
 export const SYNC_ERRORS = [
   "certificate-expired",
@@ -14,10 +20,16 @@ export const SYNC_ERRORS = [
 ] as const;
 export type SyncError = (typeof SYNC_ERRORS)[number];
 
-/** Set while another running agent has this agent's name. The value is the gossip address of the other one. */
+/**
+ * Set while another running agent has this agent's name. The value is the gossip address of the
+ * other one.
+ */
 export const CONFLICT_TAG = "conflict";
 
-/** Set while the clock of a server differs from those of most servers by more than a minute: `+1h` is ahead, and `-5m` behind. */
+/**
+ * Set while the clock of a server differs from those of most servers by more than a minute: `+1h`
+ * is ahead, and `-5m` behind.
+ */
 export const CLOCK_TAG = "clock";
 
 /** Returns the value of `CLOCK_TAG`, in whole minutes, hours or days; "" for 0. */
@@ -33,17 +45,24 @@ export const describeClockTag = (value: string): string =>
   `clock is about ${value.slice(1)} ${value.startsWith("-") ? "behind" : "ahead of"} the other servers`;
 
 /**
- * Set to `lost` while the token of DNS may read no service or no node, although it could earlier since the agent's start.
- * An agent whose DNS has never had permissions does not set it, because many clusters do not use DNS.
+ * Set to `lost` while the token of DNS may read no service or no node, although it could earlier
+ * since the agent's start. An agent whose DNS has never had permissions does not set it, because
+ * many clusters do not use DNS.
  */
 export const DNS_TAG = "dns";
 
-/** Lists the live members that do not answer the agent's pings: `app-1,app-2`. A last item such as `+3` counts further ones. */
+/**
+ * Lists the live members that do not answer the agent's pings: `app-1,app-2`. A last item such as
+ * `+3` counts further ones.
+ */
 export const INDIRECT_TAG = "indirect";
 /** All tags of a member share 512 bytes. */
 const INDIRECT_TAG_MAX_CHARS = 70;
 
-/** Returns the value of `INDIRECT_TAG`. Names that do not fit, or that have unusual characters, are only counted. */
+/**
+ * Returns the value of `INDIRECT_TAG`. Names that do not fit, or that have unusual characters, are
+ * only counted.
+ */
 export function formatIndirectTag(names: readonly string[], unnamedCount = 0): string {
   const listed: string[] = [];
   for (const name of names.toSorted()) {

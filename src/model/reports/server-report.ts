@@ -1,4 +1,6 @@
-/** The facts that each server knows only about itself: its condition, its disk and its certificates. */
+/**
+ * The facts that each server knows only about itself: its condition, its disk and its certificates.
+ */
 import { bool, int, list, struct, text, type Static } from "../schema/schema.ts";
 
 const Expiry = struct("CertificateExpiry", {

@@ -1,4 +1,7 @@
-/** The history of the cluster: the changes that each server records while it applies commands. Consul has none. */
+/**
+ * The history of the cluster: the changes that each server records while it applies commands.
+ * Consul has none.
+ */
 import {
   bool,
   bytes,

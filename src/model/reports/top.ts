@@ -8,7 +8,10 @@ const DURATION_MAX_MS = 60_000;
 const CALL_WEIGHT_BYTES = 4096;
 const ROWS_MAX = 50;
 
-/** `Source` selects the calls of one IP address. `limits.rpc_client_timeout` does not apply to a call with `WaitMs`, the duration. */
+/**
+ * `Source` selects the calls of one IP address. `limits.rpc_client_timeout` does not apply to a
+ * call with `WaitMs`, the duration.
+ */
 export const TopRequest = struct(
   "TopRequest",
   { Datacenter: text(), By: text(), Source: text(), WaitMs: int(), Forwarded: bool() },

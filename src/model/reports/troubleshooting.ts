@@ -1,4 +1,7 @@
-/** The answer to "Why can't A reach B?": the steps of a request through the mesh, each with its findings. */
+/**
+ * The answer to "Why can't A reach B?": the steps of a request through the mesh, each with its
+ * findings.
+ */
 import { list, struct, text, type Static } from "../schema/schema.ts";
 
 /** In the order of a request. */

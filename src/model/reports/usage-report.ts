@@ -1,4 +1,7 @@
-/** The nodes and tokens that use a service, a key or a token (`rollcall usage`, `/v1/usage`). Consul records no usage. */
+/**
+ * The nodes and tokens that use a service, a key or a token (`rollcall usage`, `/v1/usage`). Consul
+ * records no usage.
+ */
 import {
   bool,
   int,
@@ -14,7 +17,10 @@ export const DAY_MS = 86_400_000;
 /** The servers keep the details of a use for this many days. */
 export const USAGE_DAYS = 90;
 
-/** Returns the first two segments of a key: `app/config/` for `app/config/db/port`, and `app/port` for `app/port`. */
+/**
+ * Returns the first two segments of a key: `app/config/` for `app/config/db/port`, and `app/port`
+ * for `app/port`.
+ */
 export function keyGroupOf(key: string): string {
   const end = key.indexOf("/", key.indexOf("/") + 1);
   return end === -1 ? key : key.slice(0, end + 1);
@@ -22,7 +28,10 @@ export function keyGroupOf(key: string): string {
 
 export type UsageKind = "service" | "key" | "token" | "policy";
 
-/** `Name` is that of the record for a `UsageKind`, and a prefix of keys for `list`. Only `list` has `Kinds`. */
+/**
+ * `Name` is that of the record for a `UsageKind`, and a prefix of keys for `list`. Only `list` has
+ * `Kinds`.
+ */
 export const UsageRequest = struct(
   "UsageRequest",
   {
@@ -171,8 +180,9 @@ export const UsageReport = struct("UsageReport", {
 export type UsageReport = Static<typeof UsageReport>;
 
 /**
- * A call between servers. `Table` has the sender's runs (server/usage/table-text.ts), and in a hand-over also its rows. The reply is
- * a table with the rows that `Question` needs: none for "", and all for `copy`.
+ * A call between servers. `Table` has the sender's runs (server/usage/table-text.ts), and in a
+ * hand-over also its rows. The reply is a table with the rows that `Question` needs: none for "",
+ * and all for `copy`.
  */
 export const UsageExchange = struct(
   "UsageExchange",

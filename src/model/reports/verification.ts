@@ -1,4 +1,7 @@
-/** The comparison of the servers' states (docs/runbooks/different-data.md), and the messages that servers exchange for it. */
+/**
+ * The comparison of the servers' states (docs/runbooks/different-data.md), and the messages that
+ * servers exchange for it.
+ */
 import { extension, int, list, struct, text, type Static } from "../schema/schema.ts";
 
 export const ReplicaResult = struct("ReplicaResult", {

@@ -1,4 +1,7 @@
-/** The meanings of fields that records of many kinds have. The reference, OpenAPI and the client's types show them. */
+/**
+ * The meanings of fields that records of many kinds have. The reference, OpenAPI and the client's
+ * types show them.
+ */
 import { int } from "./schema.ts";
 
 /** By the name of the field. */

@@ -1,10 +1,10 @@
 /**
- * Creates msgpack codecs from schemas, for RPC messages and log entries in Consul's format. RPC, the state store and the
- * HTTP API therefore share the same records.
+ * Creates msgpack codecs from schemas, for RPC messages and log entries in Consul's format. RPC,
+ * the state store and the HTTP API therefore share the same records.
  *
- * Messages have all fields, also empty ones that JSON omits and those that JSON never has (`x-wire-only`). Null and empty
- * lists, maps and bytes stay distinct. In values without a schema, integers are bigints and floats are numbers, so that
- * encoding restores the original type.
+ * Messages have all fields, also empty ones that JSON omits and those that JSON never has
+ * (`x-wire-only`). Null and empty lists, maps and bytes stay distinct. In values without a schema,
+ * integers are bigints and floats are numbers, so that encoding restores the original type.
  */
 import {
   any,
@@ -55,7 +55,10 @@ function wireSchema(schema: FieldSchema, isStored = false): Schema {
   return schema["x-extra"] === true ? omitEmpty(value) : value;
 }
 
-/** A compare-and-set can expect any 64-bit index. No record has one beyond the safe range, so all of these are equivalent. */
+/**
+ * A compare-and-set can expect any 64-bit index. No record has one beyond the safe range, so all of
+ * these are equivalent.
+ */
 const MODIFY_INDEX: Schema = { ...int64, saturates: true };
 
 const WIRE_SCHEMAS: Readonly<

@@ -1,7 +1,9 @@
 /**
- * The fields of a protobuf message, read and written by protobufjs. The bundle loads this file at its first use.
+ * The fields of a protobuf message, read and written by protobufjs. The bundle loads this file at
+ * its first use.
  *
- * It does not use the library's message types: they generate code, which the state machine must not depend on.
+ * It does not use the library's message types: they generate code, which the state machine must not
+ * depend on.
  */
 import protobuf from "protobufjs/minimal.js";
 import { messageOf } from "../../errors/index.ts";

@@ -1,6 +1,6 @@
 /**
- * The types of Consul's few protobuf messages (proto3), with the JSON of Consul's files. Fields with a zero value are omitted,
- * and unknown fields are kept and written back.
+ * The types of Consul's few protobuf messages (proto3), with the JSON of Consul's files. Fields
+ * with a zero value are omitted, and unknown fields are kept and written back.
  */
 import { formatTime, parseTime } from "../../go/index.ts";
 import { malformed } from "../../msgpack/index.ts";

@@ -1,11 +1,13 @@
 /**
  * Functions that create the schemas of records: JSON schemas with keywords for Go's types.
  *
- * A schema defines a record's TypeScript type, its JSON (json-encode.ts, json-decode.ts), its msgpack (msgpack-codec.ts),
- * the selectors of filters (filter/) and its OpenAPI description. Fields have the same order in all of them.
+ * A schema defines a record's TypeScript type, its JSON (json-encode.ts, json-decode.ts), its
+ * msgpack (msgpack-codec.ts), the selectors of filters (filter/) and its OpenAPI description.
+ * Fields have the same order in all of them.
  *
- * An unset field has Go's zero value: "", 0, false, or null for lists, maps and pointers. `omitEmpty(field)` omits this
- * value in JSON. Records always have all fields, so that V8 uses one hidden class.
+ * An unset field has Go's zero value: "", 0, false, or null for lists, maps and pointers.
+ * `omitEmpty(field)` omits this value in JSON. Records always have all fields, so that V8 uses one
+ * hidden class.
  */
 import type { Static, TSchema, TUnsafe } from "typebox";
 import type { GoTime } from "../../msgpack/index.ts";
@@ -26,7 +28,10 @@ export type GoKind =
 
 export interface FieldSchema extends TSchema {
   type?: string | readonly string[];
-  /** The meaning of the field, with its unit and default, as Markdown. Only the reference, OpenAPI and the client's types use it. */
+  /**
+   * The meaning of the field, with its unit and default, as Markdown. Only the reference, OpenAPI
+   * and the client's types use it.
+   */
   description?: string;
   "x-go"?: GoKind;
   /** Go's `omitempty`. */
@@ -62,7 +67,9 @@ export interface FieldSchema extends TSchema {
   additionalProperties?: FieldSchema | boolean;
 }
 
-/** Gives a schema the type of its values. TypeBox's functions would add keywords that nothing reads. */
+/**
+ * Gives a schema the type of its values. TypeBox's functions would add keywords that nothing reads.
+ */
 const schemaOf = <T>(schema: object): TUnsafe<T> => schema as TUnsafe<T>;
 
 /** `T` can list the possible values. Decoders do not check them. */
@@ -83,14 +90,20 @@ export const nullableInt = (options: { description?: string } = {}): TUnsafe<num
     "x-nullable": true,
     ...options,
   });
-/** Marks an integer that Consul cannot decode unless it is between 0 and 2^32 - 1. Decoders do not check it. */
+/**
+ * Marks an integer that Consul cannot decode unless it is between 0 and 2^32 - 1. Decoders do not
+ * check it.
+ */
 export const uint32 = <T extends TSchema>(integer: T): T => ({ ...integer, "x-bits": 32 });
 export const float = (options: { description?: string } = {}): TUnsafe<number> =>
   schemaOf<number>({ type: "number", ...options });
 /** A number that messages encode with 32 bits. */
 export const float32 = (options: { description?: string } = {}): TUnsafe<number> =>
   schemaOf<number>({ ...float(options), "x-bits": 32 });
-/** A bigint with all 64 bits. Raft indexes are `int`, since they start at 1 and stay in the safe range. */
+/**
+ * A bigint with all 64 bits. Raft indexes are `int`, since they start at 1 and stay in the safe
+ * range.
+ */
 export const uint64 = (options: { description?: string } = {}): TUnsafe<bigint> =>
   schemaOf<bigint>({ type: "integer", minimum: 0, "x-go": "uint64", ...options });
 /** Nanoseconds. JSON input is a Go duration ("10s") or nanoseconds; output is nanoseconds. */
@@ -139,7 +152,10 @@ export const list = <T extends TSchema>(
     ...options,
   });
 
-/** An object without a prototype, so that `__proto__` is an ordinary key. JSON output has sorted keys. */
+/**
+ * An object without a prototype, so that `__proto__` is an ordinary key. JSON output has sorted
+ * keys.
+ */
 export const map = <T extends TSchema>(
   values: T,
   options: { description?: string } = {},
@@ -183,7 +199,10 @@ export function struct<F extends Fields, U extends Fields = {}>(
 const isOptional = (field: FieldSchema): boolean =>
   field["x-omitempty"] === true || field["x-omitzero"] === true;
 
-/** Returns the fields of a struct in JSON output. These include the wire-only fields with `omitEmpty`, which are not accepted as input. */
+/**
+ * Returns the fields of a struct in JSON output. These include the wire-only fields with
+ * `omitEmpty`, which are not accepted as input.
+ */
 export const outputFieldsOf = (struct: FieldSchema): Readonly<Record<string, FieldSchema>> => ({
   ...struct.properties,
   ...Object.fromEntries(
@@ -191,7 +210,9 @@ export const outputFieldsOf = (struct: FieldSchema): Readonly<Record<string, Fie
   ),
 });
 
-/** Gives a field its meaning, if the field is a record or uses a schema that several fields share. */
+/**
+ * Gives a field its meaning, if the field is a record or uses a schema that several fields share.
+ */
 export const described = <T extends TSchema>(description: string, field: T): T => ({
   ...field,
   description,
@@ -220,15 +241,24 @@ export const omitEmpty = <T extends TSchema>(field: T): T =>
 /** Omits a struct in JSON while all its fields are zero. */
 export const omitZero = <T extends TSchema>(field: T): T => ({ ...field, "x-omitzero": true });
 
-/** Marks a field that the struct of Consul 1.8 does not have. Messages omit it while it is zero, and it is zero where it is absent. */
+/**
+ * Marks a field that the struct of Consul 1.8 does not have. Messages omit it while it is zero, and
+ * it is zero where it is absent.
+ */
 export function extension<T extends TSchema>(field: T): T {
   return { ...(field as object), "x-extra": true } as unknown as T;
 }
 
-/** Marks a field whose list, if it is one, several messages in a row can contain. They share its encoding, and the decoded list. */
+/**
+ * Marks a field whose list, if it is one, several messages in a row can contain. They share its
+ * encoding, and the decoded list.
+ */
 export const repeated = <T extends TSchema>(field: T): T => ({ ...field, "x-repeated": true });
 
-/** Marks a record of the state store. It keeps the fields of later Consul versions, also in the structs in it, and encodes them again. */
+/**
+ * Marks a record of the state store. It keeps the fields of later Consul versions, also in the
+ * structs in it, and encodes them again.
+ */
 export const stored = <T extends TSchema>(record: T): T =>
   ({ ...(record as object), "x-stored": true }) as unknown as T;
 

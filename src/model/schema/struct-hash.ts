@@ -1,6 +1,7 @@
 /**
- * The 64-bit hash that Consul computes of a Go value (library mitchellh/hashstructure, version 1): FNV-1 of each scalar; lists combine
- * the hashes of their elements in order, and structs and maps those of their fields in any order.
+ * The 64-bit hash that Consul computes of a Go value (library mitchellh/hashstructure, version 1):
+ * FNV-1 of each scalar; lists combine the hashes of their elements in order, and structs and maps
+ * those of their fields in any order.
  */
 import { encodeGoText } from "../../msgpack/index.ts";
 import { CONFIG_ENTRIES, type ConfigEntry, type ConfigEntryKind } from "../mesh/config-entry.ts";
@@ -134,6 +135,9 @@ export function structHash<T extends TSchema>(schema: T, value: Static<T>): bigi
   return (BigInt(high) << 32n) | BigInt(low);
 }
 
-/** Returns the `Hash` of an entry. A secondary datacenter copies only the entries whose hash differs from that of its own. */
+/**
+ * Returns the `Hash` of an entry. A secondary datacenter copies only the entries whose hash differs
+ * from that of its own.
+ */
 export const configEntryHash = (entry: ConfigEntry): bigint =>
   structHash<TSchema>(CONFIG_ENTRIES[entry.Kind as ConfigEntryKind], entry);

@@ -1,4 +1,7 @@
-/** The fields of later Consul versions that a decoded record has lost. Some of them restrict access, so they must not be ignored. */
+/**
+ * The fields of later Consul versions that a decoded record has lost. Some of them restrict access,
+ * so they must not be ignored.
+ */
 import { MsgpackReader, readAny, type AnyValue, type Schema } from "../../msgpack/index.ts";
 import { isLocalScopeField } from "../local-scope.ts";
 import type { TSchema } from "./schema.ts";
@@ -7,7 +10,10 @@ import type { TSchema } from "./schema.ts";
 const UNKNOWN = Symbol("unknown fields");
 const NONE: readonly string[] = [];
 
-/** Makes msgpack decoders keep the names of the unknown fields of this struct, and of the structs in it. */
+/**
+ * Makes msgpack decoders keep the names of the unknown fields of this struct, and of the structs in
+ * it.
+ */
 export const reportingUnknownFields = <T extends TSchema>(struct: T): T =>
   ({ ...(struct as object), "x-unknown": true }) as unknown as T;
 

@@ -16,9 +16,11 @@ export function zeroFactory(schema: FieldSchema): () => unknown {
 }
 
 /**
- * Like `zeroFactory`, but creates a record even if the schema is nullable. Fields have the schema's order.
+ * Like `zeroFactory`, but creates a record even if the schema is nullable. Fields have the schema's
+ * order.
  *
- * Records are copies of a template: V8 turns an object into a dictionary if many fields are added one by one.
+ * Records are copies of a template: V8 turns an object into a dictionary if many fields are added
+ * one by one.
  */
 export function zeroRecordFactory(struct: FieldSchema): () => Record<string, unknown> {
   const fields = Object.entries(struct.properties ?? {}).map(([name, field]) => ({
@@ -50,7 +52,10 @@ const ZEROS = {
   uint64: 0n,
 } as const;
 
-/** Whether a field is unset. Empty lists and maps are, and structs whose fields all are; a pointer to such a struct is not. */
+/**
+ * Whether a field is unset. Empty lists and maps are, and structs whose fields all are; a pointer
+ * to such a struct is not.
+ */
 export const isZeroValue = (field: TSchema, value: unknown): boolean => zeroTest(field)(value);
 
 /** Like `isZeroValue`, for many values. */

@@ -75,8 +75,9 @@ export function diskConformance(subject: () => Subject): void {
     test("list is sorted, and distinguishes files and directories", async () => {
       await disk().makeDirectory(at("b", "inner"));
       await disk().makeDirectory(at("b"));
-      for (const name of ["c", "B", "a", "10", "9"])
+      for (const name of ["c", "B", "a", "10", "9"]) {
         await disk().replace(at(name), Buffer.from(""));
+      }
       expect(await disk().list(at())).toEqual([
         { name: "10", kind: "file" },
         { name: "9", kind: "file" },

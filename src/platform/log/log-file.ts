@@ -5,8 +5,9 @@
  *     "/var/log/a.txt"   a.txt          a-1795910905162000000.txt
  *     "/var/log/"        consul.log     consul-1795910905162000000.log
  *
- * As in Consul, the first record after the file has reached `rotateBytes` or the age `rotateDurationMs` rotates it.
- * Then all rotated files except the last `rotateMaxFiles` are deleted. The file is not kept open, so other programs can rotate it too.
+ * As in Consul, the first record after the file has reached `rotateBytes` or the age
+ * `rotateDurationMs` rotates it. Then all rotated files except the last `rotateMaxFiles` are
+ * deleted. The file is not kept open, so other programs can rotate it too.
  */
 import { join, parse } from "node:path";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -171,7 +172,8 @@ export class LogFile implements AsyncDisposable {
       );
       await this.#prune();
     } catch (error) {
-      // Another program has moved the file, or the directory is read-only. The records are still written.
+      // Another program has moved the file, or the directory is read-only. The records are still
+      // written.
       if (!(error instanceof RollcallError)) throw error;
     }
   }

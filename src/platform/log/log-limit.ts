@@ -1,6 +1,7 @@
 /**
- * Limits the log records of each component, so that other hosts cannot fill the disk with errors that they cause. A token bucket: many
- * records at once are written, such as those of a start with a thousand services, but not forever.
+ * Limits the log records of each component, so that other hosts cannot fill the disk with errors
+ * that they cause. A token bucket: many records at once are written, such as those of a start with
+ * a thousand services, but not forever.
  */
 
 const BURST_RECORDS = 1000;
@@ -19,8 +20,8 @@ export class LogLimit {
 
   /**
    * @param chars approximate length of the record
-   * @returns undefined if the record must be omitted; otherwise the number of records of this component that were omitted
-   *   before it
+   * @returns undefined if the record must be omitted; otherwise the number of records of this
+   *   component that were omitted before it
    */
   admit(component: string, wallMs: number, chars: number): number | undefined {
     const bucket = this.#bucketOf(component, wallMs);

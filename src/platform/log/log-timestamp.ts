@@ -1,4 +1,7 @@
-/** Timestamps of log lines in local time. The caller gives the time zone, so that they do not depend on the machine. */
+/**
+ * Timestamps of log lines in local time. The caller gives the time zone, so that they do not depend
+ * on the machine.
+ */
 /* oxlint-disable no-restricted-globals -- `Date` only converts given times in UTC here, and reads no clock */
 
 /** `2026-11-23T13:22:48Z` */
@@ -16,7 +19,10 @@ export function jsonTimestamp(wallMs: number, zoneOffsetMinutes: number): string
   return `${localTime(wallMs, zoneOffsetMinutes)}000${zone(zoneOffsetMinutes, ":")}`;
 }
 
-/** `2026-11-23T13:22:48.123`. A time from a peer can be outside of the range of `Date`, and must not throw. */
+/**
+ * `2026-11-23T13:22:48.123`. A time from a peer can be outside of the range of `Date`, and must not
+ * throw.
+ */
 function localTime(wallMs: number, zoneOffsetMinutes: number): string {
   const date = new Date(Math.floor(wallMs) + zoneOffsetMinutes * 60_000);
   return Number.isNaN(date.getTime()) ? "0000-00-00T00:00:00.000" : date.toISOString().slice(0, -1);

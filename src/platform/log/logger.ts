@@ -4,9 +4,10 @@
  *     2026-11-23T13:22:48.123Z [WARN]  agent: Check is now critical: check=service:web:1
  *     {"@level":"warn","@message":"Check is now critical","@module":"agent","@timestamp":"…","check":"…"}
  *
- * A record is formatted once per format, and only if the main writer or a subscriber (`/v1/agent/monitor`) has a level that
- * includes it. A JSON record is always one line. In a text record, a further line that could begin a record is marked with `  | `: a
- * name with a line break cannot forge one. `LogLimit` bounds their number and size.
+ * A record is formatted once per format, and only if the main writer or a subscriber
+ * (`/v1/agent/monitor`) has a level that includes it. A JSON record is always one line. In a text
+ * record, a further line that could begin a record is marked with ` |`: a name with a line break
+ * cannot forge one. `LogLimit` bounds their number and size.
  */
 import { messageOf } from "../../errors/index.ts";
 import { LogLimit } from "./log-limit.ts";
@@ -55,7 +56,9 @@ export interface LineLoggerOptions extends LogSink {
 }
 
 export interface LineLogger extends Logger {
-  /** Sets the level of the main writer, for all loggers with the same root. Subscribers keep theirs. */
+  /**
+   * Sets the level of the main writer, for all loggers with the same root. Subscribers keep theirs.
+   */
   setLevel(level: LogLevel): void;
   /** Sends records to `sink`, filtered by its own level, until disposed. */
   subscribe(sink: LogSink): Disposable;
@@ -200,7 +203,10 @@ function textRecord(
 /** Control characters except the tab, and line separators. */
 const CONTROL = /[^\P{Cc}\t]|[\u2028\u2029]/u;
 const CONTROLS = new RegExp(CONTROL, "gu");
-/** A line break before text that cannot begin a record: a closing quote, an empty line, or an item of Go's error lists. */
+/**
+ * A line break before text that cannot begin a record: a closing quote, an empty line, or an item
+ * of Go's error lists.
+ */
 const HARMLESS_BREAK = /\n(?="|\n|\t\* )/y;
 
 function withoutControl(text: string): string {
@@ -212,7 +218,9 @@ function withoutControl(text: string): string {
   });
 }
 
-/** Characters of a message or a field. An error text can contain megabytes that a client has sent. */
+/**
+ * Characters of a message or a field. An error text can contain megabytes that a client has sent.
+ */
 const VALUE_MAX = 8192;
 
 /** Returns the approximate length of a record. Only texts are long. */
@@ -247,7 +255,10 @@ function plainText(value: unknown): string {
   return value === undefined || value === null ? "<nil>" : jsonValue(value);
 }
 
-/** The keys have a fixed order. Fields that begin with `@` are omitted, so they cannot replace the fixed ones. */
+/**
+ * The keys have a fixed order. Fields that begin with `@` are omitted, so they cannot replace the
+ * fixed ones.
+ */
 function jsonRecord(
   level: LogLevel,
   name: string,
@@ -266,7 +277,10 @@ function jsonRecord(
   return `{${pairs.join(",")}}`;
 }
 
-/** A value that JSON cannot represent (a cycle, a function, a getter that throws) does not prevent the record. */
+/**
+ * A value that JSON cannot represent (a cycle, a function, a getter that throws) does not prevent
+ * the record.
+ */
 function jsonValue(value: unknown): string {
   if (typeof value === "bigint") return String(value);
   try {

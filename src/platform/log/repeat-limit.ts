@@ -1,10 +1,16 @@
-/** Limits equal log records to one in an interval: agents and clients with wrong settings repeat their requests forever. */
+/**
+ * Limits equal log records to one in an interval: agents and clients with wrong settings repeat
+ * their requests forever.
+ */
 import type { Clock, Instant } from "../platform.ts";
 import { SizedCache } from "../sized-cache.ts";
 
 /** When there are more different records, the least recently seen ones are removed. */
 const RECORDS_MAX = 1000;
-/** Records that differ only after this number of characters are equal: the path of a request can have a megabyte. */
+/**
+ * Records that differ only after this number of characters are equal: the path of a request can
+ * have a megabyte.
+ */
 const KEY_PART_CHARS = 1024;
 
 export class RepeatLimit {
@@ -19,7 +25,8 @@ export class RepeatLimit {
 
   /**
    * @param parts identify the record; without any, all records are equal
-   * @returns undefined if the record must be omitted; otherwise the field `omitted`, if equal records were omitted before it
+   * @returns undefined if the record must be omitted; otherwise the field `omitted`, if equal
+   *   records were omitted before it
    */
   admit(...parts: readonly string[]): { readonly omitted?: number } | undefined {
     const now = this.#clock.now();

@@ -160,12 +160,13 @@ describe("memory is limited", () => {
 
   test("by the number of labels of one measurement", () => {
     const { metrics } = underTest();
-    for (const length of [16, 17])
+    for (const length of [16, 17]) {
       metrics.count(
         `n${length}`,
         1,
         Array.from({ length }, () => ["tag", "a"] as const),
       );
+    }
     expect(metrics.measured().counters).toMatchObject([
       { name: "metrics.dropped" },
       { name: "n16" },

@@ -1,17 +1,21 @@
 /**
- * Metrics: gauges, counters and samples by name and labels, aggregated over intervals of 10 seconds and since the start
- * (Consul docs: "Telemetry"). Listeners receive each measurement immediately.
+ * Metrics: gauges, counters and samples by name and labels, aggregated over intervals of 10 seconds
+ * and since the start (Consul docs: "Telemetry"). Listeners receive each measurement immediately.
  *
- * Names are never freed, so they must come from a finite set, such as routes or methods, and never from user input. Labels
- * can contain user input, so each metric has its own limit for them, and its idle label sets expire. Measurements beyond a limit
- * are dropped, and counted in `metrics.dropped`.
+ * Names are never freed, so they must come from a finite set, such as routes or methods, and never
+ * from user input. Labels can contain user input, so each metric has its own limit for them, and
+ * its idle label sets expire. Measurements beyond a limit are dropped, and counted in
+ * `metrics.dropped`.
  */
 import { secondsTimestamp } from "../log/log-timestamp.ts";
 import type { Clock } from "../platform.ts";
 
 export const METRICS_INTERVAL_MS = 10_000;
 const NAMES_MAX = 4096;
-/** A metric with no more label sets keeps idle ones: Prometheus sees no increase in the first value of a series, so alerts would miss it. */
+/**
+ * A metric with no more label sets keeps idle ones: Prometheus sees no increase in the first value
+ * of a series, so alerts would miss it.
+ */
 const PERMANENT_SETS_MAX = 64;
 const DEFAULT_RETENTION_MS = 60_000;
 const DROPPED = "metrics.dropped";
@@ -183,7 +187,10 @@ export class Metrics implements Meter {
     const current = this.#currentInterval();
     return this.#snapshotOf(this.#last ?? current);
   }
-  /** Returns the aggregates since the start, with the sample values of the current and the last interval. */
+  /**
+   * Returns the aggregates since the start, with the sample values of the current and the last
+   * interval.
+   */
   total(): MetricsInterval {
     const current = this.#currentInterval();
     const last = this.#last;
@@ -332,7 +339,9 @@ function emptyAggregate(name: string, labels: Labels): RunningAggregate {
   };
 }
 
-/** A node of the tree of a metric: the aggregate of its path, and the children with further labels. */
+/**
+ * A node of the tree of a metric: the aggregate of its path, and the children with further labels.
+ */
 interface TreeNode {
   running?: RunningAggregate;
   next?: Map<string, TreeNode>;
@@ -390,7 +399,9 @@ class Aggregates {
     return true;
   }
 
-  /** Deletes the label sets whose last measurement is in an interval that began until this instant. */
+  /**
+   * Deletes the label sets whose last measurement is in an interval that began until this instant.
+   */
   expire(idleUntil: number): void {
     for (const [name, { all }] of this.#metrics) {
       if (all.length <= PERMANENT_SETS_MAX) continue;
@@ -415,8 +426,9 @@ class Aggregates {
 
   #start(name: string, labels: Labels): RunningAggregate | undefined {
     const known = this.#metrics.get(name);
-    if (known === undefined && this.#metrics.size >= NAMES_MAX && !name.endsWith(DROPPED))
+    if (known === undefined && this.#metrics.size >= NAMES_MAX && !name.endsWith(DROPPED)) {
       return undefined;
+    }
     const sets = known ?? new LabelSets();
     if (sets.labelCount + labels.length > this.#limit.value) {
       this.#limit.onExceeded?.(name);

@@ -1,4 +1,6 @@
-/** Metrics in the text format of Prometheus, version 0.0.4 (prometheus.io, "Exposition formats"). */
+/**
+ * Metrics in the text format of Prometheus, version 0.0.4 (prometheus.io, "Exposition formats").
+ */
 import type { Gauge, Labels, MetricsInterval, SampleAggregate } from "./metrics.ts";
 import type { Host } from "../platform.ts";
 
@@ -10,7 +12,9 @@ function labelMap(labels: Labels): Record<string, string> {
   return Object.fromEntries(labels);
 }
 
-/** Counters are totals since the start. Samples are summaries with quantiles of the last seconds. */
+/**
+ * Counters are totals since the start. Samples are summaries with quantiles of the last seconds.
+ */
 export function prometheusText({ gauges, counters, samples }: MetricsInterval): string {
   const series: readonly Series[] = [
     ...gauges.map((gauge) => ({

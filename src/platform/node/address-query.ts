@@ -1,8 +1,9 @@
 /**
- * Asks one name server for the A or AAAA records of a name (RFC 1035 §4, RFC 6891), and judges its response as Go's resolver does.
+ * Asks one name server for the A or AAAA records of a name (RFC 1035 §4, RFC 6891), and judges its
+ * response as Go's resolver does.
  *
- * Node's resolver, c-ares, cannot do that: it does not tell a referral from an empty answer, limits `timeout` to 5 s, and loses the
- * zone of a link-local server that it is given.
+ * Node's resolver, c-ares, cannot do that: it does not tell a referral from an empty answer, limits
+ * `timeout` to 5 s, and loses the zone of a link-local server that it is given.
  */
 import { messageOf } from "../../errors/index.ts";
 import { errnoText } from "../go-errors.ts";
@@ -103,7 +104,10 @@ function isResponseTo(query: Buffer, response: Buffer): boolean {
   return isResponse && keyOf(response) === keyOf(query);
 }
 
-/** Returns all addresses of the requested type: recursive servers follow a CNAME themselves. Accepts any bytes. */
+/**
+ * Returns all addresses of the requested type: recursive servers follow a CNAME themselves. Accepts
+ * any bytes.
+ */
 export function readAnswer(query: Buffer, response: Buffer): Answer {
   const failed = (failure: string): Answer => ({ addresses: [], failure });
   if (!isResponseTo(query, response)) return failed("invalid DNS response");

@@ -1,13 +1,15 @@
 /**
  * Compares a host with the names of a certificate, as Go does (RFC 9525 §6.3).
  *
- * Node and OpenSSL differ from that in both directions. They refuse `*.internal`, and they accept `db*.example.com` and the common
- * name of the subject.
+ * Node and OpenSSL differ from that in both directions. They refuse `*.internal`, and they accept
+ * `db*.example.com` and the common name of the subject.
  */
 
 /**
  * Returns Go's error text if the certificate is not valid for the host.
- * @param names the alternative names in OpenSSL's format, in which Node quotes each name that contains a comma
+ *
+ * @param names the alternative names in OpenSSL's format, in which Node quotes each name that
+ *   contains a comma
  */
 export function nameMismatch(names: string | undefined, host: string): string | undefined {
   const ofKind = (prefix: string): readonly string[] =>
@@ -26,7 +28,10 @@ export function nameMismatch(names: string | undefined, host: string): string | 
     : `x509: certificate is not valid for any names, but wanted to match ${host}`;
 }
 
-/** A wildcard is the whole first label, and stands for one label. Invalid names match only themselves. */
+/**
+ * A wildcard is the whole first label, and stands for one label. Invalid names match only
+ * themselves.
+ */
 function matches(pattern: string, host: string): boolean {
   const lower = (text: string): string => text.replace(/[A-Z]+/g, (part) => part.toLowerCase());
   const name = lower(host).replace(/\.$/, "");

@@ -1,11 +1,14 @@
 /**
  * Starts a program with pipes as its input and output.
  *
- * Node gives a child sockets instead. On Linux, `/dev/stdin` and `/dev/stdout` are links into `/proc`, through which a socket cannot be
- * opened, so `echo ok > /dev/stdout` fails. Node has no pipe(2) either. So a shell creates several pipes, and this process opens them
- * through `/proc`. Named pipes would need a writable directory, and opening `/dev/stdin` would block once the input is complete.
+ * Node gives a child sockets instead. On Linux, `/dev/stdin` and `/dev/stdout` are links into
+ * `/proc`, through which a socket cannot be opened, so `echo ok > /dev/stdout` fails. Node has no
+ * pipe(2) either. So a shell creates several pipes, and this process opens them through `/proc`.
+ * Named pipes would need a writable directory, and opening `/dev/stdin` would block once the input
+ * is complete.
  *
- * Without a shell or `/proc`, the program gets sockets. Other systems open `/dev/stdout` by duplicating the descriptor, and need no pipes.
+ * Without a shell or `/proc`, the program gets sockets. Other systems open `/dev/stdout` by
+ * duplicating the descriptor, and need no pipes.
  */
 import type { ChildProcess, SpawnOptions } from "node:child_process";
 import { once } from "node:events";
@@ -61,13 +64,19 @@ const spawn = (program: string, args: readonly string[], options: SpawnOptions):
 
 /** POSIX gives a script the descriptors up to 9. */
 const SHELL_FDS = [3, 4, 5, 6, 7, 8];
-/** Nests a pipeline for each descriptor. The innermost shell prints its directory in `/proc`, and waits for the end of the input. */
+/**
+ * Nests a pipeline for each descriptor. The innermost shell prints its directory in `/proc`, and
+ * waits for the end of the input.
+ */
 const SHELL_SCRIPT = `exec 9<&0; ${SHELL_FDS.reduce(
   (inner, fd) => `: | { ${inner}; } ${fd}<&0`,
   "cd -P /proc/self && pwd -P && read nothing <&9",
 )}`;
 
-/** The reading ends of unused pipes. No pipe is used twice, because a child of a program can keep it open. */
+/**
+ * The reading ends of unused pipes. No pipe is used twice, because a child of a program can keep it
+ * open.
+ */
 const spareFds: number[] = [];
 /** Callers take turns, so that only one shell runs at a time. */
 let lastTurn: Promise<unknown> = Promise.resolve();

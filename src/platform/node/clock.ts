@@ -20,7 +20,10 @@ export const nodeClock: Clock = {
   },
 };
 
-/** Uses `setImmediate`, since a timeout takes at least a millisecond. A class, because V8 is slow to create objects with computed keys. */
+/**
+ * Uses `setImmediate`, since a timeout takes at least a millisecond. A class, because V8 is slow to
+ * create objects with computed keys.
+ */
 class Immediate implements Disposable {
   readonly #handle: NodeJS.Immediate;
 
@@ -50,7 +53,9 @@ class Timer implements Disposable {
     this.#immediate?.[Symbol.dispose]();
   }
 
-  /** Long delays need several timeouts, and `setTimeout` can fire a fraction of a millisecond early. */
+  /**
+   * Long delays need several timeouts, and `setTimeout` can fire a fraction of a millisecond early.
+   */
   #startTimeout(restMs: number): NodeJS.Timeout {
     return setTimeout(() => this.#wake(), Math.ceil(Math.min(restMs, TIMEOUT_MAX_MS)));
   }
@@ -58,7 +63,8 @@ class Timer implements Disposable {
   #wake(): void {
     const restMs = this.#dueMs - now();
     if (restMs > 0) this.#timeout = this.#startTimeout(restMs);
-    // Node runs timers before it reads sockets. After a stall, the message that a timeout waits for may be unread.
+    // Node runs timers before it reads sockets. After a stall, the message that a timeout waits for
+    // may be unread.
     else this.#immediate = new Immediate(this.#fire);
   }
 }

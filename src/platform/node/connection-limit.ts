@@ -1,7 +1,9 @@
 /**
- * Keeps accepted connections from using all file descriptors, which the Raft log needs for its next segment. Above the limit, each new
- * connection closes another one: the oldest one of the address with the most connections, on the listener with the most. Addresses
- * with few connections lose one in turn: otherwise, thousands of addresses with one connection each would disconnect the other servers.
+ * Keeps accepted connections from using all file descriptors, which the Raft log needs for its next
+ * segment. Above the limit, each new connection closes another one: the oldest one of the address
+ * with the most connections, on the listener with the most. Addresses with few connections lose one
+ * in turn: otherwise, thousands of addresses with one connection each would disconnect the other
+ * servers.
  */
 import type { Duplex } from "node:stream";
 import { largestOf } from "../largest-of.ts";
@@ -10,10 +12,15 @@ import { readOpenFilesMax } from "./process-resources.ts";
 
 /** The limit of the process is read only above this number of connections. */
 const ALWAYS_ALLOWED = 128;
-/** Descriptors that remain for files and outgoing connections: this share, and at least this number. */
+/**
+ * Descriptors that remain for files and outgoing connections: this share, and at least this number.
+ */
 const RESERVED_SHARE = 0.1;
 const RESERVED_MIN = 256;
-/** Addresses with up to this number of connections count as equal. A server has fewer connections to another server. */
+/**
+ * Addresses with up to this number of connections count as equal. A server has fewer connections to
+ * another server.
+ */
 const FEW_CONNECTIONS = 16;
 
 interface Listener {
@@ -32,7 +39,11 @@ export class ConnectionLimit {
     this.#openFilesMax = openFilesMax;
   }
 
-  /** Can close another connection. @param server identifies the listener */
+  /**
+   * Can close another connection.
+   *
+   * @param server identifies the listener
+   */
   add(server: object, host: string, connection: Duplex): void {
     if (this.#count >= ALWAYS_ALLOWED && this.#count >= (this.#max ??= this.#computeMax())) {
       this.#closeOne();

@@ -1,12 +1,19 @@
 /**
- * Adapts V8 to a small CPU quota. A container with a tenth of a core may run for 10 ms in each period of 100 ms, on all its threads
- * together. So a background job of 50 ms stops the whole process for half a second, although the event loop has little to do.
+ * Adapts V8 to a small CPU quota. A container with a tenth of a core may run for 10 ms in each
+ * period of 100 ms, on all its threads together. So a background job of 50 ms stops the whole
+ * process for half a second, although the event loop has little to do.
  */
 import { readFileSync } from "node:fs";
 
-/** Below this many cores, a single job of the compiler or the collector can use up the quota of a period. */
+/**
+ * Below this many cores, a single job of the compiler or the collector can use up the quota of a
+ * period.
+ */
 const SMALL_QUOTA_CORES = 0.5;
-/** Node's own modules lose their code cache when the flags of V8 change. So an agent loads these first. */
+/**
+ * Node's own modules lose their code cache when the flags of V8 change. So an agent loads these
+ * first.
+ */
 const NEEDED_MODULES = ["node:crypto", "node:dgram", "node:tls"];
 
 /** Returns the text of a file; undefined if it cannot be read. */
@@ -20,12 +27,16 @@ function readText(path: string): string | undefined {
   }
 }
 
-/** Returns the smallest CPU quota of the control group of this process and of its ancestors, in cores; Infinity without any (cgroups(7)). */
+/**
+ * Returns the smallest CPU quota of the control group of this process and of its ancestors, in
+ * cores; Infinity without any (cgroups(7)).
+ */
 export function readCpuQuota(read: ReadText = readText): number {
   const groups = read("/proc/self/cgroup") ?? "";
   const pathInVersion1 = /^\d+:(?:\w+,)*cpu(?:,\w+)*:(.*)$/m.exec(groups)?.[1];
   const names = (pathInVersion1 ?? /^0::(.*)$/m.exec(groups)?.[1] ?? "").split("/");
-  // A container can see its own group at the root of the mount, so the directories of the path need not exist.
+  // A container can see its own group at the root of the mount, so the directories of the path need
+  // not exist.
   const quotas = names.map((_, last) => {
     const path = names.slice(0, last + 1).join("/");
     const [quotaUs, periodUs] =
@@ -46,12 +57,16 @@ export function flagsForQuota(cores: number, v8Version: string): readonly string
   return [
     // Maglev still optimizes, in jobs that are about ten times as short.
     "--no-turbofan",
-    // These full collections only return free pages to the system. A heap that grows is still collected.
+    // These full collections only return free pages to the system. A heap that grows is still
+    // collected.
     "--memory-reducer-gc-count=0",
   ];
 }
 
-/** Sets these flags. Call it before the event loop runs: V8 aborts the process if its memory reducer has already started a collection. */
+/**
+ * Sets these flags. Call it before the event loop runs: V8 aborts the process if its memory reducer
+ * has already started a collection.
+ */
 export function adaptToCpuQuota(): void {
   const flags = flagsForQuota(readCpuQuota(), process.versions.v8);
   if (flags.length === 0) return;

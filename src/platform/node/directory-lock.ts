@@ -1,12 +1,14 @@
 /**
- * Exclusive use of a directory. Node has no file locks, so each process first announces itself in `<directory>/agent.lock/`,
- * then looks for others. Of two processes, at least one sees the other, so never both hold the lock.
+ * Exclusive use of a directory. Node has no file locks, so each process first announces itself in
+ * `<directory>/agent.lock/`, then looks for others. Of two processes, at least one sees the other,
+ * so never both hold the lock.
  *
  *     <id>         the process, as JSON
  *     <id>.sock    a Unix socket on which it listens; on Windows a named pipe
  *
- * The kernel closes the socket when the process ends, and connects containers that share the directory. A process on another
- * machine cannot be reached this way: it must reset the modification time of its file when a newcomer changes it.
+ * The kernel closes the socket when the process ends, and connects containers that share the
+ * directory. A process on another machine cannot be reached this way: it must reset the
+ * modification time of its file when a newcomer changes it.
  */
 import { promises as fs } from "node:fs";
 import type { Server } from "node:net";
@@ -24,15 +26,23 @@ const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 
 /** For processes that cannot be reached through their sockets. */
 const TIMING = {
-  /** Interval at which a holder looks at its file, which takes three calls on other threads. Version 1.1 waits 5 s for the answer. */
+  /**
+   * Interval at which a holder looks at its file, which takes three calls on other threads. Version
+   * 1.1 waits 5 s for the answer.
+   */
   answerIntervalMs: 2000,
   /** A holder that does not answer for so long has ended. */
   answerTimeoutMs: 6000,
 };
 const POLL_MS = 100;
-/** Written by a newcomer as the modification time of a holder's file: 2000-01-01, which every file system can store. */
+/**
+ * Written by a newcomer as the modification time of a holder's file: 2000-01-01, which every file
+ * system can store.
+ */
 const CHALLENGE_S = 946_684_800;
-/** Two processes that start together withdraw and repeat, each after a random delay up to this one. */
+/**
+ * Two processes that start together withdraw and repeat, each after a random delay up to this one.
+ */
 const RETRY_MAX_MS = 500;
 const RETRY_TOTAL_MS = 10_000;
 
@@ -57,7 +67,8 @@ export async function lockDirectory(
   let answering: Promise<void> | undefined;
   const answer = async (): Promise<void> => {
     if (await own.answer()) return;
-    // The file is missing. Another process has taken the directory, or somebody has deleted old files.
+    // The file is missing. Another process has taken the directory, or somebody has deleted old
+    // files.
     await own.remove();
     try {
       own = await acquire(directory, answerTimeoutMs);
@@ -179,7 +190,10 @@ class Announcement {
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
-  /** Without a socket, the modification time decides: some file systems have no sockets, and long paths are not possible. */
+  /**
+   * Without a socket, the modification time decides: some file systems have no sockets, and long
+   * paths are not possible.
+   */
   #listen(path: string): Promise<void> {
     if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX) return Promise.resolve();
     return new Promise((resolve) => {
@@ -190,7 +204,9 @@ class Announcement {
   }
 }
 
-/** Returns another process that uses the directory, and deletes the files of those that have ended. */
+/**
+ * Returns another process that uses the directory, and deletes the files of those that have ended.
+ */
 async function findOther(
   locks: string,
   own: Announcement,

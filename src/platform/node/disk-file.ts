@@ -16,7 +16,9 @@ export class NodeDiskFile implements DiskFile {
   readonly #hasDurableWrites: boolean;
   readonly #isPipe: boolean;
   #sizeBytes: number;
-  /** Whether `sync` has work. An earlier process can have left writes in the cache of the kernel. */
+  /**
+   * Whether `sync` has work. An earlier process can have left writes in the cache of the kernel.
+   */
   #needsSync = true;
   #syncFailure: Error | undefined;
   #closed: Promise<void> | undefined;

@@ -1,6 +1,6 @@
 /**
- * Files. Durable changes also sync the directory: otherwise a new or renamed file can be missing after a power loss, even if
- * its content was synced.
+ * Files. Durable changes also sync the directory: otherwise a new or renamed file can be missing
+ * after a power loss, even if its content was synced.
  */
 import { constants, promises as fs } from "node:fs";
 import { dirname, join } from "node:path";
@@ -138,8 +138,9 @@ async function makeDirectory(path: string, options?: { readonly mode?: number })
     const first = await fs.mkdir(path, { recursive: true, mode });
     if (first === undefined) return;
     const parent = dirname(first);
-    for (let at = dirname(path); at.length > parent.length; at = dirname(at))
+    for (let at = dirname(path); at.length > parent.length; at = dirname(at)) {
       await syncDirectory(at);
+    }
     await syncDirectory(parent);
   } catch (error) {
     throw diskError("mkdir", path, error);
@@ -173,7 +174,8 @@ async function openFile(
   path: string,
   { syncsEachWrite = false, isReadOnly = false }: OpenOptions = {},
 ): Promise<DiskFile> {
-  // Saves a task in the thread pool for each write. On macOS, O_DSYNC would not flush the cache of the drive.
+  // Saves a task in the thread pool for each write. On macOS, O_DSYNC would not flush the cache of
+  // the drive.
   const hasDurableWrites = syncsEachWrite && process.platform === "linux";
   const flags =
     (isReadOnly ? constants.O_RDONLY : constants.O_RDWR) |
@@ -182,8 +184,9 @@ async function openFile(
     const existing = await fs.open(path, flags).catch((error: unknown) => {
       if (isReadOnly || errnoOf(error) !== "ENOENT") throw error;
     });
-    if (existing !== undefined)
+    if (existing !== undefined) {
       return await NodeDiskFile.from(existing, { path, hasDurableWrites });
+    }
     const created = await fs.open(path, flags | constants.O_CREAT, FILE_MODE);
     await syncDirectory(dirname(path));
     return await NodeDiskFile.from(created, { path, hasDurableWrites });
@@ -203,7 +206,10 @@ async function freeBytes(directory: string): Promise<number> {
 
 const directorySyncs = new KeyedQueue();
 
-/** Writes the entries of a directory to the disk. Concurrent callers share a sync that starts after their calls. */
+/**
+ * Writes the entries of a directory to the disk. Concurrent callers share a sync that starts after
+ * their calls.
+ */
 async function syncDirectory(path: string): Promise<void> {
   // Not possible on Windows, whose file systems journal their directories.
   if (process.platform === "win32") return;

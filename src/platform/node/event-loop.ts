@@ -1,4 +1,6 @@
-/** Node's event loop: its scheduler, its pauses for garbage collections, and steps for simulations. */
+/**
+ * Node's event loop: its scheduler, its pauses for garbage collections, and steps for simulations.
+ */
 import { Scheduler } from "../scheduler.ts";
 import { nodeClock } from "./clock.ts";
 
@@ -6,14 +8,18 @@ const RESOLVED = Promise.resolve();
 const tickAgain = (run: () => void): void => process.nextTick(run);
 
 /**
- * Calls `run` after all pending promises and those that they trigger: Node runs a tick of a promise only after them. The second tick
- * lets the ticks of these promises run first, in which streams and TLS do their work.
+ * Calls `run` after all pending promises and those that they trigger: Node runs a tick of a promise
+ * only after them. The second tick lets the ticks of these promises run first, in which streams and
+ * TLS do their work.
  */
 export function afterPromises(run: () => void): void {
   void RESOLVED.then(() => process.nextTick(tickAgain, run));
 }
 
-/** See `Host.onCollection`. It costs nothing between collections, and does not keep the process alive. */
+/**
+ * See `Host.onCollection`. It costs nothing between collections, and does not keep the process
+ * alive.
+ */
 export function onCollection(report: (pauseMs: number, startedAtMs: number) => void): Disposable {
   const { PerformanceObserver, performance } = process.getBuiltinModule("node:perf_hooks");
   const observer = new PerformanceObserver((list) => {
@@ -33,8 +39,9 @@ export const nodeScheduler = new Scheduler({
 });
 
 /**
- * Resolves after one iteration of the event loop, when all pending promises, ticks and immediates have run. Simulations
- * need it for streams, which progress in ticks: these do not run while only promises are awaited.
+ * Resolves after one iteration of the event loop, when all pending promises, ticks and immediates
+ * have run. Simulations need it for streams, which progress in ticks: these do not run while only
+ * promises are awaited.
  */
 export function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
@@ -44,7 +51,8 @@ export function yieldToEventLoop(): Promise<void> {
 const STEPS_PER_ITERATION = 16;
 
 /**
- * Calls `step` until it returns true. All promises and ticks that a step triggered run before the next one.
+ * Calls `step` until it returns true. All promises and ticks that a step triggered run before the
+ * next one.
  *
  * @throws the error of a step
  */

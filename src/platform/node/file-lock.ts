@@ -1,8 +1,9 @@
 /**
  * Detects the exclusive lock of another program on a file (flock(2)). Node has no call for it.
  *
- * The program `flock` of util-linux or BusyBox asks the kernel, and so finds the locks of all containers. Without it, /proc/locks
- * lists the locks of the processes in this PID namespace: it can prove a lock, but not its absence.
+ * The program `flock` of util-linux or BusyBox asks the kernel, and so finds the locks of all
+ * containers. Without it, /proc/locks lists the locks of the processes in this PID namespace: it
+ * can prove a lock, but not its absence.
  */
 import { promises as fs } from "node:fs";
 import { diskError } from "../go-errors.ts";
@@ -39,7 +40,10 @@ function askFlock(descriptor: number): Promise<boolean | undefined> {
   });
 }
 
-/** A line is `1: FLOCK  ADVISORY  WRITE 4711 fd:01:1234 0 EOF`, with the device in hexadecimal, and the inode. */
+/**
+ * A line is `1: FLOCK ADVISORY WRITE 4711 fd:01:1234 0 EOF`, with the device in hexadecimal, and
+ * the inode.
+ */
 async function isInProcLocks(file: fs.FileHandle): Promise<boolean> {
   const { dev, ino } = await file.stat({ bigint: true });
   const major = (dev >> 8n) & 0xfffn;

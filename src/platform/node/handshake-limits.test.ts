@@ -163,8 +163,9 @@ test("a client does not offer DHE", async () => {
     .subarray(0, hello.readUInt16BE(44 + (hello[43] ?? 0)));
   const offered = suites.toString("hex").match(/.{4}/g);
   expect(offered).toContain("c02f");
-  for (const suite of ["009e", "009f", "0067", "006b", "ccaa"])
+  for (const suite of ["009e", "009f", "0067", "006b", "ccaa"]) {
     expect(offered).not.toContain(suite);
+  }
   socket.destroy();
   await secured;
 });

@@ -1,7 +1,8 @@
 /**
- * Limits the time and memory that OpenSSL needs for handshakes. A stream between a connection and its `TLSSocket` passes on the
- * handshake record by record, after `HandshakeReader` has accepted each. Afterward it refuses only a renegotiation.
- * Without such a stream, OpenSSL reads from the socket itself.
+ * Limits the time and memory that OpenSSL needs for handshakes. A stream between a connection and
+ * its `TLSSocket` passes on the handshake record by record, after `HandshakeReader` has accepted
+ * each. Afterward it refuses only a renegotiation. Without such a stream, OpenSSL reads from the
+ * socket itself.
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
@@ -21,7 +22,9 @@ import { protectTlsSocket } from "./internals.ts";
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
 /**
- * Returns the socket that `create` makes of a stream. It is destroyed with an error if the peer exceeds a limit.
+ * Returns the socket that `create` makes of a stream. It is destroyed with an error if the peer
+ * exceeds a limit.
+ *
  * @param peer the role of the other side
  */
 export function withHandshakeLimits(
@@ -46,8 +49,9 @@ export function withHandshakeLimits(
 }
 
 /**
- * Whether the received bytes of a client show that nothing expensive can follow them, unless the server requests a certificate. Such
- * a connection needs no limits, which saves a third of the time of small requests.
+ * Whether the received bytes of a client show that nothing expensive can follow them, unless the
+ * server requests a certificate. Such a connection needs no limits, which saves a third of the time
+ * of small requests.
  */
 export function hasFinalHello(stream: Duplex): boolean {
   const received = (stream.read() as Buffer | null) ?? NO_BYTES;
@@ -70,9 +74,13 @@ class LimitedStream extends Duplex implements Job {
   #recordRestBytes = 0;
   #isEndUnread = false;
 
-  /** @param hasTurn whether the first record needs no queue. Servers have waited for their turn before the handshake. */
+  /**
+   * @param hasTurn whether the first record needs no queue. Servers have waited for their turn
+   *   before the handshake.
+   */
   constructor(stream: Duplex, hasTurn: boolean) {
-    // The `TLSSocket` destroys this stream. It would lose its unread data if this stream closed first.
+    // The `TLSSocket` destroys this stream. It would lose its unread data if this stream closed
+    // first.
     super({ allowHalfOpen: true, autoDestroy: false });
     this.#stream = stream;
     this.#hasTurn = hasTurn;
@@ -84,7 +92,8 @@ class LimitedStream extends Duplex implements Job {
     this.#reader = new HandshakeReader(secretOf);
     this.#fail = (error) => void secured.destroy(error);
     secured.once("secure", () => (this.#reader = undefined));
-    // After the first `_read`, OpenSSL handles each record within `push`. The next record can depend on it.
+    // After the first `_read`, OpenSSL handles each record within `push`. The next record can
+    // depend on it.
     stream.pause();
     stream.on("data", (bytes: Buffer) => {
       this.#unread = this.#unread.length === 0 ? bytes : Buffer.concat([this.#unread, bytes]);

@@ -1,6 +1,7 @@
 /**
- * Reads the TLS handshake of a peer before OpenSSL does, and refuses long messages, and certificates that would take long to verify.
- * Node makes OpenSSL continue after each error, so it compares all signatures and names of a chain that no authority has signed.
+ * Reads the TLS handshake of a peer before OpenSSL does, and refuses long messages, and
+ * certificates that would take long to verify. Node makes OpenSSL continue after each error, so it
+ * compares all signatures and names of a chain that no authority has signed.
  *
  * Formats: RFC 8446 §4.1.2, §4.4.2, §5 and §7.3; RFC 5246 §7.4.2.
  */
@@ -18,20 +19,24 @@ const NONCE_BYTES = 12;
 const OCTET_STRING = 4;
 
 const RECORDS_MAX = 256;
-/** OpenSSL needs 30 times the size of a ClientHello for its list of authorities. Usual ones have up to 2 KB and a session ticket. */
+/**
+ * OpenSSL needs 30 times the size of a ClientHello for its list of authorities. Usual ones have up
+ * to 2 KB and a session ticket.
+ */
 const CLIENT_HELLO_MAX_BYTES = 8192;
 /** This limit and the next are Java's defaults too. */
 const MESSAGE_MAX_BYTES = 32_768;
 const CERTIFICATES_MAX = 10;
 /**
- * The object identifiers of name constraints and CRL distribution points. OpenSSL combines each of their elements with all names
- * of a certificate, so the time grows with the product of their size and the size of the chain.
+ * The object identifiers of name constraints and CRL distribution points. OpenSSL combines each of
+ * their elements with all names of a certificate, so the time grows with the product of their size
+ * and the size of the chain.
  */
 const QUADRATIC_EXTENSIONS = [Buffer.of(0x55, 0x1d, 0x1e), Buffer.of(0x55, 0x1d, 0x1f)];
 const PRODUCT_MAX = 2 ** 24;
 /**
- * The object identifiers of the fields with which a key defines its own elliptic curve (RFC 3279 §2.3.5). OpenSSL can need seconds to
- * parse such a key. Go refuses them too.
+ * The object identifiers of the fields with which a key defines its own elliptic curve (RFC 3279
+ * §2.3.5). OpenSSL can need seconds to parse such a key. Go refuses them too.
  */
 const CURVE_FIELDS = [1, 2].map((last) => Buffer.of(0x2a, 0x86, 0x48, 0xce, 0x3d, 1, last));
 
@@ -56,6 +61,7 @@ export interface HandshakeSecret {
 
 /**
  * Returns the size of the record that starts with `header`.
+ *
  * @throws {Error} if it is not a header of TLS
  */
 export function recordBytesOf(header: Buffer): number {
@@ -96,14 +102,15 @@ class Fields {
 /** Parses a list of pairs of a number and bytes, such as extensions or key shares. */
 function mapOf(list: Buffer): ReadonlyMap<number, Buffer> {
   const map = new Map<number, Buffer>();
-  for (const fields = new Fields(list); !fields.isEmpty;)
+  for (const fields = new Fields(list); !fields.isEmpty;) {
     map.set(fields.take(2).readUInt16BE(), fields.next(2));
+  }
   return map;
 }
 
 /**
- * Whether the bytes start with a short ClientHello that offers TLS 1.3 with a key of X25519. Then the server requests no second one,
- * and the client's next message contains no key.
+ * Whether the bytes start with a short ClientHello that offers TLS 1.3 with a key of X25519. Then
+ * the server requests no second one, and the client's next message contains no key.
  */
 export function isFinalHello(bytes: Buffer): boolean {
   try {
@@ -134,13 +141,17 @@ export class HandshakeReader {
   #decrypt: ((record: Buffer) => Buffer) | undefined;
   #recordCount = 0;
 
-  /** @param secretOf is called at the first encrypted record, when OpenSSL has handled those before it */
+  /**
+   * @param secretOf is called at the first encrypted record, when OpenSSL has handled those before
+   *   it
+   */
   constructor(secretOf: () => HandshakeSecret | undefined) {
     this.#secretOf = secretOf;
   }
 
   /**
    * Reads the next record of the handshake.
+   *
    * @throws {Error} if OpenSSL must not get the record
    */
   read(record: Buffer): void {
@@ -205,13 +216,15 @@ class Messages {
       const end = MESSAGE_HEADER_BYTES + unread.readUIntBE(1, 3);
       const maxBytes =
         unread[0] === MESSAGE_TYPES.clientHello ? CLIENT_HELLO_MAX_BYTES : MESSAGE_MAX_BYTES;
-      // Counts only received bytes. TLS 1.2 encrypts its Finished message, so the size in that header looks random.
+      // Counts only received bytes. TLS 1.2 encrypts its Finished message, so the size in that
+      // header looks random.
       if (Math.min(end, unread.length) > maxBytes) {
         throw new Error(`tls: handshake message exceeds maximum of ${maxBytes} bytes`);
       }
       if (unread.length < end) break;
-      if (unread[0] === MESSAGE_TYPES.compressedCertificate)
+      if (unread[0] === MESSAGE_TYPES.compressedCertificate) {
         throw new Error("tls: unexpected message");
+      }
       if (unread[0] === MESSAGE_TYPES.certificate) {
         checkChain(unread.subarray(MESSAGE_HEADER_BYTES, end), this.#version);
       }
@@ -243,7 +256,10 @@ function checkChain(body: Buffer, version: Version): void {
   }
 }
 
-/** Returns at least the size of an extension. It searches bytes, because OpenSSL also accepts encodings that are not DER. */
+/**
+ * Returns at least the size of an extension. It searches bytes, because OpenSSL also accepts
+ * encodings that are not DER.
+ */
 function extensionBytesOf(certificate: Buffer, id: Buffer): number {
   let sizeBytes = 0;
   for (let at = certificate.indexOf(id); at !== -1; at = certificate.indexOf(id, at + 1)) {

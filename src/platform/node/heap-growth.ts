@@ -1,4 +1,7 @@
-/** Sets how far V8 lets the heap grow between two full collections. Only the `rollcall` program does this: an embedded agent shares its heap. */
+/**
+ * Sets how far V8 lets the heap grow between two full collections. Only the `rollcall` program does
+ * this: an embedded agent shares its heap.
+ */
 import { totalmem } from "node:os";
 import { alignedDelayMs } from "../timers.ts";
 import { nodeClock } from "./clock.ts";
@@ -8,19 +11,30 @@ const HAS_FLAGS_OF_NODE_24 = process.versions.v8.startsWith("13.");
 const INTERVAL_MS = 1000;
 /** CPU time within one interval above which the process is busy. */
 const BUSY_MS = 100;
-/** A busy heap may grow by this much between two full collections. With less load, it grows by a part of it. */
+/**
+ * A busy heap may grow by this much between two full collections. With less load, it grows by a
+ * part of it.
+ */
 const GROWTH_BYTES = 96 * 1024 * 1024;
 /** CPU time within one interval that gets all of `GROWTH_BYTES`. */
 const FULL_LOAD_MS = 500;
 /** Coarse steps, so that the flag does not change in every interval. */
 const GROWTH_STEP_PERCENT = 50;
-/** V8 applies the factor of the heap to buffers too. They may double, or grow by about this much. */
+/**
+ * V8 applies the factor of the heap to buffers too. They may double, or grow by about this much.
+ */
 const BUFFER_GROWTH_BYTES = 512 * 1024 * 1024;
 /** An idle heap up to this size gets the limit of V8, which needs less memory. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
-/** V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages. A larger heap than this keeps them, and may double. */
+/**
+ * V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages. A
+ * larger heap than this keeps them, and may double.
+ */
 const LARGE_HEAP_BYTES = 128 * 1024 * 1024;
-/** The heap and the buffers grow up to this part of the memory limit. The young generation and free pages need the rest. */
+/**
+ * The heap and the buffers grow up to this part of the memory limit. The young generation and free
+ * pages need the rest.
+ */
 const GROWTH_END_RATIO = 0.7;
 /** With less growth, the process would do little else than collect garbage. */
 const GROWTH_MIN_PERCENT = 10;
@@ -53,10 +67,12 @@ export function growthPercentOf({ usedBytes, bufferBytes, limitBytes, cpuMs }: H
 /** Returns the flags of V8 for a process that has been busy. */
 function flagsOf(state: HeapState): readonly string[] {
   const flags = [
-    // Under load, V8 can set the limit so close to the size of the heap that a full collection follows each minor one.
+    // Under load, V8 can set the limit so close to the size of the heap that a full collection
+    // follows each minor one.
     `--heap-growing-percent=${growthPercentOf(state)}`,
-    // After a restore, V8 would expect temporary objects of the same code to live long, and allocate them in the old generation.
-    // There they keep young garbage alive: with a million keys, each minor collection took 20 ms instead of 1 ms.
+    // After a restore, V8 would expect temporary objects of the same code to live long, and
+    // allocate them in the old generation. There they keep young garbage alive: with a million
+    // keys, each minor collection took 20 ms instead of 1 ms.
     "--no-allocation-site-pretenuring",
   ];
   if (!HAS_FLAGS_OF_NODE_24) return flags;
@@ -66,7 +82,8 @@ function flagsOf(state: HeapState): readonly string[] {
     // Without this flag, every 64 MB of buffers cause a full garbage collection.
     "--external-memory-accounted-in-global-limit",
     `--${isLarge ? "no-" : ""}memory-reducer-favors-memory`,
-    // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms. Earlier collections are shorter.
+    // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms.
+    // Earlier collections are shorter.
     `--minor-gc-task-trigger=${isLarge ? 60 : 80}`,
   ];
 }
@@ -78,8 +95,8 @@ let currentFlags: readonly string[] | undefined;
 /**
  * Gives a busy process more room for garbage: full collections took a quarter of a server's time.
  *
- * Do not reset these flags for a large heap, not even briefly: it would be far beyond its default limit, and V8 would collect it in
- * one step, which blocks for up to a second at 300 MB.
+ * Do not reset these flags for a large heap, not even briefly: it would be far beyond its default
+ * limit, and V8 would collect it in one step, which blocks for up to a second at 300 MB.
  */
 export function adaptHeapToLoad(): void {
   const { user, system } = process.cpuUsage(lastUsage);
@@ -94,8 +111,8 @@ export function adaptHeapToLoad(): void {
 }
 
 /**
- * Limits dead buffers to 16 MB in a process with little memory. A stream such as a snapshot creates many buffers and few other objects,
- * and V8 would collect them only at 128 MB.
+ * Limits dead buffers to 16 MB in a process with little memory. A stream such as a snapshot creates
+ * many buffers and few other objects, and V8 would collect them only at 128 MB.
  */
 export function limitDeadBuffers(): void {
   const memoryBytes = Math.min(process.constrainedMemory() || Infinity, totalmem());

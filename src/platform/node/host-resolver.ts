@@ -1,9 +1,9 @@
 /**
- * Resolves host names as Consul does: on Linux with /etc/hosts and the name servers of /etc/resolv.conf, on other systems with their
- * own resolver.
+ * Resolves host names as Consul does: on Linux with /etc/hosts and the name servers of
+ * /etc/resolv.conf, on other systems with their own resolver.
  *
- * `getaddrinfo` blocks a thread, Node runs only two calls at a time, and none can be canceled. So a few names without a
- * response would delay all others. A query needs only a socket.
+ * `getaddrinfo` blocks a thread, Node runs only two calls at a time, and none can be canceled. So a
+ * few names without a response would delay all others. A query needs only a socket.
  */
 import { errnoError } from "../go-errors.ts";
 import { queryAddresses, type Answer, type Question } from "./address-query.ts";
@@ -26,6 +26,7 @@ export interface LookupOptions {
 
 /**
  * Returns the addresses of a name, the preferred one first.
+ *
  * @throws {Error} for `lookupError`, or the signal's reason
  */
 export async function resolveHost(host: string, options: LookupOptions): Promise<Addresses> {
@@ -55,7 +56,10 @@ async function searchSources(host: string, signal?: AbortSignal): Promise<readon
   throw Object.assign(new Error(answer.failure ?? "no such host"), { server: answer.server });
 }
 
-/** Returns the addresses of the first name in the search list that has any. Otherwise the first failure, or an empty answer. */
+/**
+ * Returns the addresses of the first name in the search list that has any. Otherwise the first
+ * failure, or an empty answer.
+ */
 async function searchDns(host: string, signal?: AbortSignal): Promise<ServerAnswer | undefined> {
   const settings = readResolvConf();
   const answers: ServerAnswer[] = [];
@@ -71,7 +75,10 @@ async function searchDns(host: string, signal?: AbortSignal): Promise<ServerAnsw
   return answers.find(({ failure }) => failure !== undefined) ?? answers[0];
 }
 
-/** Returns the names to query, in order, without a final dot. Omits invalid names, and those of Tor (RFC 7686). */
+/**
+ * Returns the names to query, in order, without a final dot. Omits invalid names, and those of Tor
+ * (RFC 7686).
+ */
 export function searchList(host: string, { search, ndots }: ResolverSettings): readonly string[] {
   const name = host.replace(/\.$/, "");
   const searched = name === host ? search.map((domain) => `${name}.${domain}`) : [];
@@ -104,7 +111,10 @@ async function askServers(
   }
 }
 
-/** Classes of addresses with the same label and scope, and their precedence (RFC 6724 §2.1), plus 1 for a small scope. The first match counts. */
+/**
+ * Classes of addresses with the same label and scope, and their precedence (RFC 6724 §2.1), plus 1
+ * for a small scope. The first match counts.
+ */
 const CLASSES = [
   { pattern: /^(?:127|169\.254)\./, precedence: 36 },
   { pattern: /^[^:]*$/, precedence: 35 },
@@ -115,7 +125,10 @@ const CLASSES = [
 ] as const;
 const classOf = (address: string) => CLASSES.find(({ pattern }) => pattern.test(address));
 
-/** Sorts by rules 1, 2, 5, 6 and 8 of RFC 6724 §6: a route exists, the source address is of the same class, precedence. */
+/**
+ * Sorts by rules 1, 2, 5, 6 and 8 of RFC 6724 §6: a route exists, the source address is of the same
+ * class, precedence.
+ */
 async function sortAddresses(
   addresses: readonly string[],
   { prefersIpv4 = false }: LookupOptions,
@@ -133,7 +146,10 @@ async function sortAddresses(
   return ranked.toSorted((a, b) => b.rank - a.rank).map(({ address }) => address);
 }
 
-/** Converts an IPv4-mapped IPv6 address (`::ffff:127.0.0.1`), which IPv4 peers of a socket on `::` have. */
+/**
+ * Converts an IPv4-mapped IPv6 address (`::ffff:127.0.0.1`), which IPv4 peers of a socket on `::`
+ * have.
+ */
 export function unmapped(address: string): string {
   return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
 }

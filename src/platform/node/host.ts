@@ -20,7 +20,10 @@ import { readRootFileSystem } from "./root-file-system.ts";
 const GO_OS: Readonly<Record<string, string>> = { win32: "windows", sunos: "solaris" };
 const GO_ARCH: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386", ppc64: "ppc64le" };
 
-/** Sampling interval of the event loop. Each sample wakes the process, and a delay can appear shorter by one interval. */
+/**
+ * Sampling interval of the event loop. Each sample wakes the process, and a delay can appear
+ * shorter by one interval.
+ */
 const RESOLUTION_MS = 200;
 const WINDOW_MS = 10_000;
 const NANOSECONDS_PER_MS = 1e6;
@@ -31,7 +34,10 @@ class LoopDelay {
   #windowSince = 0;
   #lastWindowMs = 0;
 
-  /** Returns the longest delay in the last 10 to 20 seconds, in milliseconds; 0 on the first call, which starts measuring. */
+  /**
+   * Returns the longest delay in the last 10 to 20 seconds, in milliseconds; 0 on the first call,
+   * which starts measuring.
+   */
   read(): number {
     if (this.#histogram === undefined) {
       const { monitorEventLoopDelay } = process.getBuiltinModule("node:perf_hooks");
@@ -88,7 +94,10 @@ export function memoryLimitBytes(): number {
   ));
 }
 
-/** V8's limit includes the young generation, which old objects cannot use. It has 24 MB in the command, and 48 MB by default in Node 20. */
+/**
+ * V8's limit includes the young generation, which old objects cannot use. It has 24 MB in the
+ * command, and 48 MB by default in Node 20.
+ */
 const YOUNG_GENERATION_BYTES = 48 * 1024 * 1024;
 
 function heapBytes(): number {
@@ -105,7 +114,8 @@ function collectGarbage(): void {
     gc = process.getBuiltinModule("node:vm").runInNewContext("gc") as Collect;
   }
   gc();
-  // Another thread frees the dead buffers, and `heapBytes` counts them until it has finished. The next collection waits for that.
+  // Another thread frees the dead buffers, and `heapBytes` counts them until it has finished. The
+  // next collection waits for that.
   gc({ type: "minor" });
 }
 

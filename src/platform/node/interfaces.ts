@@ -1,10 +1,12 @@
 /**
  * The addresses of this machine, as Go's `net.Interfaces` lists them.
  *
- * Go uses a netlink socket on Linux, which Node cannot open. Node's own list omits interfaces that are down or have no carrier,
- * such as Docker's bridge without containers, and has the label of an address (`eth0:1`) instead of its interface. /proc/net shows
- * whether that affects this machine. Only then does the program `ip` run. Without it, the routes show the interface and prefix of an
- * omitted IPv4 address. An address without a route stays unknown: its interface is down, or its prefix has 32 bits.
+ * Go uses a netlink socket on Linux, which Node cannot open. Node's own list omits interfaces that
+ * are down or have no carrier, such as Docker's bridge without containers, and has the label of an
+ * address (`eth0:1`) instead of its interface. /proc/net shows whether that affects this machine.
+ * Only then does the program `ip` run. Without it, the routes show the interface and prefix of an
+ * omitted IPv4 address. An address without a route stays unknown: its interface is down, or its
+ * prefix has 32 bits.
  *
  * On other systems the list is Node's.
  */
@@ -101,7 +103,11 @@ function completeAddresses(
   return lastRun.addresses.length > 0 ? lastRun.addresses : deduced;
 }
 
-/** Also reads the output of BusyBox. @returns no addresses if the program is missing */
+/**
+ * Also reads the output of BusyBox.
+ *
+ * @returns no addresses if the program is missing
+ */
 function runIpAddress(): Address[] {
   const lines = /^(\d+): (\S+) +inet6? ([^\s/]+)(?: peer [^\s/]+)?\/(\d+)/gm;
   return Array.from(
@@ -128,7 +134,10 @@ function readIpv6Addresses(): Address[] {
     }));
 }
 
-/** Returns the main IPv4 table, by network and then by metric. Numbers are signed, as the bitwise operators return them. */
+/**
+ * Returns the main IPv4 table, by network and then by metric. Numbers are signed, as the bitwise
+ * operators return them.
+ */
 function readRoutes(): { name: string; network: number; mask: number; hasGateway: boolean }[] {
   const lines = /^(\S+)\t(\w{8})\t(\w{8})\t(?:\S+\t){4}(\w{8})\t/gm;
   // The bytes of an address are printed as a number of this machine.
@@ -154,7 +163,10 @@ const LINK_FLAGS = {
   multicast: 0x1000,
 };
 
-/** @returns undefined if /sys is missing, or shows another network namespace, as after `unshare --net` */
+/**
+ * @returns undefined if /sys is missing, or shows another network namespace, as after `unshare
+ *   --net`
+ */
 function readLink(name: string, index: number): Link | undefined {
   if (readLinkFile(name, "ifindex") !== String(index)) return undefined;
   const bits = Number(readLinkFile(name, "flags"));
@@ -174,10 +186,12 @@ const readLinkFile = (name: string, file: string): string =>
 
 /** Uses the same sources as go-sockaddr, except that Linux needs no program. */
 export function findDefaultInterface(): string | undefined {
-  if (process.platform === "linux")
+  if (process.platform === "linux") {
     return readRoutes().find(({ mask, hasGateway }) => mask === 0 && hasGateway)?.name;
-  if (process.platform !== "win32")
+  }
+  if (process.platform !== "win32") {
     return /^\s*interface: (\S+)/m.exec(runProgram("route", "-n", "get", "default"))?.[1];
+  }
   const own = /^\s*0\.0\.0\.0\s+0\.0\.0\.0\s+\S+\s+(\S+)/m.exec(runProgram("netstat", "-rn"))?.[1];
   return listInterfaces().find(({ address }) => address === own)?.name;
 }
@@ -189,8 +203,9 @@ function readTable(path: string): string {
     descriptor = openSync(path, "r");
     const page = Buffer.allocUnsafe(PAGE_BYTES);
     let text = "";
-    for (let size; text.length < TABLE_MAX_BYTES && (size = readSync(descriptor, page)) > 0;)
+    for (let size; text.length < TABLE_MAX_BYTES && (size = readSync(descriptor, page)) > 0;) {
       text += page.toString("latin1", 0, size);
+    }
     return text;
   } catch {
     return "";

@@ -1,4 +1,7 @@
-/** Each test fails if Node drops or changes a private interface. interop/agent/node-internals.test.ts runs them on the installed Node too. */
+/**
+ * Each test fails if Node drops or changes a private interface.
+ * interop/agent/node-internals.test.ts runs them on the installed Node too.
+ */
 import { once } from "node:events";
 import { createServer as createHttpServer, type IncomingMessage } from "node:http";
 import { connect as connectHttp2, performServerHandshake } from "node:http2";
@@ -122,7 +125,10 @@ test("the TLS socket of a server tells whether it trusts the certificate of the 
   });
 });
 
-/** Breaks the methods of a socket that Node has made of a stream, as their assertions do, and calls them as native code does. */
+/**
+ * Breaks the methods of a socket that Node has made of a stream, as their assertions do, and calls
+ * them as native code does.
+ */
 function expectLateWritesToFail(socket: object, protect: () => void): void {
   for (const name of ["doWrite", "doShutdown"]) Reflect.set(socket, name, () => expect.fail(name));
   protect();

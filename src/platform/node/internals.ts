@@ -1,6 +1,7 @@
 /**
- * All use of Node's private interfaces. They can change without a compiler error, so internals.test.ts tests each on real sockets.
- * docs/internals/decisions.md lists when each can be deleted. Add no more.
+ * All use of Node's private interfaces. They can change without a compiler error, so
+ * internals.test.ts tests each on real sockets. docs/internals/decisions.md lists when each can be
+ * deleted. Add no more.
  */
 import type { Server } from "node:http";
 import type { Http2Session } from "node:http2";
@@ -10,7 +11,10 @@ import type { TLSSocket } from "node:tls";
 /** Passes a chunk to a stream; null is the end. Returns false to stop the reading of its socket. */
 type Push = (chunk: Uint8Array | null) => boolean;
 
-/** Lets `intercept` see each chunk that Node's native code gives to a stream, before the stream buffers or emits it. */
+/**
+ * Lets `intercept` see each chunk that Node's native code gives to a stream, before the stream
+ * buffers or emits it.
+ */
 export function interceptPush(
   stream: Readable,
   intercept: (chunk: Buffer | null, push: Push) => boolean,
@@ -33,12 +37,18 @@ export function readingHandleOf(socket: Duplex): SocketHandle | undefined {
   return handle?.reading === true && !socket.destroyed ? handle : undefined;
 }
 
-/** Reports an invalid record or an alert after the handshake. A server's socket emits no other event then. */
+/**
+ * Reports an invalid record or an alert after the handshake. A server's socket emits no other event
+ * then.
+ */
 export function onTlsError(secured: TLSSocket, listener: (error: Error) => void): void {
   secured.on("_tlsError", listener);
 }
 
-/** Returns why OpenSSL distrusts the certificate of a client. Only Node's own TLS server sets `authorizationError`. */
+/**
+ * Returns why OpenSSL distrusts the certificate of a client. Only Node's own TLS server sets
+ * `authorizationError`.
+ */
 export function verificationErrorOf(secured: TLSSocket): Error | undefined {
   const handle = Reflect.get(secured, "_handle") as { verifyError(): Error | null | undefined };
   return handle.verifyError() ?? undefined;
@@ -48,8 +58,9 @@ export function verificationErrorOf(secured: TLSSocket): Error | undefined {
 const EPIPE = -32;
 
 /**
- * Makes a write fail that native code starts while the socket ends. A peer can cause it, for example with a GOAWAY frame of HTTP/2.
- * Otherwise, an assertion of Node would end the process.
+ * Makes a write fail that native code starts while the socket ends. A peer can cause it, for
+ * example with a GOAWAY frame of HTTP/2. Otherwise, an assertion of Node would end the process.
+ *
  * @param socket that Node has made of a stream. A real socket needs no correction.
  */
 function catchLateWrites(socket: object): void {
@@ -73,17 +84,22 @@ export function protectTlsSocket(secured: TLSSocket): void {
 
 const ignoreError = (): void => {};
 
-/** Works around two defects of Node that the peer of a session can trigger. Call it before adding listeners. */
+/**
+ * Works around two defects of Node that the peer of a session can trigger. Call it before adding
+ * listeners.
+ */
 export function protectSession(session: Http2Session): void {
   catchLateWrites(session.socket);
-  // Native code refers to a session whose settings were not acknowledged. A listener can refer to the native session in turn, through the
-  // connection and the stack trace of its error. The garbage collector would never free this cycle.
+  // Native code refers to a session whose settings were not acknowledged. A listener can refer to
+  // the native session in turn, through the connection and the stack trace of its error. The
+  // garbage collector would never free this cycle.
   session.once("close", () => session.removeAllListeners().on("error", ignoreError));
 }
 
 /**
- * Frees each HTTP/1 parser with its connection. A parser keeps copies of up to 64 earlier header names and values, and Node would pass
- * them on to another connection. `setMaxIdleHTTPParsers` does not accept 0.
+ * Frees each HTTP/1 parser with its connection. A parser keeps copies of up to 64 earlier header
+ * names and values, and Node would pass them on to another connection. `setMaxIdleHTTPParsers` does
+ * not accept 0.
  */
 export function disableParserPool(): void {
   // Other runtimes may not have the module.
@@ -92,8 +108,9 @@ export function disableParserPool(): void {
 }
 
 /**
- * Gives a connection to an HTTP server, which then parses only the bytes that are passed to the returned function. The server also
- * responds to the requests of a client that has closed its side.
+ * Gives a connection to an HTTP server, which then parses only the bytes that are passed to the
+ * returned function. The server also responds to the requests of a client that has closed its
+ * side.
  */
 export function attachParser(server: Server, stream: Duplex): (bytes: Buffer) => void {
   Object.assign(server, { httpAllowHalfOpen: true });

@@ -1,8 +1,10 @@
 /**
- * Sockets. Streams are Node's own, without a wrapper, and datagrams need no resolver, callback or extra object per packet.
+ * Sockets. Streams are Node's own, without a wrapper, and datagrams need no resolver, callback or
+ * extra object per packet.
  *
- * Node's socket modules are loaded on first use, since commands such as `version` do not need them. Rollcall's own modules
- * are loaded at startup: an update can replace their files while the agent runs.
+ * Node's socket modules are loaded on first use, since commands such as `version` do not need them.
+ * Rollcall's own modules are loaded at startup: an update can replace their files while the agent
+ * runs.
  */
 import type { Socket as UdpSocket } from "node:dgram";
 import type { Server, Socket } from "node:net";
@@ -35,7 +37,10 @@ const BACKLOG = 4096;
 const PORT_TRIES_MAX = 10;
 
 const LAST_PORT = 65_535;
-/** A DNS name with its final dot. `dns.lookup` normalizes a name in quadratic time for combining marks. */
+/**
+ * A DNS name with its final dot. `dns.lookup` normalizes a name in quadratic time for combining
+ * marks.
+ */
 const HOST_MAX_CHARS = 254;
 
 export const nodeNetwork: Network = {
@@ -77,7 +82,10 @@ async function bindDatagram(
   }
 }
 
-/** Uses two sockets: Node cannot enable IPv4 on a UDP socket for IPv6 if the system disables that (`net.ipv6.bindv6only`). */
+/**
+ * Uses two sockets: Node cannot enable IPv4 on a UDP socket for IPv6 if the system disables that
+ * (`net.ipv6.bindv6only`).
+ */
 async function bindBothFamilies(
   local: IpAddress,
   bind: (address: IpAddress) => Promise<DatagramSocket>,
@@ -149,7 +157,10 @@ async function bindOneFamily(
   };
 }
 
-/** Replaces Node's lookup, which would call the system resolver for each packet: hosts are addresses already. */
+/**
+ * Replaces Node's lookup, which would call the system resolver for each packet: hosts are addresses
+ * already.
+ */
 function literalAddress(
   host: string,
   _options: unknown,

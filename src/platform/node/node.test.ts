@@ -21,7 +21,8 @@ platformConformance("real", async () => {
     platform,
     directory,
     socketPath: join(root, "socket"),
-    // In steps, so that a stall of the process shortens one step only, and timers fire in the others.
+    // In steps, so that a stall of the process shortens one step only, and timers fire in the
+    // others.
     elapse: async (durationMs) => {
       for (let passedMs = 0; passedMs <= durationMs; passedMs += 1) {
         await new Promise<void>((resolve) => {

@@ -1,12 +1,16 @@
-/** Connections and datagrams to addresses. Names are resolved before, by code that uses these sockets too. */
+/**
+ * Connections and datagrams to addresses. Names are resolved before, by code that uses these
+ * sockets too.
+ */
 import type { Socket } from "node:net";
 import { dialError, refusedDatagramError } from "../go-errors.ts";
 import type { ConnectOptions, IpAddress, SocketPath } from "../platform.ts";
 import { nodeClock } from "./clock.ts";
 
 /**
- * Detects peers that disappeared without closing the connection, for example after a power loss. The delay, interval and count of the
- * probes are Go's: with Node's, an outage of 10 s closes idle connections. Older versions of Node ignore the last two.
+ * Detects peers that disappeared without closing the connection, for example after a power loss.
+ * The delay, interval and count of the probes are Go's: with Node's, an outage of 10 s closes idle
+ * connections. Older versions of Node ignore the last two.
  */
 export function enableKeepalive(stream: {
   setKeepAlive(enable: true, delayMs: number, intervalMs: number, count: number): unknown;
@@ -50,8 +54,10 @@ export function dial(
 }
 
 /**
- * Returns the first connection to one of several addresses (RFC 8305 §5). An attempt starts when the previous one has failed or is
- * slow. Node's `autoSelectFamily` would cancel a slow attempt, although it can be the only one that succeeds.
+ * Returns the first connection to one of several addresses (RFC 8305 §5). An attempt starts when
+ * the previous one has failed or is slow. Node's `autoSelectFamily` would cancel a slow attempt,
+ * although it can be the only one that succeeds.
+ *
  * @throws the error of the first address if all fail, as in Go; the signal's reason
  */
 export async function dialAny(
@@ -91,8 +97,9 @@ export async function dialAny(
 }
 
 /**
- * Sends a datagram and returns the first response that `accepts`. Uses a connected socket: only then does the kernel report a closed
- * port, and filter datagrams of other senders.
+ * Sends a datagram and returns the first response that `accepts`. Uses a connected socket: only
+ * then does the kernel report a closed port, and filter datagrams of other senders.
+ *
  * @throws {RollcallError} `net/dial`, or the signal's reason
  */
 export async function exchange(
@@ -129,7 +136,10 @@ export async function exchange(
   }
 }
 
-/** Returns the address from which the system would send to `host`; undefined if there is no route. Sends nothing. */
+/**
+ * Returns the address from which the system would send to `host`; undefined if there is no route.
+ * Sends nothing.
+ */
 export function sourceAddressFor(host: string): Promise<string | undefined> {
   const socket = createUdpSocket(host);
   return new Promise<string | undefined>((resolve) => {

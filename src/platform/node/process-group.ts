@@ -1,15 +1,20 @@
-/** A child process with all processes that it starts, and a watchdog that ends them if this process is killed. */
+/**
+ * A child process with all processes that it starts, and a watchdog that ends them if this process
+ * is killed.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 
 const POLL_MS = 50;
 
 /**
- * Reads the argument for `kill`. If its input then ends, the parent has died: it sends SIGTERM, and SIGKILL
- * after five seconds. Node has no access to PR_SET_PDEATHSIG, which would reach only one process.
+ * Reads the argument for `kill`. If its input then ends, the parent has died: it sends SIGTERM, and
+ * SIGKILL after five seconds. Node has no access to PR_SET_PDEATHSIG, which would reach only one
+ * process.
  *
- * The child already runs before the parent can send its process ID. If the parent dies then, the targets are the processes
- * with the ID `$1` in their environment. Only Linux shows that, and only after the child's `exec`, for which the script sleeps.
+ * The child already runs before the parent can send its process ID. If the parent dies then, the
+ * targets are the processes with the ID `$1` in their environment. Only Linux shows that, and only
+ * after the child's `exec`, for which the script sleeps.
  */
 const WATCHDOG = `if read target; then read nothing; else
   sleep 1; target=$(grep -ls "$1" /proc/[0-9]*/environ | cut -d/ -f3)

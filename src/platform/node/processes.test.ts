@@ -94,8 +94,9 @@ test("a program gets sockets if no shell can create pipes", async () => {
     );
   try {
     // The first programs use up the spare pipes.
-    for (let i = 0; i < 4; i += 1)
+    for (let i = 0; i < 4; i += 1) {
       expect(outputOf(await run(["cat"], { stdin: Buffer.from("in") }))).toBe("in");
+    }
     expect(await run(shell("test -p /dev/stdout"))).toMatchObject({ code: 1 });
   } finally {
     spy.mockRestore();

@@ -1,6 +1,6 @@
 /**
- * Child processes. Each has its own process group, so that an abort kills its children too. Windows has no process groups;
- * there only the child itself is killed.
+ * Child processes. Each has its own process group, so that an abort kills its children too. Windows
+ * has no process groups; there only the child itself is killed.
  */
 import type { ChildProcess } from "node:child_process";
 import type { EventEmitter } from "node:events";
@@ -33,7 +33,10 @@ async function run(request: ProcessRequest): Promise<ProcessResult> {
   }
 }
 
-/** Returns the environment with which the command was started. bin/rollcall and bin/launch.cjs rename the variables of Node. */
+/**
+ * Returns the environment with which the command was started. bin/rollcall and bin/launch.cjs
+ * rename the variables of Node.
+ */
 export function originalEnv(): NodeJS.ProcessEnv {
   return Object.fromEntries(
     Object.entries(process.env).map(([name, value]) => [

@@ -1,6 +1,7 @@
 /**
- * Limits the TLS records that one iteration of the event loop decrypts. One read of a socket can contain 3,000 records, and Node decrypts
- * them all, even if the stream is paused or destroyed. So only stopping the other sockets helps against thousands of such clients.
+ * Limits the TLS records that one iteration of the event loop decrypts. One read of a socket can
+ * contain 3,000 records, and Node decrypts them all, even if the stream is paused or destroyed. So
+ * only stopping the other sockets helps against thousands of such clients.
  */
 import type { Duplex } from "node:stream";
 import { interceptPush, readingHandleOf } from "./internals.ts";

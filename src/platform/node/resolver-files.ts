@@ -1,4 +1,7 @@
-/** Reads the files that configure the lookup of names, as Go does: hosts(5), resolv.conf(5) and nsswitch.conf(5). */
+/**
+ * Reads the files that configure the lookup of names, as Go does: hosts(5), resolv.conf(5) and
+ * nsswitch.conf(5).
+ */
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { errnoOf } from "../go-errors.ts";
@@ -63,7 +66,10 @@ export function parseHosts(text: string): ReadonlyMap<string, readonly string[]>
   return hosts;
 }
 
-/** Returns the order of `files` and `dns`. Other sources need the C library. Without `dns`, they probably replace it: then the default applies. */
+/**
+ * Returns the order of `files` and `dns`. Other sources need the C library. Without `dns`, they
+ * probably replace it: then the default applies.
+ */
 export function parseNsswitch(text: string): readonly ("files" | "dns")[] {
   const [, line = ""] = /^[ \t]*hosts[ \t]*:([^#\n]*)/m.exec(text) ?? [];
   const named: readonly string[] = line.replace(/\[.*?\]/g, " ").match(/\S+/g) ?? [];
@@ -85,7 +91,10 @@ export const readResolvConf = cachedFile("/etc/resolv.conf", (text) =>
   parseResolvConf(text, hostname()),
 );
 
-/** Returns a function that returns the parsed file. It reads synchronously, so that it does not wait for the thread pool. */
+/**
+ * Returns a function that returns the parsed file. It reads synchronously, so that it does not wait
+ * for the thread pool.
+ */
 function cachedFile<T>(path: string, parse: (text: string) => T): () => T {
   let cached: { readonly text: string; readonly value: T; readonly readAt: number } | undefined;
   return () => {
@@ -97,7 +106,11 @@ function cachedFile<T>(path: string, parse: (text: string) => T): () => T {
   };
 }
 
-/** A missing file is empty. @param fallback for other errors, such as a lack of descriptors */
+/**
+ * A missing file is empty.
+ *
+ * @param fallback for other errors, such as a lack of descriptors
+ */
 function readOr(path: string, fallback: string): string {
   try {
     return readFileSync(path, "utf8");

@@ -1,16 +1,20 @@
 /**
  * Tells systemd that the service is ready (sd_notify(3)).
  *
- * By default, systemd accepts the message only from the main process of a unit, and Node cannot create the Unix datagram
- * socket for it. So a short script connects one, and passes it to this process over Node's IPC channel. Node does not know this
- * type of socket, but its descriptor stays open until the channel closes.
+ * By default, systemd accepts the message only from the main process of a unit, and Node cannot
+ * create the Unix datagram socket for it. So a short script connects one, and passes it to this
+ * process over Node's IPC channel. Node does not know this type of socket, but its descriptor stays
+ * open until the channel closes.
  */
 import { once } from "node:events";
 import { readdirSync, readlinkSync, writeSync } from "node:fs";
 
 const HELPER_LIMIT_MS = 20_000;
 
-/** Each script connects to its argument, sends the socket with its inode number to descriptor 3, and waits. */
+/**
+ * Each script connects to its argument, sends the socket with its inode number to descriptor 3, and
+ * waits.
+ */
 const PYTHON = `import array, os, socket as s, sys
 peer = s.socket(s.AF_UNIX, s.SOCK_DGRAM | s.SOCK_NONBLOCK)
 peer.connect("\\0" + sys.argv[1][1:] if sys.argv[1][0] == "@" else sys.argv[1])
@@ -19,7 +23,10 @@ rights = (s.SOL_SOCKET, s.SCM_RIGHTS, array.array("i", [peer.fileno()]))
 channel.sendmsg([b"%d\\n" % os.fstat(peer.fileno()).st_ino], [rights])
 os.read(0, 1)`;
 
-/** Perl has no sendmsg. The numbers and the layouts of iovec, cmsghdr and msghdr are those of Linux on x64 and arm64. */
+/**
+ * Perl has no sendmsg. The numbers and the layouts of iovec, cmsghdr and msghdr are those of Linux
+ * on x64 and arm64.
+ */
 const PERL = `use Socket;
 socket(PEER, AF_UNIX, SOCK_DGRAM | 04000, 0) && connect(PEER, pack("S a*", AF_UNIX, $ARGV[0] =~ s/^@/\\0/r)) or die;
 $line = (stat PEER)[1] . "\\n";
@@ -29,7 +36,10 @@ $message = pack("x16 P Q P Q x8", $iovec, 1, $rights, length $rights);
 syscall(${process.arch === "arm64" ? 211 : 46}, 3, $message, 0) > 0 or die;
 <STDIN>`;
 
-/** Debian, Ubuntu and SUSE always have Perl. Fedora and RHEL have Python, which RHEL 8 keeps outside of PATH. */
+/**
+ * Debian, Ubuntu and SUSE always have Perl. Fedora and RHEL have Python, which RHEL 8 keeps outside
+ * of PATH.
+ */
 const HELPERS = [
   ["perl", "-e", PERL, "--"],
   ["python3", "-ISc", PYTHON],
@@ -38,7 +48,8 @@ const HELPERS = [
 
 /**
  * @param address the value of NOTIFY_SOCKET
- * @returns whether this process has sent the message. Otherwise `systemd-notify` has, which needs `NotifyAccess=all`.
+ * @returns whether this process has sent the message. Otherwise `systemd-notify` has, which needs
+ *   `NotifyAccess=all`.
  * @throws {Error} if neither could send it
  */
 export async function notifySystemd(address: string): Promise<boolean> {

@@ -1,15 +1,21 @@
-/** Node's pool of threads, which runs disk calls, compression and some cryptography. A call to a hung disk keeps its thread. */
+/**
+ * Node's pool of threads, which runs disk calls, compression and some cryptography. A call to a
+ * hung disk keeps its thread.
+ */
 import { access } from "node:fs";
 
 /**
- * More than a hung disk can occupy: 18 calls of the agent (disk-deadlines.ts), about five of Raft, and one each of the log file and
- * the lock. Node's default is 4.
+ * More than a hung disk can occupy: 18 calls of the agent (disk-deadlines.ts), about five of Raft,
+ * and one each of the log file and the lock. Node's default is 4.
  */
 const THREAD_COUNT = 28;
 const EXIT_WAIT_MS = 1000;
 const POLL_MS = 2;
 
-/** Call it before the first use of the pool, which reads the variable then. Child processes do not inherit it. */
+/**
+ * Call it before the first use of the pool, which reads the variable then. Child processes do not
+ * inherit it.
+ */
 export function startThreadPool(): void {
   process.env["UV_THREADPOOL_SIZE"] = String(THREAD_COUNT);
   access(process.execPath, () => {});
@@ -19,7 +25,10 @@ export function startThreadPool(): void {
 const hasDiskCall = (): boolean =>
   process.getActiveResourcesInfo().some((type) => /^FSReq|CloseReq$/.test(type));
 
-/** Exits, also while a disk hangs. `process.exit` would wait for the threads forever, so the process kills itself then. */
+/**
+ * Exits, also while a disk hangs. `process.exit` would wait for the threads forever, so the process
+ * kills itself then.
+ */
 export function exitProcess(code: number, endsAt = performance.now() + EXIT_WAIT_MS): void {
   if (hasDiskCall()) {
     if (performance.now() < endsAt) return void setTimeout(exitProcess, POLL_MS, code, endsAt);
@@ -28,7 +37,10 @@ export function exitProcess(code: number, endsAt = performance.now() + EXIT_WAIT
   process.exit(code);
 }
 
-/** Call it when the program has ended: a disk call that it has given up would keep the process running. */
+/**
+ * Call it when the program has ended: a disk call that it has given up would keep the process
+ * running.
+ */
 export function exitIfDiskHangs(code: number): void {
   setTimeout(() => hasDiskCall() && exitProcess(code), EXIT_WAIT_MS).unref();
 }

@@ -21,7 +21,11 @@ test("clients and servers prefer X25519, whatever the OpenSSL configuration of t
   stream.destroy();
 });
 
-/** Connects to a server with `no-subject.pem`. @returns the error of the client or the server; "" if there is none */
+/**
+ * Connects to a server with `no-subject.pem`.
+ *
+ * @returns the error of the client or the server; "" if there is none
+ */
 async function handshake(network: Network, client: TlsContext, serverCa?: string): Promise<string> {
   const { signal } = new AbortController();
   const pair = { cert: pem("no-subject.pem"), key: pem("no-subject.key") };

@@ -1,4 +1,7 @@
-/** TLS clients and servers. Uses the system's certificate authorities, which Node does not read, and Go's error texts. */
+/**
+ * TLS clients and servers. Uses the system's certificate authorities, which Node does not read, and
+ * Go's error texts.
+ */
 import { promises as fs } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Duplex } from "node:stream";
@@ -38,6 +41,7 @@ const TLS_TEXTS: Readonly<Record<string, string>> = {
 
 /**
  * Performs the TLS handshake on a connected stream, and takes ownership of it.
+ *
  * @param host expected name in the certificate, unless `options.serverName` is set
  * @throws {RollcallError} `net/dial`, or the signal's reason; the stream is destroyed then
  */
@@ -82,6 +86,7 @@ export async function secure(
 
 /**
  * Returns why a server's certificate is not for the expected peer.
+ *
  * @param names alternative names of the certificate in OpenSSL's format
  */
 export function identityError(
@@ -121,7 +126,8 @@ function handshake(secured: TLSSocket, signal: AbortSignal): Promise<void> {
 /** Returns Go's text for an error of Node's TLS. */
 export function errorText(error: unknown): string {
   const code = errnoOf(error) ?? "";
-  // The code of a peer that closed the connection. After a TCP reset the error also has a `syscall`.
+  // The code of a peer that closed the connection. After a TCP reset the error also has a
+  // `syscall`.
   const isClosed = code === "ECONNRESET" && !("syscall" in (error as object));
   return isClosed ? "EOF" : (TLS_TEXTS[code] ?? alertText(code) ?? errnoText(error));
 }
@@ -145,8 +151,8 @@ function alertText(code: string): string | undefined {
 }
 
 /**
- * Key exchanges, in Go's order. The OpenSSL configuration of some machines prefers P-384, which takes five times as long. With
- * FIPS, which has no X25519, that configuration applies.
+ * Key exchanges, in Go's order. The OpenSSL configuration of some machines prefers P-384, which
+ * takes five times as long. With FIPS, which has no X25519, that configuration applies.
  */
 const GROUPS = "X25519:P-256:P-384:P-521";
 
@@ -156,7 +162,9 @@ const SYSTEM_CONTEXT: TlsContext = {};
 /** A security level of OpenSSL, as the end of a list of ciphers. "" is the default level. */
 type SecurityLevel = "" | ":@SECLEVEL=0" | ":@SECLEVEL=1";
 
-/** The signature algorithms of level 0. OpenSSL offers those with SHA-1 only if a list names them. */
+/**
+ * The signature algorithms of level 0. OpenSSL offers those with SHA-1 only if a list names them.
+ */
 const SIGNATURES_WITH_SHA1 = [
   ...["256", "384", "512"].map(
     (bits) => `ECDSA+SHA${bits}:rsa_pss_rsae_sha${bits}:rsa_pss_pss_sha${bits}:RSA+SHA${bits}`,
@@ -187,19 +195,22 @@ async function createContext(options: TlsContext, level: SecurityLevel): Promise
   const tls = process.getBuiltinModule("node:tls");
   try {
     return tls.createSecureContext({
-      // Node's default would add those of NODE_EXTRA_CA_CERTS, which bin/launch.cjs cannot hide from it.
+      // Node's default would add those of NODE_EXTRA_CA_CERTS, which bin/launch.cjs cannot hide
+      // from it.
       ca: authorities.length > 0 ? authorities : [...tls.rootCertificates],
       // As in Go, each authority is trusted, also an intermediate one without its root.
       allowPartialTrustChain: true,
       ...(cert === undefined ? {} : { cert: withIssuer(cert, ca) }),
       ...(key === undefined ? {} : { key }),
       ...(minVersion === undefined ? {} : { minVersion }),
-      // As in Go. With DHE, a server can choose a group that costs its client one second of processor time.
+      // As in Go. With DHE, a server can choose a group that costs its client one second of
+      // processor time.
       ciphers: (ciphers ?? `${tls.DEFAULT_CIPHERS}:!kDHE`) + level,
       ...(level === ":@SECLEVEL=0" && getFips() === 0 ? { sigalgs: SIGNATURES_WITH_SHA1 } : {}),
       honorCipherOrder: prefersOwnCiphers,
       ...(ecdhCurve === undefined ? {} : { ecdhCurve }),
-      // As in Go. Clients could use much CPU time with renegotiation. Without it, servers need not support RFC 5746.
+      // As in Go. Clients could use much CPU time with renegotiation. Without it, servers need not
+      // support RFC 5746.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_LEGACY_SERVER_CONNECT,
       // OpenSSL refuses to resume the session of a client with a certificate without it.
       sessionIdContext: "rollcall",
@@ -210,8 +221,9 @@ async function createContext(options: TlsContext, level: SecurityLevel): Promise
 }
 
 /**
- * Appends the issuer of a single certificate, if it is known. Otherwise OpenSSL searches and verifies it during each
- * handshake, which takes a fifth of its time, and sends the same certificates.
+ * Appends the issuer of a single certificate, if it is known. Otherwise OpenSSL searches and
+ * verifies it during each handshake, which takes a fifth of its time, and sends the same
+ * certificates.
  */
 function withIssuer(cert: string, ca = ""): string {
   const [leaf, ...issuers] = certificateBlocks(cert);
@@ -247,6 +259,7 @@ function limitRecords(secured: TLSSocket): void {
 
 /**
  * Performs the handshake as the server on an accepted stream, and takes ownership of it.
+ *
  * @throws {RollcallError} `net/dial`, or the signal's reason; the stream is destroyed then
  */
 export async function secureAccepted(
@@ -324,9 +337,10 @@ function serverHandshake(
 /**
  * Returns why the client's certificate is missing or invalid.
  *
- * A client can resume a session that it started where no certificate is required, or before its certificate expired. Then
- * OpenSSL verifies nothing, and reports no error. Otherwise it reports only a missing one during the handshake; Node's own
- * TLS server asks for the result of the verification in the same way, but accepts no streams with their deadlines.
+ * A client can resume a session that it started where no certificate is required, or before its
+ * certificate expired. Then OpenSSL verifies nothing, and reports no error. Otherwise it reports
+ * only a missing one during the handshake; Node's own TLS server asks for the result of the
+ * verification in the same way, but accepts no streams with their deadlines.
  */
 function clientCertificateError(secured: TLSSocket): string | undefined {
   const certificate = secured.getPeerX509Certificate();
@@ -349,10 +363,16 @@ const BUNDLES = [
   "/etc/ssl/cert.pem",
 ];
 const DIRECTORIES = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
-/** A directory has hundreds of files. One at a time would delay the first handshake of a busy agent, and all need many descriptors. */
+/**
+ * A directory has hundreds of files. One at a time would delay the first handshake of a busy agent,
+ * and all need many descriptors.
+ */
 const BATCH_FILES = 32;
 
-/** Reads the authorities of the system where Go looks for them. `SSL_CERT_FILE` and `SSL_CERT_DIR` replace the default places. */
+/**
+ * Reads the authorities of the system where Go looks for them. `SSL_CERT_FILE` and `SSL_CERT_DIR`
+ * replace the default places.
+ */
 async function readSystemAuthorities(): Promise<readonly string[]> {
   const { SSL_CERT_FILE: file = "", SSL_CERT_DIR: directories = "" } = process.env;
   let bundle = "";

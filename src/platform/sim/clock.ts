@@ -2,12 +2,14 @@
  * Virtual time, which advances only when a test requests it.
  *
  * Invariants:
- *   1. Timers fire in the order of their instants; equal ones in the order in which they were started.
- *   2. While a timer fires, `now()` is the instant at which it was due.
- *   3. `run`, `until` and `settle` let pending ticks, promises and streams run before time advances, in Node's order.
- *      `advance` does not, because it is synchronous.
  *
- * Work on threads (compression, WebCrypto) takes no virtual time: await it, or pass it to `stopDuring`.
+ * 1. Timers fire in the order of their instants; equal ones in the order in which they were started.
+ * 2. While a timer fires, `now()` is the instant at which it was due.
+ * 3. `run`, `until` and `settle` let pending ticks, promises and streams run before time advances, in
+ *    Node's order. `advance` does not, because it is synchronous.
+ *
+ * Work on threads (compression, WebCrypto) takes no virtual time: await it, or pass it to
+ * `stopDuring`.
  */
 import { strict as assert } from "node:assert";
 import { yieldToEventLoop, runSteps } from "../node/event-loop.ts";
@@ -46,7 +48,10 @@ export class SimClock implements Clock {
     return { [Symbol.dispose]: () => this.#timers.remove(timer) };
   }
 
-  /** As `after` without a delay, for the scheduler. It belongs to the process, so its timer is no leak of the code under test. */
+  /**
+   * As `after` without a delay, for the scheduler. It belongs to the process, so its timer is no
+   * leak of the code under test.
+   */
   afterIteration(fire: () => void): void {
     this.#iterationCount += 1;
     this.after(0, () => {
@@ -78,7 +83,10 @@ export class SimClock implements Clock {
     this.#nowMs = end;
   }
 
-  /** Advances time by `durationMs`. All work that a timer triggers completes before the next timer fires. */
+  /**
+   * Advances time by `durationMs`. All work that a timer triggers completes before the next timer
+   * fires.
+   */
   async run(durationMs: number): Promise<void> {
     const end = this.#endOf(durationMs);
     await this.settle();
@@ -88,12 +96,14 @@ export class SimClock implements Clock {
 
   /** Completes all work that needs no further time. Fires no timers. */
   async settle(): Promise<void> {
-    for (let i = 0; i < SETTLE_ITERATIONS; i = this.#threadWorkCount > 0 ? 0 : i + 1)
+    for (let i = 0; i < SETTLE_ITERATIONS; i = this.#threadWorkCount > 0 ? 0 : i + 1) {
       await yieldToEventLoop();
+    }
   }
 
   /**
    * Advances time until `work` is settled.
+   *
    * @throws the error of `work`, or an Error after `limitMs`
    */
   async until<T>(work: Promise<T>, limitMs = 3_600_000): Promise<T> {

@@ -4,7 +4,10 @@ import type { SimRandom } from "./random.ts";
 
 export const DAMAGE_KINDS = ["flipped bit", "zeroed block", "truncation", "loss"] as const;
 
-/** Returns damage of this kind. It usually hits data, and not the preallocated space at the end. An empty file can only be lost. */
+/**
+ * Returns damage of this kind. It usually hits data, and not the preallocated space at the end. An
+ * empty file can only be lost.
+ */
 export function drawDamage(kind: Damage["kind"], content: Uint8Array, random: SimRandom): Damage {
   if (kind === "loss" || content.byteLength === 0) return { kind: "loss" };
   const offset = random.between(0, (random.chance(0.9) ? usedBytes(content) : content.length) - 1);

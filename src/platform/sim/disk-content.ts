@@ -1,11 +1,12 @@
 /**
  * The content of a simulated file, and the effect of a crash on unsynced changes.
  *
- * Each change since the last sync can be undone. A crash undoes them all, then repeats each at random: completely, not at
- * all, only its first part, or only some sectors. So a later write can survive an earlier lost one, with zeros in the gap, as
- * on a real disk.
+ * Each change since the last sync can be undone. A crash undoes them all, then repeats each at
+ * random: completely, not at all, only its first part, or only some sectors. So a later write can
+ * survive an earlier lost one, with zeros in the gap, as on a real disk.
  *
- * After a failed sync, readers still see the changes, but no later sync writes them. Linux does the same.
+ * After a failed sync, readers still see the changes, but no later sync writes them. Linux does the
+ * same.
  */
 import type { SimRandom } from "./random.ts";
 

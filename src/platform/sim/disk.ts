@@ -1,9 +1,10 @@
 /**
  * A simulated disk that can lose unsynced writes.
  *
- * `crash()` simulates a power loss: open files become invalid, and the seed determines which writes since the last sync
- * survive (disk-content.ts), and whether pending replacements take effect. Further faults: `capacityBytes` limits the space,
- * `failSyncs` makes syncs fail, `pace` delays all calls, `hang` blocks them, and `damage` changes or removes a file.
+ * `crash()` simulates a power loss: open files become invalid, and the seed determines which writes
+ * since the last sync survive (disk-content.ts), and whether pending replacements take effect.
+ * Further faults: `capacityBytes` limits the space, `failSyncs` makes syncs fail, `pace` delays all
+ * calls, `hang` blocks them, and `damage` changes or removes a file.
  */
 import { dirname, resolve } from "node:path/posix";
 import { RollcallError } from "../../errors/index.ts";
@@ -24,7 +25,10 @@ export type Damage =
   | Readonly<{ kind: "truncation"; sizeBytes: number }>
   | Readonly<{ kind: "loss" }>;
 
-/** @param operation "open" (also of `list` and `replace`), "read", "write", "sync", "truncate", "rename", "link", "mkdir" or "remove" */
+/**
+ * @param operation "open" (also of `list` and `replace`), "read", "write", "sync", "truncate",
+ *   "rename", "link", "mkdir" or "remove"
+ */
 type CallFilter = (operation: string, path: string) => boolean;
 
 export class SimDisk implements Disk {
@@ -202,14 +206,20 @@ export class SimDisk implements Disk {
     return new Map(files.map(([path, { sizeBytes }]) => [path, sizeBytes]));
   }
 
-  /** Returns a copy of a file's content. Takes no time. @throws {Error} if there is no such file */
+  /**
+   * Returns a copy of a file's content. Takes no time.
+   *
+   * @throws {Error} if there is no such file
+   */
   peek(path: string): Uint8Array {
     const content = this.#contentOf(path);
     return content.read(0, content.sizeBytes);
   }
 
   /**
-   * Damages a file, also an open one. A process can still use a lost file that it has opened before, as on Linux.
+   * Damages a file, also an open one. A process can still use a lost file that it has opened
+   * before, as on Linux.
+   *
    * @throws {Error} if there is no such file
    */
   damage(path: string, damage: Damage): void {
@@ -226,7 +236,9 @@ export class SimDisk implements Disk {
     }
   }
 
-  /** Blocks new calls until disposed: all, or those that `blocks` selects. Then they take effect. */
+  /**
+   * Blocks new calls until disposed: all, or those that `blocks` selects. Then they take effect.
+   */
   hang(blocks: CallFilter = () => true): Disposable {
     let release = (): void => {};
     const hang = { blocks, released: new Promise<void>((resolved) => (release = resolved)) };

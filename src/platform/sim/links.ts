@@ -1,9 +1,11 @@
 /**
- * The links between simulated hosts: latency, loss, duplication, reordering, bandwidth, partitions, and hosts that are
- * paused or slow, or have a wrong time. One seed determines all random choices. A hash over all decisions shows whether two runs are equal.
+ * The links between simulated hosts: latency, loss, duplication, reordering, bandwidth, partitions,
+ * and hosts that are paused or slow, or have a wrong time. One seed determines all random choices.
+ * A hash over all decisions shows whether two runs are equal.
  *
- * By default, packets arrive immediately and in order; packets to the own host always do. Datagrams with different latencies
- * can overtake each other. Streams stay in order, and a lost segment is delayed by its retransmission, as in TCP.
+ * By default, packets arrive immediately and in order; packets to the own host always do. Datagrams
+ * with different latencies can overtake each other. Streams stay in order, and a lost segment is
+ * delayed by its retransmission, as in TCP.
  */
 import { createHash } from "node:crypto";
 import type { Clock } from "../platform.ts";
@@ -78,7 +80,10 @@ export class SimLinks {
     return this.#trace.copy().update(this.#untraced).digest("hex");
   }
 
-  /** Applies to all links until disposed. Newer conditions override older ones, and those of a single link override these. */
+  /**
+   * Applies to all links until disposed. Newer conditions override older ones, and those of a
+   * single link override these.
+   */
   everywhere(conditions: LinkConditions): Disposable {
     this.#everywhere = [conditions, ...this.#everywhere];
     return disposable(() => {
@@ -98,6 +103,7 @@ export class SimLinks {
 
   /**
    * Blocks one direction until disposed: datagrams are lost, streams wait.
+   *
    * @param port blocks only the streams of this TCP port, whichever side listens
    */
   cut(from: Hosts, to: Hosts, port?: number): Disposable {
@@ -125,7 +131,9 @@ export class SimLinks {
     });
   }
 
-  /** Pauses a process like SIGSTOP: its packets wait until disposed. `HostClock` delays its timers. */
+  /**
+   * Pauses a process like SIGSTOP: its packets wait until disposed. `HostClock` delays its timers.
+   */
   pause(host: string): Disposable {
     this.#paused.set(host, (this.#paused.get(host) ?? 0) + 1);
     return disposable(() => {
@@ -162,8 +170,9 @@ export class SimLinks {
   /** Calls `act` immediately, or when a paused host resumes, in the order of the calls. */
   whenAwake(host: string, act: () => void): void {
     if (!this.isPaused(host)) act();
-    else
+    else {
       this.#queued.push({ packet: { kind: "stream", from: host, to: host, bytes: 0 }, send: act });
+    }
   }
 
   /** @param deliver called once for each copy that arrives */
@@ -186,7 +195,9 @@ export class SimLinks {
     }
   }
 
-  /** Returns the function that sends the bytes of one direction of a stream. They arrive in order. */
+  /**
+   * Returns the function that sends the bytes of one direction of a stream. They arrive in order.
+   */
   transmitter(from: string, to: string, port?: number): Transmit {
     let lastAtMs = 0;
     /** Segments with a pending timer. */
@@ -299,7 +310,9 @@ export class SimLinks {
     return slowMs + (latency === undefined ? 0 : drawLatencyMs(latency, this.#random));
   }
 
-  /** @returns the time until the packet has been sent; undefined if the queue is longer than `maxMs` */
+  /**
+   * @returns the time until the packet has been sent; undefined if the queue is longer than `maxMs`
+   */
   #queueMs(packet: Packet, maxMs: number): number | undefined {
     const { bytesPerS } = this.#conditions(packet);
     if (bytesPerS === undefined) return 0;

@@ -1,9 +1,10 @@
 /**
  * A simulated network in virtual time.
  *
- * By default everything arrives in order and takes no virtual time. Tests can make a host unresponsive (`silence`) and change
- * the links between hosts (`links`). Several platforms can share a network, either with different addresses, like several
- * agents on one machine, or as different hosts (`at`).
+ * By default everything arrives in order and takes no virtual time. Tests can make a host
+ * unresponsive (`silence`) and change the links between hosts (`links`). Several platforms can
+ * share a network, either with different addresses, like several agents on one machine, or as
+ * different hosts (`at`).
  */
 import type { Duplex } from "node:stream";
 import {
@@ -217,7 +218,10 @@ export class SimNetwork implements Network {
     this.#shared.names.set(name, addresses);
   }
 
-  /** Makes a host unresponsive until disposed: connection attempts wait for their signal, datagrams are lost. */
+  /**
+   * Makes a host unresponsive until disposed: connection attempts wait for their signal, datagrams
+   * are lost.
+   */
   silence(host: string): Disposable {
     const { unresponsive } = this.#shared;
     unresponsive.add(host);

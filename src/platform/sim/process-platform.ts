@@ -1,6 +1,6 @@
 /**
- * The platform of one process on a simulated machine. After the process has ended, its timers do not fire, its disk calls
- * fail and its sockets are closed, even if its objects still exist.
+ * The platform of one process on a simulated machine. After the process has ended, its timers do
+ * not fire, its disk calls fail and its sockets are closed, even if its objects still exist.
  */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
@@ -62,8 +62,8 @@ export function processPlatform({ life, machine, host, clockRate = 1 }: ProcessO
 }
 
 /**
- * The clock of a simulated host. Timers of a paused process fire when it resumes, as after SIGSTOP and SIGCONT, and those of
- * a slow one fire late.
+ * The clock of a simulated host. Timers of a paused process fire when it resumes, as after SIGSTOP
+ * and SIGCONT, and those of a slow one fire late.
  */
 export class HostClock implements Clock {
   readonly #clock: Clock;
@@ -138,8 +138,9 @@ export class ProcessClock implements Clock {
 
 export function processDisk(disk: Disk, life: ProcessLifetime): Disk {
   const unlessEnded = <T>(act: () => Promise<T>): Promise<T> => {
-    if (life.isOver)
+    if (life.isOver) {
       return Promise.reject(new RollcallError("disk/failed", "the process has ended"));
+    }
     return act();
   };
   return {

@@ -1,8 +1,10 @@
 /**
- * A seeded random generator: sfc32 from PractRand (C. Doty-Humphrey), with a 128-bit state and a period of at least 2^32.
+ * A seeded random generator: sfc32 from PractRand (C. Doty-Humphrey), with a 128-bit state and a
+ * period of at least 2^32.
  *
- * The initial state is a hash of the stream's path: the seed, then the label and count of each fork. It does not depend on
- * the parent's state, so the draws of one component do not affect the others.
+ * The initial state is a hash of the stream's path: the seed, then the label and count of each
+ * fork. It does not depend on the parent's state, so the draws of one component do not affect the
+ * others.
  */
 import { strict as assert } from "node:assert";
 import { createHash } from "node:crypto";

@@ -1,6 +1,6 @@
 /**
- * The scheduler of a simulated process. Virtual time stands still during computation, so no time slice would ever end. This scheduler
- * charges each job a time from the seed instead.
+ * The scheduler of a simulated process. Virtual time stands still during computation, so no time
+ * slice would ever end. This scheduler charges each job a time from the seed instead.
  */
 import { afterPromises } from "../node/event-loop.ts";
 import type { Clock, Random } from "../platform.ts";
@@ -24,8 +24,9 @@ export class SimScheduler extends Scheduler {
   readonly #clock: SchedulerClock;
 
   /**
-   * @param longJobRate the share of jobs that take up to two slices. With 0, a test can run hundreds of jobs without advancing the
-   *   clock. Otherwise, the time of jobs also delays the next slice.
+   * @param longJobRate the share of jobs that take up to two slices. With 0, a test can run
+   *   hundreds of jobs without advancing the clock. Otherwise, the time of jobs also delays the
+   *   next slice.
    */
   constructor(clock: SchedulerClock, random: Random, longJobRate = 0) {
     const work: Work = { spentMs: 0, passedMs: 0 };
@@ -58,7 +59,10 @@ export class SimScheduler extends Scheduler {
     this.#work.spentMs += durationMs;
   }
 
-  /** Simulates a garbage collection of this duration. As on Node, the scheduler learns of it two iterations later. */
+  /**
+   * Simulates a garbage collection of this duration. As on Node, the scheduler learns of it two
+   * iterations later.
+   */
   collectGarbage(pauseMs: number): void {
     const clock = this.#clock;
     const startedAtMs = clock.now() + this.#work.spentMs;

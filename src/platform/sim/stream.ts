@@ -1,6 +1,6 @@
 /**
- * A simulated TCP connection: two streams in one process. Bytes arrive in order and with the delay of the link (links.ts),
- * a slow reader blocks its writer, and a write to a closed peer fails.
+ * A simulated TCP connection: two streams in one process. Bytes arrive in order and with the delay
+ * of the link (links.ts), a slow reader blocks its writer, and a write to a closed peer fails.
  */
 import { Duplex } from "node:stream";
 import { errnoError } from "../go-errors.ts";

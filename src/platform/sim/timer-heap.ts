@@ -1,6 +1,6 @@
 /**
- * A binary heap of timers, ordered by instant and then by start order. Each timer has its position, so that it can be
- * removed in logarithmic time.
+ * A binary heap of timers, ordered by instant and then by start order. Each timer has its position,
+ * so that it can be removed in logarithmic time.
  */
 export interface Timer {
   readonly at: number;

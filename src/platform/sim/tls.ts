@@ -1,10 +1,11 @@
 /**
  * A model of TLS handshakes on simulated streams, with real certificates at virtual time.
  *
- * It decides like OpenSSL in `../node/tls.ts`, with the same error texts: which authorities signed a certificate, whether all
- * of the chain is valid now, its purpose and its names. As in TLS 1.3, a client is connected before the server has verified
- * its certificate; the server then closes the connection. After the handshake the stream carries plaintext. There is no
- * encryption, no resumption, and no proof that a peer has the private key of its certificate.
+ * It decides like OpenSSL in `../node/tls.ts`, with the same error texts: which authorities signed
+ * a certificate, whether all of the chain is valid now, its purpose and its names. As in TLS 1.3, a
+ * client is connected before the server has verified its certificate; the server then closes the
+ * connection. After the handshake the stream carries plaintext. There is no encryption, no
+ * resumption, and no proof that a peer has the private key of its certificate.
  *
  *     client                         server
  *     names, protocols       -->
@@ -50,6 +51,7 @@ interface ClientCertificate {
 
 /**
  * Performs the handshake of a client, and takes ownership of the stream.
+ *
  * @param host expected name in the certificate, unless `options.serverName` is set
  * @param nowMs time at the client, since 1970
  * @throws {RollcallError} `net/dial`, or the signal's reason; the stream is destroyed then
@@ -85,6 +87,7 @@ export async function secureSimulated(
 
 /**
  * Performs the handshake of a server, and takes ownership of the stream.
+ *
  * @throws {RollcallError} `net/dial`, or the signal's reason; the stream is destroyed then
  */
 export async function secureAcceptedSimulated(
@@ -215,7 +218,10 @@ function record(type: number, content: Buffer): Buffer {
   return Buffer.concat([header, content]);
 }
 
-/** @throws {RollcallError} `net/dial` if the peer sends an alert or something else, or closes the connection */
+/**
+ * @throws {RollcallError} `net/dial` if the peer sends an alert or something else, or closes the
+ *   connection
+ */
 async function readHandshake<Message>(stream: Duplex, signal: AbortSignal): Promise<Message> {
   const header = await readExactly(stream, HEADER_BYTES, signal);
   const type = header[0];

@@ -39,9 +39,10 @@ export function onAppendEntries(core: CoreState, rpc: RpcId, request: AppendEntr
 }
 
 /**
- * Replaces an unknown loss by a position, once the log has all that this leader can have committed with the help of this server: an entry
- * of its term, and all up to its commit index. A leader can limit that index to the entries of a request, so an equal one proves nothing,
- * unless there was no entry left to send.
+ * Replaces an unknown loss by a position, once the log has all that this leader can have committed
+ * with the help of this server: an entry of its term, and all up to its commit index. A leader can
+ * limit that index to the entries of a request, so an equal one proves nothing, unless there was no
+ * entry left to send.
  */
 function boundLoss(core: CoreState, request: AppendEntriesRequest, lastVerified: Index): void {
   const { term, commitIndex, entries } = request;

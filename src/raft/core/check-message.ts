@@ -1,6 +1,6 @@
 /**
- * Checks messages from other servers before they change or store anything. A server that follows the protocol never sends a
- * message that fails.
+ * Checks messages from other servers before they change or store anything. A server that follows
+ * the protocol never sends a message that fails.
  */
 import { messageOf } from "../../errors/index.ts";
 import { checkConfiguration, configurationOf } from "./configuration.ts";
@@ -15,14 +15,19 @@ import {
   type Response,
 } from "./messages.ts";
 
-/** A partitioned server that campaigns once a second is ahead by this number of terms after a year. */
+/**
+ * A partitioned server that campaigns once a second is ahead by this number of terms after a year.
+ */
 const TERM_DISTANCE_MAX = 2 ** 25;
 /**
- * Terms and indexes from here on are refused. The cluster could soon elect no leader any more, because larger integers
- * are not exact.
+ * Terms and indexes from here on are refused. The cluster could soon elect no leader any more,
+ * because larger integers are not exact.
  */
 const POSITION_LIMIT = 2 ** 53 - 2 ** 20;
-/** `repairedTerm` maps `POSITION_LIMIT` to this term. Less than `TERM_DISTANCE_MAX`, so that servers without such a term accept it. */
+/**
+ * `repairedTerm` maps `POSITION_LIMIT` to this term. Less than `TERM_DISTANCE_MAX`, so that servers
+ * without such a term accept it.
+ */
 const FIRST_REPAIRED_TERM = 2 ** 24;
 
 type Terms = Pick<CoreState, "term" | "log">;
@@ -32,12 +37,18 @@ export function isTermExhausted(term: Term): boolean {
   return term >= POSITION_LIMIT;
 }
 
-/** Returns a usable term for an exhausted one, and any other term unchanged. Keeps the order of terms. */
+/**
+ * Returns a usable term for an exhausted one, and any other term unchanged. Keeps the order of
+ * terms.
+ */
 export function repairedTerm(term: Term): Term {
   return isTermExhausted(term) ? term - POSITION_LIMIT + FIRST_REPAIRED_TERM : term;
 }
 
-/** Returns why a term cannot come from this cluster, or undefined. A server without a log accepts the term of any cluster. */
+/**
+ * Returns why a term cannot come from this cluster, or undefined. A server without a log accepts
+ * the term of any cluster.
+ */
 function faultOfTerm({ term: ownTerm, log }: Terms, term: Term): string | undefined {
   const isFar = log.lastIndex > 0 && term > ownTerm + TERM_DISTANCE_MAX;
   return isFar || isTermExhausted(term)
@@ -51,11 +62,11 @@ export function faultOfResponse(core: Terms, response: Response): string | undef
 }
 
 /**
- * Returns why a request from another address than its sender's is refused, or undefined. Any host can forge it, so it must
- * not end the contact between a leader and its followers:
+ * Returns why a request from another address than its sender's is refused, or undefined. Any host
+ * can forge it, so it must not end the contact between a leader and its followers:
  *
- * - A follower refuses it while it has contact with a leader whose requests come from its own address. If they do not, the
- *   addresses are translated between the servers, and prove nothing.
+ * - A follower refuses it while it has contact with a leader whose requests come from its own
+ *   address. If they do not, the addresses are translated between the servers, and prove nothing.
  * - A leader refuses it. It learns of a newer leader from the responses of its followers.
  */
 export function faultOfOrigin(core: Readonly<CoreState>, request: Request): string | undefined {
@@ -63,7 +74,8 @@ export function faultOfOrigin(core: Readonly<CoreState>, request: Request): stri
   const changesNothing = kind === "preVote" || (kind !== "timeoutNow" && term < core.term);
   if (!isForeign || changesNothing) return undefined;
   const { leadership, leader, isLeaderAtItsAddress, now, refuseVotesUntil } = core;
-  // After a repair has discarded the configuration, each new connection of the leader is foreign too.
+  // After a repair has discarded the configuration, each new connection of the leader is foreign
+  // too.
   const isKnown = leader !== undefined && isLeaderAtItsAddress && core.isMember(leader);
   const hasContact = isKnown && now < refuseVotesUntil;
   const isRefused = leadership === undefined ? hasContact : !leadership.hasSentTimeoutNow;
@@ -82,8 +94,8 @@ export function faultOfRequest(core: CoreState, request: Request): string | unde
 }
 
 /**
- * The entries must be consecutive, their terms not newer than the leader's, and their commands such that this server can
- * apply them. They must not contradict committed entries.
+ * The entries must be consecutive, their terms not newer than the leader's, and their commands such
+ * that this server can apply them. They must not contradict committed entries.
  */
 function faultOfEntries(core: CoreState, request: AppendEntriesRequest): string | undefined {
   const { term, leader, previousIndex, previousTerm, entries } = request;
@@ -113,7 +125,10 @@ function faultOfEntries(core: CoreState, request: AppendEntriesRequest): string 
   return undefined;
 }
 
-/** A configuration takes effect when it is appended, so it must be readable. Decoding can take long: check the origin first. */
+/**
+ * A configuration takes effect when it is appended, so it must be readable. Decoding can take long:
+ * check the origin first.
+ */
 function faultOfConfiguration(entry: Entry): string | undefined {
   try {
     const configuration = configurationOf(entry);
@@ -126,9 +141,10 @@ function faultOfConfiguration(entry: Entry): string | undefined {
 }
 
 /**
- * Committed entries never change, with one exception: a leader restored a backup and failed together with every server
- * that had received it. The cluster then continued without the backup, and this server must discard it (`revealsFailedRestore`).
- * Below the snapshot's index, a newer term reveals this, since terms never decrease along a log.
+ * Committed entries never change, with one exception: a leader restored a backup and failed
+ * together with every server that had received it. The cluster then continued without the backup,
+ * and this server must discard it (`revealsFailedRestore`). Below the snapshot's index, a newer
+ * term reveals this, since terms never decrease along a log.
  */
 function faultOfCommitted({ log }: CoreState, index: Index, term: Term): string | undefined {
   const { snapshot } = log;
@@ -145,15 +161,18 @@ function faultOfOwnSnapshot({ snapshot }: CoreState["log"]): string {
   return `the cluster continued without snapshot ${snapshot.term}-${snapshot.index} of this server`;
 }
 
-/** Whether the snapshot has replaced the log, and this server knows of no committed entry after it. */
+/**
+ * Whether the snapshot has replaced the log, and this server knows of no committed entry after it.
+ */
 function mayHaveUncommittedBackup({ log, commitIndex }: CoreState): boolean {
   return commitIndex === log.snapshot.index && log.firstIndex > log.snapshot.index;
 }
 
 /**
- * Whether a refused request shows that the snapshot of this server is the backup of a failed restore. The leader of a later term has
- * all committed entries, so a snapshot that it contradicts was never committed. The server then discards its state, so a request is
- * no proof if any host can have forged it, or if its sender is not a member and may lead another cluster.
+ * Whether a refused request shows that the snapshot of this server is the backup of a failed
+ * restore. The leader of a later term has all committed entries, so a snapshot that it contradicts
+ * was never committed. The server then discards its state, so a request is no proof if any host can
+ * have forged it, or if its sender is not a member and may lead another cluster.
  */
 export function revealsFailedRestore(core: CoreState, request: Request, fault: string): boolean {
   const isFromMember = request.isForeign !== true && core.isMember(senderOf(request) ?? "");
@@ -164,7 +183,8 @@ export function revealsFailedRestore(core: CoreState, request: Request, fault: s
 function faultOfSnapshot(core: CoreState, request: InstallSnapshotRequest): string | undefined {
   const { term, lastIndex, lastTerm, configuration, configurationIndex } = request;
   const own = core.log.snapshot;
-  // An operator who repeats a failed restore on the next leader gives the backup the same index, but a later term.
+  // An operator who repeats a failed restore on the next leader gives the backup the same index,
+  // but a later term.
   const isRestoredAgain = own.index > 0 && lastIndex === own.index && lastTerm > own.term;
   if (isRestoredAgain && mayHaveUncommittedBackup(core)) {
     return faultOfOwnSnapshot(core.log);

@@ -1,9 +1,9 @@
 /**
- * The servers of a cluster. A configuration changes by one server at a time (thesis §4.1), so that any majority
- * before a change overlaps with any majority after it.
+ * The servers of a cluster. A configuration changes by one server at a time (thesis §4.1), so that
+ * any majority before a change overlaps with any majority after it.
  *
- * A configuration takes effect when it is appended, not when it is committed. raft-log.ts keeps the earlier ones
- * that a truncation can restore.
+ * A configuration takes effect when it is appended, not when it is committed. raft-log.ts keeps the
+ * earlier ones that a truncation can restore.
  */
 import { unreachable } from "../../errors/index.ts";
 import type { Entry } from "./entry.ts";
@@ -41,7 +41,10 @@ export function votersOf({ servers }: Configuration): readonly Server[] {
   return servers.filter(({ suffrage }) => suffrage === "voter");
 }
 
-/** Returns the configuration after `change`, or the same object if nothing changes. As in hashicorp/raft. */
+/**
+ * Returns the configuration after `change`, or the same object if nothing changes. As in
+ * hashicorp/raft.
+ */
 export function nextConfiguration(configuration: Configuration, change: Change): Configuration {
   const { servers } = configuration;
   const known = serverOf(configuration, change.id);
@@ -87,7 +90,9 @@ export function checkConfiguration(configuration: Configuration): string | undef
     : undefined;
 }
 
-/** Returns the highest value that a majority of the voters has reached; -Infinity without voters. */
+/**
+ * Returns the highest value that a majority of the voters has reached; -Infinity without voters.
+ */
 export function quorumValue(values: readonly number[], majority: number): number {
   if (values.length === 0 || majority > values.length) return Number.NEGATIVE_INFINITY;
   const descending = [...values].sort((a, b) => b - a);
@@ -120,7 +125,11 @@ export function decodeConfiguration(data: Uint8Array, maxElements?: number): Con
   return fromWireConfiguration(wire.decodeConfiguration(data, maxElements));
 }
 
-/** Returns undefined for other entry types. @throws {RollcallError} `wire/malformed` */
+/**
+ * Returns undefined for other entry types.
+ *
+ * @throws {RollcallError} `wire/malformed`
+ */
 export function configurationOf({ type, data }: Entry): Configuration | undefined {
   if (type === "configuration") return decodeConfiguration(data);
   if (type !== "addPeer" && type !== "removePeer") return undefined;

@@ -1,13 +1,15 @@
 /**
- * The state of the core. Emits effects, and defers those that depend on writes that are not yet durable.
+ * The state of the core. Emits effects, and defers those that depend on writes that are not yet
+ * durable.
  *
  * The other files of the core are functions over this state. Only they change it.
  *
  * Invariants:
- *   1. `term` never decreases. Within a term, `vote` does not change once it is set.
- *   2. `commitIndex` never decreases, and committed entries are never truncated.
- *   3. `leadership` is defined exactly while this server is leader, and belongs to `term`.
- *   4. A reply is sent only after everything that it promises is durable.
+ *
+ * 1. `term` never decreases. Within a term, `vote` does not change once it is set.
+ * 2. `commitIndex` never decreases, and committed entries are never truncated.
+ * 3. `leadership` is defined exactly while this server is leader, and belongs to `term`.
+ * 4. A reply is sent only after everything that it promises is durable.
  */
 import type { Instant, Random } from "../../platform/index.ts";
 import {
@@ -36,20 +38,26 @@ export interface RaftTimings {
   /** A follower without contact to a leader campaigns after this time plus up to 50 %. */
   readonly heartbeatTimeoutMs: number;
   /**
-   * A candidate without a result campaigns again after this time plus up to 50 %. Also limits a leadership
-   * transfer.
+   * A candidate without a result campaigns again after this time plus up to 50 %. Also limits a
+   * leadership transfer.
    */
   readonly electionTimeoutMs: number;
-  /** A leader without contact to a majority for this time steps down, unless its followers are known to be slow. Not above the heartbeat timeout. */
+  /**
+   * A leader without contact to a majority for this time steps down, unless its followers are known
+   * to be slow. Not above the heartbeat timeout.
+   */
   readonly leaseTimeoutMs: number;
   /** Maximum delay until followers learn of a new commit index. */
   readonly commitTimeoutMs: number;
   /**
-   * Followers learn of a commit at once if no proposal followed the previous commit for this time. In a series of writes, the next entries carry the commit
-   * index. Default: never.
+   * Followers learn of a commit at once if no proposal followed the previous commit for this time.
+   * In a series of writes, the next entries carry the commit index. Default: never.
    */
   readonly commitPauseMs?: number;
-  /** Limits the interval of heartbeats, which is otherwise one to two tenths of the heartbeat timeout. */
+  /**
+   * Limits the interval of heartbeats, which is otherwise one to two tenths of the heartbeat
+   * timeout.
+   */
   readonly contactMs?: number;
 }
 export interface RaftLimits {
@@ -80,7 +88,10 @@ export interface Progress {
   /** Highest index at which its log is known to match the leader's. */
   matchIndex: Index;
   nextIndex: Index;
-  /** "probe": one request at a time, to find where the logs diverge. "pipeline": without waiting for responses. */
+  /**
+   * "probe": one request at a time, to find where the logs diverge. "pipeline": without waiting for
+   * responses.
+   */
   mode: "probe" | "pipeline" | "snapshot";
   inflight: number;
   heartbeats: number;
@@ -89,11 +100,17 @@ export interface Progress {
   sentCommit: Index;
   sentCommitAt: number;
   sentRound: number;
-  /** The latest heartbeat round that it confirmed, and the send time of the latest request that it answered. */
+  /**
+   * The latest heartbeat round that it confirmed, and the send time of the latest request that it
+   * answered.
+   */
   acceptedRound: number;
   acceptedAt: number;
   answeredAt: number;
-  /** Send time of the oldest heartbeat without a response, or the arrival of a later response; Infinity without one. */
+  /**
+   * Send time of the oldest heartbeat without a response, or the arrival of a later response;
+   * Infinity without one.
+   */
   unansweredSince: number;
   /** It counts as slow until then, because a heartbeat has taken long. See `quorumTimeoutAt`. */
   slowUntil: number;
@@ -104,7 +121,10 @@ export interface Progress {
   retryAt: number;
   /** Index of the entry that removed it. Replication ends once the server knows that. */
   removedBy: Index | undefined;
-  /** Whether its last response to a heartbeat said that it is stalled or damaged, and when one last did. */
+  /**
+   * Whether its last response to a heartbeat said that it is stalled or damaged, and when one last
+   * did.
+   */
   isImpaired: boolean;
   impairedAt: number;
 }
@@ -123,8 +143,9 @@ export interface Transfer {
   readonly to: ServerId;
   readonly deadline: number;
   /**
-   * Until then, a target that may be Consul 1.8 gets no heartbeats. One that arrives while it stores its new term would end its
-   * campaign. The pause is too short to cost the leader its quorum.
+   * Until then, a target that may be Consul 1.8 gets no heartbeats. One that arrives while it
+   * stores its new term would end its campaign. The pause is too short to cost the leader its
+   * quorum.
    */
   readonly pauseEndsAt: number;
   isTargetNotified: boolean;
@@ -145,7 +166,9 @@ export interface Leadership {
   changes: PendingChange[];
   transfer: Transfer | undefined;
   restoring: PendingRestore | undefined;
-  /** Index of the no-op entry after the latest backup that this leader has restored; 0 without one. */
+  /**
+   * Index of the no-op entry after the latest backup that this leader has restored; 0 without one.
+   */
   restoreIndex: Index;
   /** The target of a transfer received TimeoutNow, and can campaign at any time. */
   hasSentTimeoutNow: boolean;
@@ -164,7 +187,9 @@ export interface RefusedLeader {
   readonly leader: ServerId;
   readonly term: Term;
   readonly fault: string;
-  /** Its heartbeats are refused until then, so that this server does not count as being in contact. */
+  /**
+   * Its heartbeats are refused until then, so that this server does not count as being in contact.
+   */
   readonly until: number;
 }
 
@@ -194,8 +219,9 @@ export interface CoreStart {
   readonly hardState: HardState;
   readonly log: StoredLog | RaftLog;
   /**
-   * The last entry that this server may have acknowledged and then lost. Until it is replicated again, the server
-   * votes as if it had it, and does not campaign. The index is `UNKNOWN_INDEX` if the end of the log is lost.
+   * The last entry that this server may have acknowledged and then lost. Until it is replicated
+   * again, the server votes as if it had it, and does not campaign. The index is `UNKNOWN_INDEX` if
+   * the end of the log is lost.
    */
   readonly lost: Position;
   /** The server that has all committed entries among the lost ones, if that is known. */
@@ -210,8 +236,9 @@ const BOOTSTRAP_TERM = 1;
 const NEW_CLUSTER_SPEEDUP = 4;
 
 /**
- * Random part of election timeouts, which prevents split votes (paper §5.2). hashicorp/raft uses 1. Less is
- * sufficient here, since pre-votes are randomized too, and a candidate that detects a split vote does not wait.
+ * Random part of election timeouts, which prevents split votes (paper §5.2). hashicorp/raft uses 1.
+ * Less is sufficient here, since pre-votes are randomized too, and a candidate that detects a split
+ * vote does not wait.
  */
 export const TIMEOUT_SPREAD = 0.5;
 
@@ -232,8 +259,9 @@ export class CoreState {
   readonly partner: Partner | undefined;
   commitIndex: Index;
   /**
-   * Index up to which entries were committed before this start; 0 if unknown. Counts only while there is no leader: a leader
-   * whose cluster was recovered without these entries must be able to replace them.
+   * Index up to which entries were committed before this start; 0 if unknown. Counts only while
+   * there is no leader: a leader whose cluster was recovered without these entries must be able to
+   * replace them.
    */
   readonly committedBefore: Index;
 
@@ -249,7 +277,10 @@ export class CoreState {
   ledUntil = Number.NEGATIVE_INFINITY;
   impairment: Impairment | undefined;
   refusedLeader: RefusedLeader | undefined;
-  /** The snapshot is a backup without which the cluster has continued. The owner of the core must discard it. */
+  /**
+   * The snapshot is a backup without which the cluster has continued. The owner of the core must
+   * discard it.
+   */
   hasFailedRestore = false;
   electionAt: number;
   votes = new Map<ServerId, boolean>();
@@ -299,7 +330,9 @@ export class CoreState {
     this.electionAt = isOnlyVoter ? now : now + heartbeatTimeoutMs * timeouts;
   }
 
-  /** Whether a server that the latest change removed may still lead until the change is committed. */
+  /**
+   * Whether a server that the latest change removed may still lead until the change is committed.
+   */
   get #mayHaveOtherLeader(): boolean {
     const { configurationIndex, snapshot } = this.log;
     if (configurationIndex <= snapshot.index) return false;
@@ -450,8 +483,8 @@ export class CoreState {
   }
 
   /**
-   * A voter may campaign. So may a voter of the previous configuration until the change is known to be committed:
-   * it may be the only server with the entry that removes it.
+   * A voter may campaign. So may a voter of the previous configuration until the change is known to
+   * be committed: it may be the only server with the entry that removes it.
    */
   get isElectable(): boolean {
     const { id } = this.options;

@@ -1,12 +1,15 @@
 /**
  * The consensus core: Raft as a state machine without I/O.
  *
- * `step` takes one input and the current time, changes the state, and returns effects for the caller:
+ * `step` takes one input and the current time, changes the state, and returns effects for the
+ * caller:
  *
- *   1. Perform the effects in order, "persist" and "restore" one after the other. Answer both with "persisted".
- *   2. Answer each "send" with "response" or "failed". Send each "reply" to the server that sent the request.
- *   3. Pass a "tick" when `nextDueAt` is reached. It can change with every step.
- *   4. Apply committed entries in log order, and continue after the snapshot of a "restore".
+ * 1. Perform the effects in order, "persist" and "restore" one after the other. Answer both with
+ *    "persisted".
+ * 2. Answer each "send" with "response" or "failed". Send each "reply" to the server that sent the
+ *    request.
+ * 3. Pass a "tick" when `nextDueAt` is reached. It can change with every step.
+ * 4. Apply committed entries in log order, and continue after the snapshot of a "restore".
  *
  * Read effects.ts and core-state.ts first. The safety rules are in rules.ts.
  */
@@ -74,7 +77,10 @@ import {
 
 /** Minimum number of heartbeats per heartbeat timeout. */
 const HEARTBEATS_PER_TIMEOUT = 10;
-/** For how long a leader is refused after an invalid request, in heartbeat timeouts: longer than until its next one. */
+/**
+ * For how long a leader is refused after an invalid request, in heartbeat timeouts: longer than
+ * until its next one.
+ */
 const REFUSED_LEADER_TIMEOUTS = 2;
 
 export class RaftCore {

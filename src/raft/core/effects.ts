@@ -39,8 +39,8 @@ export interface SentRequest {
   /** The latest heartbeat round at that time. */
   readonly round: number;
   /**
-   * Of an append or a snapshot: the follower's last index after success, and the index at which the logs must
-   * match.
+   * Of an append or a snapshot: the follower's last index after success, and the index at which the
+   * logs must match.
    */
   readonly lastIndex: Index;
   readonly previousIndex: Index;
@@ -54,8 +54,8 @@ export interface Proposal {
 }
 
 /**
- * The method that verifies a read. "lease": by the leader's lease if it is valid, else as "round". "round": a majority
- * confirms the leader.
+ * The method that verifies a read. "lease": by the leader's lease if it is valid, else as "round".
+ * "round": a majority confirms the leader.
  */
 export type ReadSafety = "lease" | "round";
 
@@ -66,7 +66,10 @@ export type Input =
   /** No response will arrive. Every "send" ends in "response" or "failed". */
   | Readonly<{ kind: "failed"; to: ServerId; sent: SentRequest }>
   | Readonly<{ kind: "propose"; proposals: readonly Proposal[] }>
-  /** @param latestIndex if not 0, the change is refused unless the current configuration has this index */
+  /**
+   * @param latestIndex if not 0, the change is refused unless the current configuration has this
+   *   index
+   */
   | Readonly<{ kind: "change"; call: CallId; change: Change; latestIndex: Index }>
   | Readonly<{ kind: "read"; calls: readonly CallId[]; safety: ReadSafety }>
   | Readonly<{
@@ -82,7 +85,11 @@ export type Input =
   /** Answers "load". Empty if the entries no longer exist. */
   | Readonly<{ kind: "loaded"; to: ServerId; entries: readonly Entry[] }>
   | Readonly<{ kind: "snapshotTaken"; snapshot: SnapshotMeta }>
-  /** Replaces the state with a backup. @param index of the backup; the new index is greater */
+  /**
+   * Replaces the state with a backup.
+   *
+   * @param index of the backup; the new index is greater
+   */
   | Readonly<{ kind: "restore"; call: CallId; index: Index }>
   /** Answers "storeSnapshot". */
   | Readonly<{ kind: "restoreStored"; call: CallId; outcome: "stored" | "failed" }>
@@ -110,8 +117,8 @@ export type RefusalReason =
 
 export type Effect =
   /**
-   * Persist the hard state first, then the change of the log. Answered by "persisted", in the order of the tickets.
-   * Several writes can be in progress.
+   * Persist the hard state first, then the change of the log. Answered by "persisted", in the order
+   * of the tickets. Several writes can be in progress.
    */
   | Readonly<{
       kind: "persist";
@@ -128,7 +135,11 @@ export type Effect =
   | Readonly<{ kind: "abortPending" }>
   | Readonly<{ kind: "send"; to: ServerId; request: Request; sent: SentRequest }>
   | Readonly<{ kind: "reply"; rpc: RpcId; response: Response }>
-  /** Do not answer. @param fault why the request is invalid, if it is */
+  /**
+   * Do not answer.
+   *
+   * @param fault why the request is invalid, if it is
+   */
   | Readonly<{ kind: "drop"; rpc: RpcId; fault?: string }>
   /** Read entries from the disk for a lagging follower. Answered by "loaded". */
   | Readonly<{ kind: "load"; to: ServerId; from: Index; through: Index }>

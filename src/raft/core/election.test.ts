@@ -48,7 +48,8 @@ describe("elections (paper §5.2)", () => {
     expect(cluster.at("a").core.nextDueAt).toBeLessThan(Number.POSITIVE_INFINITY);
   });
 
-  // Found by simulation (core-run, seed 6572): the removed leader still answered reads by its lease.
+  // Found by simulation (core-run, seed 6572): the removed leader still answered reads by its
+  // lease.
   test("the only remaining voter waits after a restart, since the previous leader may not know of its removal", () => {
     const cluster = new TestCluster(["a", "b"]);
     cluster.elect("a");
@@ -423,8 +424,9 @@ describe("check-quorum and leader stickiness (thesis §4.2.3, §6.2)", () => {
         .at("b")
         .core.step({ kind: "request", rpc: 1, request: preVote }, cluster.now);
       for (const effect of effects) {
-        if (effect.kind === "reply" && "granted" in effect.response)
+        if (effect.kind === "reply" && "granted" in effect.response) {
           granted.push(effect.response.granted);
+        }
       }
     }
     expect(granted).toEqual([false, true]);

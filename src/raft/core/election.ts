@@ -5,8 +5,8 @@
  *        ▲                                  │                           │                       │
  *        └───── a leader, a newer term, or (leader) no contact to a majority ◀──────────────────┘
  *
- * Pre-votes (thesis §9.6) prevent a server that was partitioned from raising the term when it returns. Peers that
- * do not support them are not asked, and are assumed to grant them.
+ * Pre-votes (thesis §9.6) prevent a server that was partitioned from raising the term when it
+ * returns. Peers that do not support them are not asked, and are assumed to grant them.
  */
 import { isVoter, votersOf, type ServerId } from "./configuration.ts";
 import {
@@ -28,17 +28,23 @@ import type {
 import { pausesHeartbeats, replicateTo, replicateToAll, syncProgress } from "./replication.ts";
 
 /**
- * Pre-votes are retried sooner than votes: they change no state, and most refusals expire soon (recent contact with
- * a leader, recent restart).
+ * Pre-votes are retried sooner than votes: they change no state, and most refusals expire soon
+ * (recent contact with a leader, recent restart).
  */
 const PRE_VOTE_RETRY_SPEEDUP = 4;
 
-/** A voter can need two writes for its vote: one for the term, and one for the vote. The third is a margin. */
+/**
+ * A voter can need two writes for its vote: one for the term, and one for the vote. The third is a
+ * margin.
+ */
 const VOTE_WRITES = 3;
 /** Limits the wait for slow voters, in election timeouts. */
 const VOTE_WAIT_MAX_TIMEOUTS = 5;
 
-/** Gives the other voters time for their writes, which may be as slow as this one. Otherwise no election would ever complete. */
+/**
+ * Gives the other voters time for their writes, which may be as slow as this one. Otherwise no
+ * election would ever complete.
+ */
 export function onHardStateSaved(core: CoreState): void {
   const { now, hardStateAt, options } = core;
   const maxMs = VOTE_WAIT_MAX_TIMEOUTS * options.electionTimeoutMs;
@@ -70,9 +76,9 @@ export function campaign(core: CoreState): void {
 }
 
 /**
- * Campaigns at once: the leader of `term` transfers its leadership to this server (thesis §3.10). Outdated requests
- * are ignored, since voters would grant such a candidate their votes during the lease of the current leader. So are
- * requests that do not come from the leader.
+ * Campaigns at once: the leader of `term` transfers its leadership to this server (thesis §3.10).
+ * Outdated requests are ignored, since voters would grant such a candidate their votes during the
+ * lease of the current leader. So are requests that do not come from the leader.
  */
 export function onTimeoutNow(core: CoreState, { term, leader }: TimeoutNowRequest): void {
   const isOutdated = term !== 0 && term < core.term;
@@ -86,7 +92,10 @@ function isLeader({ leader, options }: CoreState, sender: ServerId): boolean {
   return leader !== undefined && !options.supportsPreVote(leader);
 }
 
-/** Checks whether a majority has granted its vote. Called again when this server's own vote is durable. */
+/**
+ * Checks whether a majority has granted its vote. Called again when this server's own vote is
+ * durable.
+ */
 export function countVotes(core: CoreState): void {
   if (core.role !== "preCandidate" && core.role !== "candidate") return;
   const isAwaitingDisk = core.role === "candidate" && core.durableTerm !== core.term;
@@ -132,9 +141,9 @@ function recordVote(
 }
 
 /**
- * Whether the candidate can no longer win although a majority granted its pre-vote: another one campaigned at the
- * same time. If some voters do not support pre-votes, the candidate may lack entries instead, and must give them
- * time to campaign.
+ * Whether the candidate can no longer win although a majority granted its pre-vote: another one
+ * campaigned at the same time. If some voters do not support pre-votes, the candidate may lack
+ * entries instead, and must give them time to campaign.
  */
 function isVoteSplit(core: CoreState): boolean {
   const { id, supportsPreVote } = core.options;
@@ -178,7 +187,10 @@ function startElectionTimeout(core: CoreState, speedup = 1): void {
   core.electionAt = core.now + (electionTimeoutMs * randomTimeoutFactor(random)) / speedup;
 }
 
-/** Appends a no-op entry: once it is committed, so are all entries of earlier terms (paper §5.2, §8). */
+/**
+ * Appends a no-op entry: once it is committed, so are all entries of earlier terms (paper §5.2,
+ * §8).
+ */
 function becomeLeader(core: CoreState): void {
   core.role = "leader";
   core.leader = core.options.id;
@@ -206,7 +218,10 @@ function becomeLeader(core: CoreState): void {
   replicateToAll(core);
 }
 
-/** Limits the election timeout, in heartbeat timeouts, after refusing a candidate with an outdated log. */
+/**
+ * Limits the election timeout, in heartbeat timeouts, after refusing a candidate with an outdated
+ * log.
+ */
 const STALE_CANDIDATE_TIMEOUT_FACTOR = 0.1;
 
 export function onRequestVote(core: CoreState, rpc: RpcId, request: VoteRequest): void {
@@ -251,9 +266,10 @@ function hasOtherLeader(core: CoreState, candidate: string): boolean {
 }
 
 /**
- * Whether this server has just voted for another candidate, which may have won. On a slow machine, the winner needs seconds to open
- * its connections. The loser tries again sooner, and would depose the winner with the pre-vote of this server. After a split vote,
- * a candidate still gets the pre-votes of its own voters and of the other candidates.
+ * Whether this server has just voted for another candidate, which may have won. On a slow machine,
+ * the winner needs seconds to open its connections. The loser tries again sooner, and would depose
+ * the winner with the pre-vote of this server. After a split vote, a candidate still gets the
+ * pre-votes of its own voters and of the other candidates.
  */
 function awaitsWinner({ vote, options, now, hardStateAt }: CoreState, candidate: string): boolean {
   const isForOther = vote !== "" && vote !== options.id && vote !== candidate;
@@ -298,8 +314,9 @@ export function resetElectionTimeout(core: CoreState): void {
 }
 
 /**
- * Campaigns soon after another server's election has failed, without waiting for the timeout. The delay is random,
- * since other servers may do the same.
+ * Campaigns soon after another server's election has failed, without waiting for the timeout. The
+ * delay is random, since other servers may do the same.
+ *
  * @param timeouts maximum delay, in heartbeat timeouts
  */
 export function shortenElectionTimeout(core: CoreState, timeouts: number): void {
@@ -324,9 +341,9 @@ function endLeadership(core: CoreState): void {
   if (restoring !== undefined) {
     core.emit({ kind: "refused", call: restoring.call, reason: "leadershipLost" });
   }
-  if (transfer?.isTargetNotified === true)
+  if (transfer?.isTargetNotified === true) {
     core.emit({ kind: "done", call: transfer.call, index: 0 });
-  else if (transfer !== undefined) {
+  } else if (transfer !== undefined) {
     core.emit({ kind: "refused", call: transfer.call, reason: "leadershipLost" });
   }
 }

@@ -14,7 +14,10 @@ export interface Entry {
   readonly term: Term;
   readonly type: LogType;
   readonly data: Uint8Array;
-  /** Metadata for the state machine. Stored and sent unchanged: followers of Consul can verify a checksum over it. */
+  /**
+   * Metadata for the state machine. Stored and sent unchanged: followers of Consul can verify a
+   * checksum over it.
+   */
   readonly extensions?: Uint8Array;
 }
 

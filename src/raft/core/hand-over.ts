@@ -1,6 +1,6 @@
 /**
- * A leader that is stalled or damaged gives up the lead. Followers report their own condition in the responses to heartbeats, so a fault
- * that all servers share causes no election.
+ * A leader that is stalled or damaged gives up the lead. Followers report their own condition in
+ * the responses to heartbeats, so a fault that all servers share causes no election.
  */
 import type { ServerId } from "./configuration.ts";
 import type { CoreState, Leadership, Progress } from "./core-state.ts";
@@ -13,11 +13,20 @@ import {
   shortenElectionTimeout,
 } from "./election.ts";
 
-/** Time between two transfers of a stalled leader, in election timeouts. Each refuses writes for up to one. */
+/**
+ * Time between two transfers of a stalled leader, in election timeouts. Each refuses writes for up
+ * to one.
+ */
 const RETRY_TIMEOUTS = 3;
-/** A follower that was impaired within this time, in election timeouts, probably shares the fault of a stalled leader. */
+/**
+ * A follower that was impaired within this time, in election timeouts, probably shares the fault of
+ * a stalled leader.
+ */
 const RECOVERY_TIMEOUTS = 10;
-/** Limits the election timeout after a repair, in heartbeat timeouts: the cluster may have waited for this server. */
+/**
+ * Limits the election timeout after a repair, in heartbeat timeouts: the cluster may have waited
+ * for this server.
+ */
 const REPAIRED_TIMEOUT_FACTOR = 0.1;
 
 export function onImpairment(core: CoreState, impairment: Impairment | undefined): void {
@@ -41,7 +50,10 @@ export function handOver(core: CoreState): void {
   onTransfer(core, NO_CALL, to);
 }
 
-/** A leader whose writes wait cannot store a vote. It still confirms reads, which is better than no leader. */
+/**
+ * A leader whose writes wait cannot store a vote. It still confirms reads, which is better than no
+ * leader.
+ */
 function canElectAnother(core: CoreState, { progress }: Leadership): boolean {
   const { now, options, unsynced } = core;
   const canVote = (id: ServerId): boolean =>
@@ -51,7 +63,10 @@ function canElectAnother(core: CoreState, { progress }: Leadership): boolean {
   return core.quorumValue((id) => Number(canVote(id))) === 1;
 }
 
-/** Steps down at once, since this state must answer nothing. A successor saves the others their election timeout. */
+/**
+ * Steps down at once, since this state must answer nothing. A successor saves the others their
+ * election timeout.
+ */
 function resign(core: CoreState): void {
   const to = core.leadership && successorOf(core, core.leadership, 0);
   if (to !== undefined) requestCampaign(core, to);

@@ -166,7 +166,8 @@ describe("restoring a backup", () => {
     expect(core.state.hasFailedRestore).toBe(true);
   });
 
-  // A backup from an older cluster can be far ahead of the entries with which the other servers continue.
+  // A backup from an older cluster can be far ahead of the entries with which the other servers
+  // continue.
   test.each([
     ["at the end of the log", 3],
     ["far ahead", 1000],

@@ -1,4 +1,7 @@
-/** Snapshots in the core: received from the leader (paper §7), taken locally, or restored from a backup. */
+/**
+ * Snapshots in the core: received from the leader (paper §7), taken locally, or restored from a
+ * backup.
+ */
 import type { CoreState } from "./core-state.ts";
 import type { CallId, RpcId } from "./effects.ts";
 import { acceptLeader, resetElectionTimeout } from "./election.ts";
@@ -27,8 +30,11 @@ export function onInstallSnapshot(
 }
 
 /**
- * If the log contains the snapshot's last entry, later entries may have been acknowledged and are kept. Otherwise the log is discarded.
- * @param outcome "stored" only if `Rules.mayInstallSnapshot` holds. The caller checks that, because the snapshot must not stay on its disk otherwise
+ * If the log contains the snapshot's last entry, later entries may have been acknowledged and are
+ * kept. Otherwise the log is discarded.
+ *
+ * @param outcome "stored" only if `Rules.mayInstallSnapshot` holds. The caller checks that, because
+ *   the snapshot must not stay on its disk otherwise
  */
 export function onSnapshotReceived(
   core: CoreState,
@@ -77,9 +83,11 @@ function reply(core: CoreState, rpc: RpcId, success: boolean): void {
  *
  *     restore ─► store the backup as a snapshot, refuse proposals ─► reset the log, append a no-op entry
  *
- * The snapshot gets an index beyond every log, so that all followers receive it. It is permanent once the no-op
- * entry is committed. If the leader fails before that, it is lost.
- * @param index index of the backup; the new one is greater, so that clients never see indexes decrease
+ * The snapshot gets an index beyond every log, so that all followers receive it. It is permanent
+ * once the no-op entry is committed. If the leader fails before that, it is lost.
+ *
+ * @param index index of the backup; the new one is greater, so that clients never see indexes
+ *   decrease
  */
 export function onRestore(core: CoreState, call: CallId, index: Index): void {
   const { leadership, log, term } = core;

@@ -14,14 +14,19 @@ export function onChange(core: CoreState, pending: PendingChange): void {
   }
 }
 
-/** Starts the next change if the previous one is committed. @returns whether it did */
+/**
+ * Starts the next change if the previous one is committed.
+ *
+ * @returns whether it did
+ */
 export function startChange(core: CoreState): boolean {
   const { leadership, options, log } = core;
   const next = leadership?.changes[0];
   if (leadership === undefined || next === undefined) return false;
   if (leadership.restoring !== undefined) return false;
   const { mayChangeConfiguration } = options.rules;
-  // A restore raises the commit index without a majority. Only the entry after the backup shows that a majority has an entry of this term.
+  // A restore raises the commit index without a majority. Only the entry after the backup shows
+  // that a majority has an entry of this term.
   const firstOfTerm = Math.max(leadership.firstIndex, leadership.restoreIndex);
   if (!mayChangeConfiguration(log.configurationIndex, core.commitIndex, firstOfTerm)) return false;
   leadership.changes.shift();

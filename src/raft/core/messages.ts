@@ -1,12 +1,15 @@
 /**
- * Messages between servers, as in hashicorp/raft: a request gets one response or none. Servers are identified by
- * ID; the transport adds addresses.
+ * Messages between servers, as in hashicorp/raft: a request gets one response or none. Servers are
+ * identified by ID; the transport adds addresses.
  */
 import type { Configuration, ServerId } from "./configuration.ts";
 import type { Entry, Index, Term } from "./entry.ts";
 
 interface Origin {
-  /** The request came from another IP address than that of its sender: translated on the way, or forged. */
+  /**
+   * The request came from another IP address than that of its sender: translated on the way, or
+   * forged.
+   */
   readonly isForeign?: boolean;
 }
 /** A heartbeat has no previous entry, no entries and no commit index. */
@@ -18,7 +21,10 @@ export interface AppendEntriesRequest extends Origin {
   readonly previousTerm: Term;
   readonly entries: readonly Entry[];
   readonly commitIndex: Index;
-  /** A state with this index has all writes that were acknowledged before the request. Not sent by hashicorp/raft. */
+  /**
+   * A state with this index has all writes that were acknowledged before the request. Not sent by
+   * hashicorp/raft.
+   */
   readonly readIndex?: Index;
 }
 /** `preVote` asks how the server would vote in `term`, and changes no state (thesis §9.6). */
@@ -41,7 +47,10 @@ export interface InstallSnapshotRequest extends Origin {
   readonly configurationIndex: Index;
   readonly sizeBytes: number;
 }
-/** `term`: the leader's; 0 if unknown, as from hashicorp/raft. `leader`: "" if unknown, as from Consul 1.8. */
+/**
+ * `term`: the leader's; 0 if unknown, as from hashicorp/raft. `leader`: "" if unknown, as from
+ * Consul 1.8.
+ */
 export interface TimeoutNowRequest extends Origin {
   readonly kind: "timeoutNow";
   readonly leader: ServerId;
@@ -59,7 +68,9 @@ export function senderOf(request: Request): ServerId | undefined {
   return sender === "" ? undefined : sender;
 }
 
-/** Term of the follower's entry at the previous index, and the first index of that term in its log. */
+/**
+ * Term of the follower's entry at the previous index, and the first index of that term in its log.
+ */
 export interface Conflict {
   readonly term: Term;
   readonly firstIndex: Index;
@@ -72,7 +83,10 @@ export interface AppendEntriesResponse {
   readonly lastIndex: Index;
   /** Not sent by hashicorp/raft. */
   readonly conflict?: Conflict;
-  /** In the response to a heartbeat: the follower is stalled or damaged, and must not get the lead. Not sent by hashicorp/raft. */
+  /**
+   * In the response to a heartbeat: the follower is stalled or damaged, and must not get the lead.
+   * Not sent by hashicorp/raft.
+   */
   readonly isImpaired?: boolean;
 }
 export interface VoteResponse {

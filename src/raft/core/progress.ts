@@ -1,4 +1,6 @@
-/** Updates the followers' progress from their responses, and the commit index from that progress. */
+/**
+ * Updates the followers' progress from their responses, and the commit index from that progress.
+ */
 import { isVoter, type ServerId } from "./configuration.ts";
 import type { CoreState, Leadership, Progress } from "./core-state.ts";
 import type { SentRequest } from "./effects.ts";
@@ -18,7 +20,9 @@ import {
 const READERS_COMMIT_MS = 1;
 /** For how long that applies after a request for a read index, in heartbeat timeouts. */
 const READERS_TIMEOUTS = 2;
-/** Rejections in a row after which each attempt waits. The doubling steps find a match in far fewer. */
+/**
+ * Rejections in a row after which each attempt waits. The doubling steps find a match in far fewer.
+ */
 const PROMPT_MISMATCHES_MAX = 64;
 /** A heartbeat is slow if its response takes this part of the lease timeout. */
 const SLOW_LEASE_RATIO = 0.1;
@@ -35,8 +39,9 @@ export function onAppendResponse(
   if (peer === undefined) return;
   if (sent.kind === "heartbeat") {
     const { leaseTimeoutMs, heartbeatTimeoutMs } = core.options;
-    if (core.now - sent.at > SLOW_LEASE_RATIO * leaseTimeoutMs)
+    if (core.now - sent.at > SLOW_LEASE_RATIO * leaseTimeoutMs) {
       peer.slowUntil = core.now + SLOW_TIMEOUTS * heartbeatTimeoutMs;
+    }
     // The follower is reachable: retry at once.
     peer.retryAt = core.now;
     peer.isImpaired = response.isImpaired === true;
@@ -70,7 +75,8 @@ export function onSendFailed(core: CoreState, to: ServerId, sent: SentRequest): 
   if (sent.kind === "append" && peer.mode === "snapshot") return;
   // If several requests were in flight, only the first failure counts.
   const isFirstFailure = peer.mode !== "probe" || peer.inflight === 0;
-  // A probe is repeated. Its follower may have no known match yet, and does not need the whole log for that reason.
+  // A probe is repeated. Its follower may have no known match yet, and does not need the whole log
+  // for that reason.
   if (peer.mode === "pipeline") peer.nextIndex = peer.matchIndex + 1;
   peer.mode = "probe";
   peer.sentCommit = 0;
@@ -83,7 +89,8 @@ export function onLoaded(core: CoreState, to: ServerId, entries: readonly Entry[
   if (peer?.isLoading !== true) return;
   peer.isLoading = false;
   const first = entries[0];
-  // Discard the entries if the log was truncated or compacted, or the follower advanced, in the meantime.
+  // Discard the entries if the log was truncated or compacted, or the follower advanced, in the
+  // meantime.
   const isUsable =
     first !== undefined &&
     first.index === peer.nextIndex &&
@@ -100,7 +107,9 @@ function sendMissedRound(core: CoreState, to: ServerId, peer: Progress): void {
   if (core.voters.some(({ id }) => id === to)) sendHeartbeat(core, to);
 }
 
-/** Decrements the in-flight count. It can be 0 already if the server was removed and added again. */
+/**
+ * Decrements the in-flight count. It can be 0 already if the server was removed and added again.
+ */
 function countResponse(peer: Progress, { kind }: SentRequest): void {
   if (kind === "heartbeat") peer.heartbeats = Math.max(0, peer.heartbeats - 1);
   if (kind === "append") peer.inflight = Math.max(0, peer.inflight - 1);
@@ -166,7 +175,8 @@ function onMismatch(
   if (conflict === undefined && peer.mismatches > PROMPT_MISMATCHES_MAX) backOff(core, peer);
   const isAcknowledged = sent.previousIndex <= peer.matchIndex;
   if (conflict === undefined && isAcknowledged && lastIndex > sent.previousIndex) {
-    // hashicorp/raft cannot compare the last entry of its snapshot once it has later ones. Try its last entry, once.
+    // hashicorp/raft cannot compare the last entry of its snapshot once it has later ones. Try its
+    // last entry, once.
     peer.nextIndex = Math.min(lastIndex, core.log.lastIndex) + 1;
     peer.matchIndex = 0;
     return;
@@ -178,8 +188,9 @@ function onMismatch(
     const hasTerm = lastOfTerm !== undefined && lastOfTerm >= conflict.firstIndex;
     next = Math.min(next, hasTerm ? lastOfTerm + 1 : conflict.firstIndex);
   } else if (lastIndex >= sent.previousIndex) {
-    // hashicorp/raft does not report the conflict: go back by 1, 2, 4, … entries. The oldest entry is tried before a
-    // snapshot: with its write-ahead log, a follower that installs one also deletes the entries after it.
+    // hashicorp/raft does not report the conflict: go back by 1, 2, 4, … entries. The oldest entry
+    // is tried before a snapshot: with its write-ahead log, a follower that installs one also
+    // deletes the entries after it.
     const { log } = core;
     const oldest = log.firstIndex + (log.termAt(log.firstIndex - 1) === undefined ? 1 : 0);
     const stepped = sent.previousIndex + 1 - 2 ** Math.min(peer.mismatches - 1, 20);
@@ -190,7 +201,10 @@ function onMismatch(
   peer.matchIndex = Math.min(peer.matchIndex, peer.nextIndex - 1);
 }
 
-/** Stops replicating to a removed server once it knows that its removal is committed, or is unreachable. */
+/**
+ * Stops replicating to a removed server once it knows that its removal is committed, or is
+ * unreachable.
+ */
 function deleteIfRemoved(core: CoreState, id: ServerId, peer: Progress): void {
   const { removedBy } = peer;
   if (removedBy === undefined) return;
@@ -200,7 +214,8 @@ function deleteIfRemoved(core: CoreState, id: ServerId, peer: Progress): void {
 }
 
 /**
- * Commits the entries that a majority has stored (paper §5.3, §5.4.2). The leader's copy counts once it is durable.
+ * Commits the entries that a majority has stored (paper §5.3, §5.4.2). The leader's copy counts
+ * once it is durable.
  */
 export function advanceCommit(core: CoreState): void {
   const { leadership, options, log } = core;
@@ -216,7 +231,8 @@ export function advanceCommit(core: CoreState): void {
   leadership.commitAt = core.now + (isPrompt ? 0 : commitDelayMs(core, leadership));
   leadership.promptCommitFrom = core.now + (options.commitPauseMs ?? Number.POSITIVE_INFINITY);
   if (log.configurationIndex <= index && !isVoter(log.configuration, options.id)) {
-    // A leader steps down once a configuration without its vote is committed (thesis §4.2.2), after informing the others.
+    // A leader steps down once a configuration without its vote is committed (thesis §4.2.2), after
+    // informing the others.
     sendCommitIndex(core);
     becomeFollower(core, core.term, undefined);
   }

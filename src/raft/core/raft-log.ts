@@ -1,15 +1,16 @@
 /**
- * The core's view of the log: the term of each index, the recent entries and the configurations. Older entries are
- * on disk only; this class never reads them.
+ * The core's view of the log: the term of each index, the recent entries and the configurations.
+ * Older entries are on disk only; this class never reads them.
  *
  *     snapshot ──┐            ┌─ firstIndex          ┌─ first recent entry           ┌─ lastIndex
  *     ·········· ▼ ───────────▼──────────────────────▼───────────────────────────────▼
  *     deleted    covered by the snapshot, but kept for lagging followers
  *
  * Invariants:
- *   1. Terms never decrease along the log, so one position per term describes them.
- *   2. The recent entries end at `lastIndex` and have no gaps.
- *   3. `configurations` is ordered by index; the last one is in effect.
+ *
+ * 1. Terms never decrease along the log, so one position per term describes them.
+ * 2. The recent entries end at `lastIndex` and have no gaps.
+ * 3. `configurations` is ordered by index; the last one is in effect.
  */
 import { strict as assert } from "node:assert";
 import { configurationOf, NO_SERVERS, type Configuration } from "./configuration.ts";
@@ -57,7 +58,9 @@ interface IndexedConfiguration {
   readonly configuration: Configuration;
 }
 
-/** Removed entries leave holes at the front of the array. Beyond this number, the array is copied. */
+/**
+ * Removed entries leave holes at the front of the array. Beyond this number, the array is copied.
+ */
 const HOLES_MAX = 1024;
 
 export class RaftLog {
@@ -176,6 +179,7 @@ export class RaftLog {
 
   /**
    * Returns entries from `from` on, at least one if available, within the limits.
+   *
    * @returns undefined if they are on disk only
    */
   recent(from: Index, maxCount: number, maxBytes: number): readonly Entry[] | undefined {
@@ -239,8 +243,9 @@ export class RaftLog {
 
   #addConfiguration(entry: Entry): void {
     const configuration = configurationOf(entry);
-    if (configuration !== undefined)
+    if (configuration !== undefined) {
       this.#configurations.push({ index: entry.index, configuration });
+    }
   }
 
   #dropConfigurationsBefore({ index, configuration, configurationIndex }: SnapshotMeta): void {

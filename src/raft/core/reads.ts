@@ -1,15 +1,17 @@
 /**
  * Linearizable reads without log entries (thesis §6.4), and the leader's quorum check.
  *
- * By round: a read starts a round of heartbeats. Once a majority has confirmed the leader in this round or a later
- * one, no other leader can have been elected before the read. This needs no clocks.
+ * By round: a read starts a round of heartbeats. Once a majority has confirmed the leader in this
+ * round or a later one, no other leader can have been elected before the read. This needs no
+ * clocks.
  *
- * By lease: followers refuse votes for the heartbeat timeout after contact with their leader. A leader that a
- * majority has accepted less than the lease timeout ago is therefore the only one, unless one clock runs twice as
- * fast as another.
+ * By lease: followers refuse votes for the heartbeat timeout after contact with their leader. A
+ * leader that a majority has accepted less than the lease timeout ago is therefore the only one,
+ * unless one clock runs twice as fast as another.
  *
- * For a follower: its request shows that it had not left the leader's term when its reads arrived, as its response to a heartbeat
- * would. If the two servers are a majority, as with three voters, no round is needed.
+ * For a follower: its request shows that it had not left the leader's term when its reads arrived,
+ * as its response to a heartbeat would. If the two servers are a majority, as with three voters, no
+ * round is needed.
  */
 import type { CoreState, Leadership } from "./core-state.ts";
 import type { CallId, Input, ReadSafety } from "./effects.ts";
@@ -74,14 +76,17 @@ export function completeReads(core: CoreState): void {
 }
 
 /**
- * Returns when the leader steps down if no majority responds: the lease timeout after the oldest heartbeat without a
- * response. A leader that was suspended therefore keeps its role if its followers respond to the next heartbeat.
+ * Returns when the leader steps down if no majority responds: the lease timeout after the oldest
+ * heartbeat without a response. A leader that was suspended therefore keeps its role if its
+ * followers respond to the next heartbeat.
  *
- * The lease timeout does not apply to a follower that was slow recently, or has not responded in this term. With a small CPU quota, a
- * process pauses for seconds, and a TLS handshake takes as long. An election would only add to that load.
+ * The lease timeout does not apply to a follower that was slow recently, or has not responded in
+ * this term. With a small CPU quota, a process pauses for seconds, and a TLS handshake takes as
+ * long. An election would only add to that load.
  *
- * In any case it steps down the heartbeat timeout after the last responses, because its followers can have elected another
- * leader by then. Unlike the lease, both count from the arrival of responses: those that arrived during a pause are valid.
+ * In any case it steps down the heartbeat timeout after the last responses, because its followers
+ * can have elected another leader by then. Unlike the lease, both count from the arrival of
+ * responses: those that arrived during a pause are valid.
  */
 export function quorumTimeoutAt(core: CoreState, { progress, since }: Leadership): number {
   const { id: self, leaseTimeoutMs, heartbeatTimeoutMs } = core.options;
@@ -89,8 +94,9 @@ export function quorumTimeoutAt(core: CoreState, { progress, since }: Leadership
     if (id === self) return Number.POSITIVE_INFINITY;
     const peer = progress.get(id);
     const electionAt = Math.max(peer?.answeredAt ?? since, since) + heartbeatTimeoutMs;
-    if (peer === undefined || peer.answeredAt < since || peer.unansweredSince < peer.slowUntil)
+    if (peer === undefined || peer.answeredAt < since || peer.unansweredSince < peer.slowUntil) {
       return electionAt;
+    }
     return Math.min(peer.unansweredSince + leaseTimeoutMs, electionAt);
   });
 }

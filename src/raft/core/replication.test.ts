@@ -213,7 +213,8 @@ describe("commitment (paper §5.4.2, figure 8)", () => {
     cluster.elect("b");
     cluster.crash("b");
     cluster.heal();
-    // c has b's no-op entry, so a cannot win with its older entry. c leads, and a's entry is removed.
+    // c has b's no-op entry, so a cannot win with its older entry. c leads, and a's entry is
+    // removed.
     cluster.run(10_000);
     expect(cluster.leaders).toEqual(["c"]);
     expect(commands(cluster, "c")).toBe("");
@@ -288,7 +289,8 @@ test("a follower that acknowledges an entry late receives the new commit index",
   expect(cluster.at("c").core.commitIndex).toBe(cluster.at("a").core.commitIndex);
 });
 
-// With its write-ahead log, such a follower deletes all its entries when it installs a snapshot, and then refuses new ones.
+// With its write-ahead log, such a follower deletes all its entries when it installs a snapshot,
+// and then refuses new ones.
 describe("a follower that runs hashicorp/raft receives no snapshot that is older than its log", () => {
   class Cluster extends TestCluster {
     snapshotCount = 0;
@@ -297,7 +299,9 @@ describe("a follower that runs hashicorp/raft receives no snapshot that is older
     }
   }
 
-  /** Returns a cluster with the leader a, in which b has deleted its log except for the last entry. */
+  /**
+   * Returns a cluster with the leader a, in which b has deleted its log except for the last entry.
+   */
   function compacted(): Cluster {
     const cluster = new Cluster(["a", "b", "c"], { reportsConflicts: false, trailingLogs: 0 });
     cluster.elect("a");
@@ -356,8 +360,9 @@ test("a leader pauses between its attempts if a server rejects every request", (
   const response = { kind: "appendEntries", term, success: false, lastIndex: 9 } as const;
   for (let count = 0; count < 1000; count += 1) {
     const request = cluster.messages.shift();
-    if (request !== undefined)
+    if (request !== undefined) {
       cluster.step("a", { kind: "response", from: "b", sent: request.sent, response });
+    }
   }
   expect(cluster.messages).toHaveLength(0);
   cluster.run(TIMINGS.heartbeatTimeoutMs);

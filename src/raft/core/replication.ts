@@ -1,13 +1,13 @@
 /**
  * Replication from the leader to its followers (paper §5.3).
  *
- * A follower is probed with one request at a time until one succeeds; after that, requests are pipelined. Any
- * failure or rejection returns it to probing. Heartbeats contain no entries and are sent independently, so that a
- * follower with a slow disk stays in contact.
+ * A follower is probed with one request at a time until one succeeds; after that, requests are
+ * pipelined. Any failure or rejection returns it to probing. Heartbeats contain no entries and are
+ * sent independently, so that a follower with a slow disk stays in contact.
  *
- * A rejection contains the term of the conflicting entry and the first index of that term, so that the leader skips
- * a whole term at a time (end of §5.3). hashicorp/raft reports only its last index; the leader then doubles its
- * steps.
+ * A rejection contains the term of the conflicting entry and the first index of that term, so that
+ * the leader skips a whole term at a time (end of §5.3). hashicorp/raft reports only its last
+ * index; the leader then doubles its steps.
  */
 import type { ServerId } from "./configuration.ts";
 import type { CoreState, Leadership, Progress } from "./core-state.ts";
@@ -50,8 +50,9 @@ export function replicateTo(core: CoreState, id: ServerId): void {
 }
 
 /**
- * Nothing is pipelined to a follower that has stopped responding. If it still receives, it would learn of its isolation only after
- * the timeout of the oldest request, and keep its clients until then.
+ * Nothing is pipelined to a follower that has stopped responding. If it still receives, it would
+ * learn of its isolation only after the timeout of the oldest request, and keep its clients until
+ * then.
  */
 function inflightMaxOf({ now, options }: CoreState, peer: Progress): number {
   const isSilent = now - peer.unansweredSince > options.electionTimeoutMs;
@@ -67,8 +68,8 @@ export function sendCommitIndex(core: CoreState): void {
 }
 
 /**
- * Repeats the commit index to idle followers: heartbeats do not contain it, and a restarted follower does not know
- * it.
+ * Repeats the commit index to idle followers: heartbeats do not contain it, and a restarted
+ * follower does not know it.
  */
 export function resendCommitIndex(core: CoreState): void {
   for (const [id, peer] of core.leadership?.progress ?? []) {
@@ -137,7 +138,11 @@ function sendFrom(core: CoreState, to: ServerId, peer: Progress): boolean {
   return true;
 }
 
-/** Replaces entries that are deleted or unreadable. @returns whether a snapshot covers them */
+/**
+ * Replaces entries that are deleted or unreadable.
+ *
+ * @returns whether a snapshot covers them
+ */
 export function sendSnapshotInstead(core: CoreState, to: ServerId, peer: Progress): boolean {
   if (core.log.snapshot.index < peer.nextIndex) return false;
   sendSnapshot(core, to, peer);
@@ -181,13 +186,19 @@ export function sendEntries(
   core.emit({ kind: "send", to, request, sent });
 }
 
-/** Returns the field that tells a follower how far behind it is, unless the commit index of the request does. */
+/**
+ * Returns the field that tells a follower how far behind it is, unless the commit index of the
+ * request does.
+ */
 function readIndexOf({ commitIndex, leadership }: CoreState, sent: Index): { readIndex?: Index } {
   const readIndex = Math.max(commitIndex, leadership?.firstIndex ?? 0);
   return readIndex === sent ? {} : { readIndex };
 }
 
-/** Whether heartbeats to this server are paused, because it is the target of a transfer. See `Transfer.pauseEndsAt`. */
+/**
+ * Whether heartbeats to this server are paused, because it is the target of a transfer. See
+ * `Transfer.pauseEndsAt`.
+ */
 export function pausesHeartbeats({ leadership, now }: CoreState, to: ServerId): boolean {
   return leadership?.transfer?.to === to && now < leadership.transfer.pauseEndsAt;
 }

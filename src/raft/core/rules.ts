@@ -1,11 +1,11 @@
 /**
  * Raft's safety rules as pure functions, with references to the papers.
  *
- * The core uses only this table, so that simulations can replace a rule with a wrong one and verify that they
- * detect the violation.
+ * The core uses only this table, so that simulations can replace a rule with a wrong one and verify
+ * that they detect the violation.
  *
- * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (the paper); Ongaro,
- * "Consensus: Bridging Theory and Practice" (the thesis).
+ * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (the paper);
+ * Ongaro, "Consensus: Bridging Theory and Practice" (the thesis).
  */
 import type { Suffrage } from "./configuration.ts";
 import type { Index, Position, Term } from "./entry.ts";
@@ -14,34 +14,53 @@ export interface Rules {
   /** Returns the size of a majority. */
   readonly quorumSize: (voterCount: number) => number;
   readonly countsForMajority: (suffrage: Suffrage) => boolean;
-  /** Paper §5.2: one vote per term. @param vote the candidate that has this server's vote; "" for none */
+  /**
+   * Paper §5.2: one vote per term.
+   *
+   * @param vote the candidate that has this server's vote; "" for none
+   */
   readonly mayVoteFor: (vote: string, candidate: string) => boolean;
   /** Paper §5.4.1: a candidate must have all entries that may be committed. */
   readonly isUpToDate: (candidate: Position, own: Position) => boolean;
   /**
-   * Whether a candidate has each committed entry that this server has lost, whatever its log ends with. Of two voters, each
-   * belongs to every majority, so the partner has them. If the partner has lost entries too, it does not campaign.
+   * Whether a candidate has each committed entry that this server has lost, whatever its log ends
+   * with. Of two voters, each belongs to every majority, so the partner has them. If the partner
+   * has lost entries too, it does not campaign.
    */
   readonly hasLostEntries: (candidate: string, partner: string) => boolean;
-  /** Paper §5.3: the logs must match before the new entries. @param ownTerm term of the own entry there, if any */
+  /**
+   * Paper §5.3: the logs must match before the new entries.
+   *
+   * @param ownTerm term of the own entry there, if any
+   */
   readonly matchesPrevious: (previous: Position, ownTerm: Term | undefined) => boolean;
-  /** Paper §5.3: only conflicting entries are truncated, since a delayed request must not remove newer ones. */
+  /**
+   * Paper §5.3: only conflicting entries are truncated, since a delayed request must not remove
+   * newer ones.
+   */
   readonly conflicts: (ownTerm: Term, term: Term) => boolean;
   /** Paper §5.3, figure 2: a follower commits only entries that the request has verified. */
   readonly followerCommit: (leaderCommit: Index, lastVerified: Index, lastIndex: Index) => Index;
   /**
-   * Limits the commit index to the entries of the request. Followers that run hashicorp/raft commit their whole log
-   * up to it, including conflicting entries.
+   * Limits the commit index to the entries of the request. Followers that run hashicorp/raft commit
+   * their whole log up to it, including conflicting entries.
    */
   readonly commitToSend: (commitIndex: Index, lastSent: Index) => Index;
-  /** Paper §5.4.2: entries of earlier terms are committed only together with one of the current term. */
+  /**
+   * Paper §5.4.2: entries of earlier terms are committed only together with one of the current
+   * term.
+   */
   readonly mayCommit: (entryTerm: Term, currentTerm: Term) => boolean;
   /**
-   * Unlike the snapshots of the paper (§7), the backup of a restore is not committed. If the term has changed while a snapshot
-   * arrived, the server may have acknowledged entries of a leader that lacks the backup, and must keep them.
+   * Unlike the snapshots of the paper (§7), the backup of a restore is not committed. If the term
+   * has changed while a snapshot arrived, the server may have acknowledged entries of a leader that
+   * lacks the backup, and must keep them.
    */
   readonly mayInstallSnapshot: (requestTerm: Term, currentTerm: Term) => boolean;
-  /** Thesis §4.1: after the previous change is committed, and (erratum of 2015) an entry of this term. */
+  /**
+   * Thesis §4.1: after the previous change is committed, and (erratum of 2015) an entry of this
+   * term.
+   */
   readonly mayChangeConfiguration: (
     latestChange: Index,
     commitIndex: Index,
@@ -51,20 +70,33 @@ export interface Rules {
   readonly knowsCommitIndex: (commitIndex: Index, firstOfTerm: Index) => boolean;
   /** Thesis §6.4: a majority has confirmed the leader since the read arrived. */
   readonly isRoundConfirmed: (acceptedRound: number, readRound: number) => boolean;
-  /** Thesis §6.4: the response to a request that is already sent may lack a write that precedes the read. */
+  /**
+   * Thesis §6.4: the response to a request that is already sent may lack a write that precedes the
+   * read.
+   */
   readonly joinsSentRequest: () => boolean;
   /**
-   * Thesis §6.4: a follower reads after it has applied the read index. The term excludes a former leader that has restored a backup
-   * with a higher index, which no majority has stored.
+   * Thesis §6.4: a follower reads after it has applied the read index. The term excludes a former
+   * leader that has restored a backup with a higher index, which no majority has stored.
    */
   readonly hasApplied: (applied: Position, read: Position) => boolean;
-  /** Thesis §6.4.1. @param acceptedAtMs send time of the latest request that a majority has accepted */
+  /**
+   * Thesis §6.4.1.
+   *
+   * @param acceptedAtMs send time of the latest request that a majority has accepted
+   */
   readonly isLeaseValid: (nowMs: number, acceptedAtMs: number, leaseMs: number) => boolean;
-  /** After TimeoutNow, the target can be elected at any time, even during the lease. So the lease must end. */
+  /**
+   * After TimeoutNow, the target can be elected at any time, even during the lease. So the lease
+   * must end.
+   */
   readonly keepsLeaseAfterTransfer: () => boolean;
   /** Thesis §4.2.3: no votes shortly after contact with a leader. Leases depend on it. */
   readonly refusesVotes: (nowMs: number, refuseUntilMs: number) => boolean;
-  /** A restarted server assumes that it accepted a leader just before, since a lease may depend on it. */
+  /**
+   * A restarted server assumes that it accepted a leader just before, since a lease may depend on
+   * it.
+   */
   readonly refusesVotesAfterRestart: () => boolean;
 }
 

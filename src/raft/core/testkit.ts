@@ -1,8 +1,8 @@
 /**
  * Raft cores without drivers: tests control the disks and the network.
  *
- * Messages and writes are queued. `deliver`, `drop` and `sync` process one of them; `settle` processes all in
- * order, like a fast and healthy cluster.
+ * Messages and writes are queued. `deliver`, `drop` and `sync` process one of them; `settle`
+ * processes all in order, like a fast and healthy cluster.
  */
 import { strict as assert } from "node:assert";
 import type { Instant } from "../../platform/index.ts";
@@ -109,8 +109,9 @@ export class TestServer {
   stored(): StoredLog {
     const { snapshot, entries } = this;
     const runs: Position[] = [];
-    for (const { index, term } of entries)
+    for (const { index, term } of entries) {
       if (runs.at(-1)?.term !== term) runs.push({ index, term });
+    }
     return {
       snapshot,
       firstIndex: entries[0]?.index ?? snapshot.index + 1,
@@ -537,8 +538,9 @@ export class TestCluster {
     { rpc, request }: Extract<Effect, { kind: "receiveSnapshot" }>,
   ): void {
     const snapshot = target.pendingRpcs.get(rpc)?.snapshot;
-    if (snapshot !== undefined && snapshot.index > target.snapshot.index)
+    if (snapshot !== undefined && snapshot.index > target.snapshot.index) {
       target.snapshot = snapshot;
+    }
     this.step(target.id, { kind: "snapshotReceived", rpc, request, outcome: "stored" });
   }
 

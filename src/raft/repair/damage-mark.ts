@@ -1,4 +1,7 @@
-/** The durable mark of a damaged server. It is written before a repair removes the evidence, and deleted when the repair is complete. */
+/**
+ * The durable mark of a damaged server. It is written before a repair removes the evidence, and
+ * deleted when the repair is complete.
+ */
 import { readReplaceable, type Disk } from "../../platform/index.ts";
 import { BEFORE_FIRST, UNKNOWN_INDEX, type Position, type Term } from "../core/entry.ts";
 import { decodeCheckedJson, encodeCheckedJson } from "../wal/index.ts";
@@ -19,7 +22,10 @@ export interface Location {
 }
 
 const NAME = "damage.json";
-/** The previous release writes a second copy, which can be the only one. It must not outlast the repair. */
+/**
+ * The previous release writes a second copy, which can be the only one. It must not outlast the
+ * repair.
+ */
 const PREVIOUS_COPY = "lost.json";
 
 export const NO_DAMAGE: DamageMark = {

@@ -1,6 +1,6 @@
 /**
- * `voters.json`: the IDs of the voters, outside of the log and the snapshots. If these are damaged, it tells whether another server can
- * have a copy. It is only a hint, and nothing waits for it.
+ * `voters.json`: the IDs of the voters, outside of the log and the snapshots. If these are damaged,
+ * it tells whether another server can have a copy. It is only a hint, and nothing waits for it.
  */
 import { readReplaceable } from "../../platform/index.ts";
 import type { ServerId } from "../core/configuration.ts";

@@ -1,11 +1,12 @@
 /**
- * Disaster recovery with `raft/peers.json`: an operator lists the servers of a cluster that has lost its quorum.
+ * Disaster recovery with `raft/peers.json`: an operator lists the servers of a cluster that has
+ * lost its quorum.
  *
  *     raft protocol 3    [{"id": "<node id>", "address": "10.0.0.1:8300", "non_voter": false}]
  *     2 and before       ["10.0.0.1:8300"]
  *
- * Early versions of Consul stored the current peers in a file of that name. If `peers.info` does not exist, the file is
- * from such a version, and is deleted without being applied.
+ * Early versions of Consul stored the current peers in a file of that name. If `peers.info` does
+ * not exist, the file is from such a version, and is deleted without being applied.
  */
 import { messageOf } from "../../errors/index.ts";
 import type { Disk, Logger } from "../../platform/index.ts";
@@ -33,8 +34,9 @@ export interface PeersJsonOptions {
 }
 
 /**
- * Calls `recover` with the content of `peers.json`, if it exists, and deletes the file afterwards. Must run before
- * Raft starts.
+ * Calls `recover` with the content of `peers.json`, if it exists, and deletes the file afterwards.
+ * Must run before Raft starts.
+ *
  * @throws {Error} if the file is invalid or the recovery fails; the file is kept then
  */
 export async function recoverByPeersJson(
@@ -44,7 +46,8 @@ export async function recoverByPeersJson(
   const path = `${directory}/peers.json`;
   const infoPath = `${directory}/peers.info`;
   if ((await disk.read(infoPath)) === undefined) {
-    // In this order: after a crash in between, peers.json from an early version must not be applied.
+    // In this order: after a crash in between, peers.json from an early version must not be
+    // applied.
     if ((await disk.read(path)) !== undefined) {
       await disk.remove(path);
       logger.info("deleted peers.json file (see peers.info for details)", { path });

@@ -1,15 +1,17 @@
 /**
  * Bootstrap of a new cluster, and disaster recovery of one that has lost its quorum.
  *
- * Recovery replaces the configuration of one or more remaining servers. All entries in their logs count as
- * committed. Entries that only lost servers had are gone, and unacknowledged ones may survive.
+ * Recovery replaces the configuration of one or more remaining servers. All entries in their logs
+ * count as committed. Entries that only lost servers had are gone, and unacknowledged ones may
+ * survive.
  *
  *     newest snapshot + all commands of the log ─► new snapshot with the configuration ─► empty log
  *
- * It also replaces a term so high that no further elections are possible. Only a faulty or hostile server causes one.
+ * It also replaces a term so high that no further elections are possible. Only a faulty or hostile
+ * server causes one.
  *
- * A crash before the new snapshot is durable changes nothing. After that, recovery is complete, and repeating it is
- * harmless.
+ * A crash before the new snapshot is durable changes nothing. After that, recovery is complete, and
+ * repeating it is harmless.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { paced, type Disk, type Scheduler } from "../../platform/index.ts";
@@ -78,7 +80,11 @@ export async function recoverCluster(options: RecoveryOptions): Promise<StoredSn
   return snapshot;
 }
 
-/** Applies all commands after the snapshot. @returns the last position */
+/**
+ * Applies all commands after the snapshot.
+ *
+ * @returns the last position
+ */
 async function applyLog(
   options: RecoveryOptions,
   newest: StoredSnapshot | undefined,
@@ -99,6 +105,7 @@ async function applyLog(
 
 /**
  * Writes the initial configuration. Every server of a new cluster writes the same entry.
+ *
  * @throws {Error} if the log is not empty or the configuration is invalid
  */
 export async function bootstrap(wal: Wal, configuration: Configuration): Promise<void> {

@@ -1,13 +1,15 @@
 /**
- * Knows whether a running server is damaged, and repairs it. stored-log.ts repairs what a server finds at its start.
+ * Knows whether a running server is damaged, and repairs it. stored-log.ts repairs what a server
+ * finds at its start.
  *
  *     a snapshot or an applied entry is corrupt ─► take a new snapshot
  *     an entry throws ─► rebuild the state locally (applier.ts) ─► it throws again ─┐
  *     a majority has another state ─────────────────────────────────────────────────┴► once another server leads: discard all, restart
  *     the leader has continued without the backup that this server has restored ─► discard all, restart
  *
- * A server that has discarded its log is like a new one to its leader, also to one of Consul. The server that leads never discards, so one
- * complete copy remains even if all servers have the same fault.
+ * A server that has discarded its log is like a new one to its leader, also to one of Consul. The
+ * server that leads never discards, so one complete copy remains even if all servers have the same
+ * fault.
  */
 import { messageOf } from "../../errors/index.ts";
 import { RepeatLimit } from "../../platform/index.ts";
@@ -27,7 +29,10 @@ import { saveKnownVoters } from "./known-voters.ts";
 import type { Snapshotter } from "../snapshots/snapshotter.ts";
 
 const VERIFY_INTERVAL_MS = 24 * 3_600_000;
-/** A leader with the same fault resigns within this time, in election timeouts. It grows fourfold with each discard. */
+/**
+ * A leader with the same fault resigns within this time, in election timeouts. It grows fourfold
+ * with each discard.
+ */
 const LEADER_TIMEOUTS = 2;
 const LEADER_WAIT_MAX_MS = 3_600_000;
 
@@ -116,7 +121,8 @@ export class Repair implements Disposable {
     const { clock, logger, electionTimeoutMs } = this.#options;
     const { core, applier } = this.#parts;
     const { leader, term, lastContactAt = 0, state } = core;
-    // This server refuses the leader that has revealed the failure, so it cannot follow that leader for a while first.
+    // This server refuses the leader that has revealed the failure, so it cannot follow that leader
+    // for a while first.
     if (state.hasFailedRestore) return this.#startDiscard(reason);
     if (leader === undefined) {
       this.#source = undefined;
@@ -135,7 +141,10 @@ export class Repair implements Disposable {
     if (hasLedMs >= Math.min(waitMs, LEADER_WAIT_MAX_MS)) this.#startDiscard(reason);
   }
 
-  /** Does nothing while a snapshot arrives. The server still votes as if it had the log that it discards. */
+  /**
+   * Does nothing while a snapshot arrives. The server still votes as if it had the log that it
+   * discards.
+   */
   #startDiscard(reason: string): void {
     const { core, restart } = this.#parts;
     const { installing, log, lost: lostBefore } = core.state;
@@ -174,7 +183,10 @@ export class Repair implements Disposable {
     });
   }
 
-  /** Reads all files, so that damage is found while the state in memory and the other copies are good. */
+  /**
+   * Reads all files, so that damage is found while the state in memory and the other copies are
+   * good.
+   */
   async #verifyFiles(): Promise<void> {
     const { snapshots, wal, disk, directory } = this.#options;
     const { core, snapshotter } = this.#parts;

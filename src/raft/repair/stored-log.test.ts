@@ -1,4 +1,7 @@
-/** The log, the snapshots, the damage mark and the list of voters overlap. If they disagree, a start must use the right one. */
+/**
+ * The log, the snapshots, the damage mark and the list of voters overlap. If they disagree, a start
+ * must use the right one.
+ */
 import { expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
@@ -109,10 +112,12 @@ test.each([
     ]) {
       const storage = await storageWithLog();
       const stores = [memorySnapshotStore(), await openSnapshotStore(storage)];
-      for (const store of stores)
+      for (const store of stores) {
         for (const meta of order) await (await store.create(meta)).commit();
-      for (const store of [...stores, await openSnapshotStore(storage)])
+      }
+      for (const store of [...stores, await openSnapshotStore(storage)]) {
         expect(store.newest).toMatchObject({ index: newer.index, term: newer.term });
+      }
     }
   },
 );

@@ -1,9 +1,10 @@
 /**
  * The log on disk: read and repaired when a server starts, or inspected for disaster recovery.
  *
- * A snapshot replaces a log that ends before it or conflicts with it, unless that log has a later term. If entries are corrupt or missing, the log is truncated. The damage
- * mark records how far it reached, since the entries may have been acknowledged. Until they are replicated again, the server votes as if
- * it had them, and does not campaign.
+ * A snapshot replaces a log that ends before it or conflicts with it, unless that log has a later
+ * term. If entries are corrupt or missing, the log is truncated. The damage mark records how far it
+ * reached, since the entries may have been acknowledged. Until they are replicated again, the
+ * server votes as if it had them, and does not campaign.
  */
 import { invalidConfig, RollcallError } from "../../errors/index.ts";
 import type { Disk, Logger } from "../../platform/index.ts";
@@ -55,10 +56,12 @@ interface Loss {
 }
 
 /**
- * Sets aside each snapshot that would replace a log of a later term. Call it before a snapshot is restored.
+ * Sets aside each snapshot that would replace a log of a later term. Call it before a snapshot is
+ * restored.
  *
- * Such a snapshot can be the backup of a failed restore, and the log can have entries that were acknowledged since. The snapshot itself
- * was never acknowledged, because a server first replaces its log. So nothing depends on it, and a leader that has it sends it again.
+ * Such a snapshot can be the backup of a failed restore, and the log can have entries that were
+ * acknowledged since. The snapshot itself was never acknowledged, because a server first replaces
+ * its log. So nothing depends on it, and a leader that has it sends it again.
  */
 export async function setOutdatedSnapshotsAside({
   wal,
@@ -79,7 +82,8 @@ export async function setOutdatedSnapshotsAside({
 
 /**
  * @param snapshot the one that the state machine has restored
- * @throws {RollcallError} `disk/failed` if the log is damaged and no other server has a copy; nothing has changed then
+ * @throws {RollcallError} `disk/failed` if the log is damaged and no other server has a copy;
+ *   nothing has changed then
  */
 export async function readStoredLog(
   storage: LogStorage,
@@ -135,7 +139,11 @@ function findLoss(
   return { reason: `the log is corrupt from entry ${from} on`, lost, from };
 }
 
-/** Returns the indexes in the file `skipped-entries`, which an operator writes. @throws {RollcallError} `config/invalid` */
+/**
+ * Returns the indexes in the file `skipped-entries`, which an operator writes.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export async function readSkippedEntries({ disk, directory }: Location): Promise<Set<Index>> {
   const path = `${directory}/skipped-entries`;
   const text = Buffer.from((await disk.read(path)) ?? []).toString();
@@ -233,6 +241,7 @@ export interface InspectOptions extends Pick<LogStorage, "disk" | "directory" | 
 
 /**
  * Sets damaged and outdated snapshots aside, as a start does.
+ *
  * @throws {RollcallError} `disk/failed` for I/O errors; corrupt data is reported in `faults`
  */
 export async function inspectStoredLog(options: InspectOptions): Promise<StoredLogInspection> {

@@ -1,11 +1,14 @@
 /**
  * `partner.json`: the other voter of a cluster that has exactly two.
  *
- * A server that has lost entries refuses each candidate that may lack them. With two voters, that would prevent all elections, although
- * both voters have each committed entry. The damaged log cannot tell that there were two, so this file does. It is a promise:
+ * A server that has lost entries refuses each candidate that may lack them. With two voters, that
+ * would prevent all elections, although both voters have each committed entry. The damaged log
+ * cannot tell that there were two, so this file does. It is a promise:
  *
- *   1. It is written only once the configuration with two voters is committed. The partner then has all earlier entries too.
- *   2. It is deleted before this server acknowledges other voters, with which it could commit entries that the partner lacks.
+ * 1. It is written only once the configuration with two voters is committed. The partner then has all
+ *    earlier entries too.
+ * 2. It is deleted before this server acknowledges other voters, with which it could commit entries
+ *    that the partner lacks.
  *
  * Without the file, or with a damaged one, the server only refuses more votes.
  */
@@ -63,7 +66,9 @@ export class VotingPartner {
 
   /**
    * Updates the file. Call it at the start, and after each step of the core before its effects.
-   * @returns the deletion of the file, if there is one. The server must acknowledge nothing before it has succeeded
+   *
+   * @returns the deletion of the file, if there is one. The server must acknowledge nothing before
+   *   it has succeeded
    */
   review(core: Readonly<CoreState>): Promise<void> | undefined {
     const { disk, directory, logger } = this.#options;

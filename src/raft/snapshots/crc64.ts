@@ -1,7 +1,7 @@
 /**
- * CRC-64 (ECMA-182, reflected), the checksum of hashicorp/raft's snapshots. Processes eight bytes per step
- * ("slicing by 8"; Kounavis and Berry, 2005). Uses two 32-bit halves, since numbers have only 53 bits and BigInt is
- * slow.
+ * CRC-64 (ECMA-182, reflected), the checksum of hashicorp/raft's snapshots. Processes eight bytes
+ * per step ("slicing by 8"; Kounavis and Berry, 2005). Uses two 32-bit halves, since numbers have
+ * only 53 bits and BigInt is slow.
  *
  *     "123456789"  ▶  995dc9bbdf1939fa
  */

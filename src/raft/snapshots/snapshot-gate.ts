@@ -1,13 +1,16 @@
 /**
- * Commits snapshots that may be the backup of a restore: those that a leader stores for a restore, and all that a follower receives.
+ * Commits snapshots that may be the backup of a restore: those that a leader stores for a restore,
+ * and all that a follower receives.
  *
- * A backup is not committed when it is stored, so it is valid only in the term that sent it. In a later term, this server may have
- * acknowledged entries, and the backup would replace them: at once, or as the newest snapshot at the next start.
+ * A backup is not committed when it is stored, so it is valid only in the term that sent it. In a
+ * later term, this server may have acknowledged entries, and the backup would replace them: at
+ * once, or as the newest snapshot at the next start.
  *
  *     flush the data ─► still wanted? ─► write meta.json ─► still wanted? ─► install, or remove
  *                       └──────────── no write of the log counts as durable ────────────────┘
  *
- * Votes and acknowledgments of a later term wait for a write of the log. So the server gives none while an unwanted snapshot is on its disk.
+ * Votes and acknowledgments of a later term wait for a write of the log. So the server gives none
+ * while an unwanted snapshot is on its disk.
  */
 import { RaftError, type SnapshotSink, type SnapshotStore, type StoredSnapshot } from "../api.ts";
 import type { DiskWriter } from "../disk-writer.ts";
@@ -34,10 +37,14 @@ export class SnapshotGate {
     return this.#last;
   }
 
-  /** @throws {RaftError} "leadershipLost" if the snapshot is no longer wanted. After any error, the caller aborts the sink */
+  /**
+   * @throws {RaftError} "leadershipLost" if the snapshot is no longer wanted. After any error, the
+   *   caller aborts the sink
+   */
   async commit(sink: SnapshotSink, claim: SnapshotClaim): Promise<void> {
     await sink.flush();
-    // Snapshots pass one at a time, because the server installs the newest one, which must not be the unwanted one of another term.
+    // Snapshots pass one at a time, because the server installs the newest one, which must not be
+    // the unwanted one of another term.
     const committed = this.#last.then(() => this.#commitIfWanted(sink, claim));
     this.#last = committed.catch(() => undefined);
     this.#writer.holdUntil(this.#last);

@@ -125,8 +125,9 @@ describe.each([
     const first = await takeSnapshot(store, metaOf(1, 1), platform.random.bytes(2 * SLICE_BYTES));
     const slices = store.read(first)[Symbol.asyncIterator]();
     const firstSlice = (await slices.next()).value as Uint8Array;
-    for (let index = 2; index < 6; index += 1)
+    for (let index = 2; index < 6; index += 1) {
       await takeSnapshot(store, metaOf(1, index), state("newer"));
+    }
     const rest = await contentOf({ [Symbol.asyncIterator]: () => slices });
     expect(firstSlice.byteLength + rest.byteLength).toBe(2 * SLICE_BYTES);
   });
@@ -141,8 +142,9 @@ describe.each([
 describe("snapshots on disk", () => {
   test("exist after reopening the store: the newest two", async () => {
     const store = await openOnDisk();
-    for (const index of [3, 1, 4, 2])
+    for (const index of [3, 1, 4, 2]) {
       await takeSnapshot(store, metaOf(1, index), state(`${index}`));
+    }
     const again = await openOnDisk();
     expect(again.newest).toEqual(store.newest);
     expect(String(await contentOf(again.read(again.newest as StoredSnapshot)))).toBe("4");

@@ -4,8 +4,9 @@
  *     snapshots/<term>-<index>-<milliseconds>/state.bin   the state machine's data
  *     snapshots/<term>-<index>-<milliseconds>/meta.json   position, configuration, size and CRC-64
  *
- * `meta.json` is written last and atomically, and has a checksum of its own. A directory without it is incomplete, or has lost it: it is
- * deleted before the next snapshot is written. The two newest snapshots are kept. Damaged ones move to `damaged/`.
+ * `meta.json` is written last and atomically, and has a checksum of its own. A directory without it
+ * is incomplete, or has lost it: it is deleted before the next snapshot is written. The two newest
+ * snapshots are kept. Damaged ones move to `damaged/`.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
@@ -116,7 +117,8 @@ class FileSnapshotStore implements SnapshotStore {
       await disk.makeDirectory(to);
       const meta = await readReplaceable(disk, `${from}/meta.json`);
       if (await this.#hasState(id)) await disk.rename(`${from}/state.bin`, `${to}/${id}.state.bin`);
-      // An unreadable file is returned as empty. Its content may become readable again, so it is moved instead of copied.
+      // An unreadable file is returned as empty. Its content may become readable again, so it is
+      // moved instead of copied.
       if (meta?.length === 0) await disk.rename(`${from}/meta.json`, `${to}/${id}.meta.json`);
       else if (meta !== undefined) await disk.replace(`${to}/${id}.meta.json`, meta);
     } catch (error) {
@@ -146,7 +148,12 @@ class FileSnapshotStore implements SnapshotStore {
     throw new RollcallError("disk/failed", `snapshot ${id} is corrupt`);
   }
 
-  /** Omits the last slice unless the checksum matches, so that no receiver completes a damaged snapshot. @returns whether it matches */
+  /**
+   * Omits the last slice unless the checksum matches, so that no receiver completes a damaged
+   * snapshot.
+   *
+   * @returns whether it matches
+   */
   async *#readState(stored: SnapshotFile): AsyncGenerator<Uint8Array, boolean> {
     await using file = await this.#options.disk.open(`${this.#root}/${stored.id}/state.bin`);
     const crc = new Crc64();
@@ -259,7 +266,9 @@ class FileSnapshotStore implements SnapshotStore {
   }
 }
 
-/** Consul writes no checksum; the name of the directory still confirms the position of its snapshot. */
+/**
+ * Consul writes no checksum; the name of the directory still confirms the position of its snapshot.
+ */
 function parseMeta(name: string, bytes: Uint8Array): SnapshotFile | "incomplete" | "damaged" {
   const meta = decodeCheckedJson(bytes, () => true) as MetaJson | undefined;
   if (meta?.CRC === null) return "incomplete";
@@ -344,8 +353,9 @@ class MemorySnapshotStore implements SnapshotStore {
       commit: async () => {
         slices.push(...slicer.flush());
         const snapshot = { ...meta, id, sizeBytes };
-        if (this.newest === undefined || !isMoreUpToDate(this.newest, snapshot))
+        if (this.newest === undefined || !isMoreUpToDate(this.newest, snapshot)) {
           this.#snapshot = { snapshot, slices };
+        }
         return snapshot;
       },
       abort: async () => {},

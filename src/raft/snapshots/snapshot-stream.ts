@@ -15,7 +15,10 @@ import type { InstallSnapshotRequest, InstallSnapshotResponse } from "../core/me
 import type { SnapshotMeta } from "../core/raft-log.ts";
 import type { SnapshotClaim, SnapshotGate } from "./snapshot-gate.ts";
 
-/** Length of the slices in which snapshots are stored, whatever their source. Each read or write waits for the thread pool. */
+/**
+ * Length of the slices in which snapshots are stored, whatever their source. Each read or write
+ * waits for the thread pool.
+ */
 export const SLICE_BYTES = 256 * 1024;
 
 export class Slicer {
@@ -64,6 +67,7 @@ export async function writeSnapshot(
 
 /**
  * Stores the backup of a restore as long as it is wanted, and installs it.
+ *
  * @throws {RaftError} "leadershipLost" if the restore was aborted; nothing is stored then
  */
 export async function writeBackup(
@@ -121,6 +125,7 @@ export async function sendNewestSnapshot(
 
 /**
  * Restores the newest snapshot that is intact, and sets damaged ones aside.
+ *
  * @returns undefined if there is none; the state machine is unchanged then
  */
 export async function restoreNewestSnapshot({
@@ -142,7 +147,10 @@ export async function restoreNewestSnapshot({
 }
 
 interface ReceivedSnapshotClaim extends Pick<SnapshotClaim, "isWanted"> {
-  /** @param replaceState replaces the state by the snapshot; undefined if the state machine has not decoded it */
+  /**
+   * @param replaceState replaces the state by the snapshot; undefined if the state machine has not
+   *   decoded it
+   */
   readonly install: (stored: StoredSnapshot, replaceState: (() => void) | undefined) => void;
 }
 
@@ -171,9 +179,10 @@ export class SnapshotReceiver {
 
   /**
    * Stores a snapshot and decodes it at the same time, and then installs it.
+   *
    * @throws {RaftError} "leadershipLost" if it is no longer wanted; nothing is stored then
-   * @throws {RollcallError} `wire/malformed` if it is invalid or its size differs from the announced one, `disk/failed` if
-   * it does not fit on the disk; nothing is stored then
+   * @throws {RollcallError} `wire/malformed` if it is invalid or its size differs from the
+   *   announced one, `disk/failed` if it does not fit on the disk; nothing is stored then
    */
   async store(
     request: InstallSnapshotRequest,

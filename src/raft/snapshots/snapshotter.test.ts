@@ -6,7 +6,9 @@ import { SimRandom } from "../../platform/sim/index.ts";
 import { memorySnapshotStore, type StateMachine, type StoredSnapshot } from "../index.ts";
 import { Snapshotter } from "./snapshotter.ts";
 
-/** A clock that advances only by `work`. Timers without delay run as soon as the event loop is free. */
+/**
+ * A clock that advances only by `work`. Timers without delay run as soon as the event loop is free.
+ */
 class BusyClock implements Clock {
   /** Duration of each iteration of the event loop. */
   readonly blockedMs: number[] = [];

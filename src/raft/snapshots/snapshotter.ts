@@ -1,6 +1,6 @@
 /**
- * Takes snapshots of the local state machine, and yields to the event loop between slices. Checks at random
- * intervals whether one is due, so that servers do not take them at the same time.
+ * Takes snapshots of the local state machine, and yields to the event loop between slices. Checks
+ * at random intervals whether one is due, so that servers do not take them at the same time.
  */
 import { messageOf } from "../../errors/index.ts";
 import {

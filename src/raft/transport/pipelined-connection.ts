@@ -1,6 +1,7 @@
 /**
- * A connection to another server on which requests are pipelined: sent without waiting, and answered in order. It
- * is opened on demand. Any error closes it and rejects all pending requests, since their outcome is unknown.
+ * A connection to another server on which requests are pipelined: sent without waiting, and
+ * answered in order. It is opened on demand. Any error closes it and rejects all pending requests,
+ * since their outcome is unknown.
  */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
@@ -37,8 +38,9 @@ export class PipelinedConnection implements Disposable {
 
   /** @throws {RollcallError} `net/dial` if the connection fails or the response is late */
   send(request: EncodedRequest, timeoutMs: number): Promise<RaftResponse> {
-    if (this.#open === undefined || this.#open.isClosed)
+    if (this.#open === undefined || this.#open.isClosed) {
       this.#open = new OpenConnection(this.#options);
+    }
     return this.#open.send(request, timeoutMs);
   }
 
@@ -61,8 +63,8 @@ export class PipelinedConnection implements Disposable {
   }
 
   /**
-   * Replaces the connection, because the rules for new ones have changed. Requests use the previous one until the new one is
-   * established.
+   * Replaces the connection, because the rules for new ones have changed. Requests use the previous
+   * one until the new one is established.
    */
   replace(): void {
     const previous = this.#open;
@@ -187,7 +189,8 @@ class OpenConnection {
         this.close(new RollcallError("net/dial", "response timed out"));
         return;
       }
-      // A pause of this process has delayed the timer, and it must not count against the later requests either.
+      // A pause of this process has delayed the timer, and it must not count against the later
+      // requests either.
       const now = this.#clock.now();
       const pausedMs = Math.max(0, now - first.deadline);
       for (const request of this.#pending) {

@@ -1,4 +1,7 @@
-/** Encodes the requests of one server. A leader sends the same entries to each follower in turn, and encodes them once. */
+/**
+ * Encodes the requests of one server. A leader sends the same entries to each follower in turn, and
+ * encodes them once.
+ */
 import type { Peer } from "../api.ts";
 import type { Request } from "../core/messages.ts";
 import { toWireRequest } from "./wire-messages.ts";

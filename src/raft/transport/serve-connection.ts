@@ -1,6 +1,6 @@
 /**
- * Serves a connection from another server. Requests are handled concurrently and answered in order, so that several
- * can share one disk write.
+ * Serves a connection from another server. Requests are handled concurrently and answered in order,
+ * so that several can share one disk write.
  */
 import type { Duplex } from "node:stream";
 import { afterRunningFor, drained, type Clock } from "../../platform/index.ts";
@@ -25,7 +25,10 @@ interface ServeOptions {
   readonly clock: Clock;
   readonly handle: Handler;
   readonly idAt: (address: string) => ServerId | undefined;
-  /** Whether the sender's host has identified itself as a server. Others can only send small messages. */
+  /**
+   * Whether the sender's host has identified itself as a server. Others can only send small
+   * messages.
+   */
   readonly isIdentified?: () => boolean;
   /** Called with each change of the memory that incomplete and unanswered messages use. */
   readonly onBuffered?: (moreBytes: number) => void;
@@ -150,9 +153,9 @@ class ResponseWriter {
 }
 
 /**
- * The snapshot that follows a request, passed on to the handler. Bytes that the handler does not read are
- * discarded. A sender that is slower than `SNAPSHOT_PART_TIMEOUT_MS` for a part is disconnected: its partial snapshot uses
- * the disk, and prevents this server from campaigning.
+ * The snapshot that follows a request, passed on to the handler. Bytes that the handler does not
+ * read are discarded. A sender that is slower than `SNAPSHOT_PART_TIMEOUT_MS` for a part is
+ * disconnected: its partial snapshot uses the disk, and prevents this server from campaigning.
  */
 class SnapshotBody implements AsyncIterable<Uint8Array> {
   readonly #clock: Clock;

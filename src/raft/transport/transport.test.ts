@@ -47,7 +47,10 @@ test.each<[what: string, request: RaftRequest, from: string, isHandled: boolean]
   stream.destroy();
 });
 
-/** Sends a thousand votes in one chunk, each of which takes a millisecond. Returns the numbers that were examined at once, and at the end. */
+/**
+ * Sends a thousand votes in one chunk, each of which takes a millisecond. Returns the numbers that
+ * were examined at once, and at the end.
+ */
 async function floodWithVotes({ isKnown }: { readonly isKnown: boolean }) {
   const { clock, scheduler, network } = simPlatform({ seed: 1 });
   let count = 0;

@@ -1,6 +1,7 @@
 /**
- * hashicorp/raft's network transport. Heartbeats, entries and votes have separate connections to each peer, so that
- * a large AppendEntries does not delay heartbeats. Each snapshot has a connection of its own.
+ * hashicorp/raft's network transport. Heartbeats, entries and votes have separate connections to
+ * each peer, so that a large AppendEntries does not delay heartbeats. Each snapshot has a
+ * connection of its own.
  */
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -36,11 +37,16 @@ export interface TransportOptions {
   readonly self: Peer;
   /** Connects to the RPC port of a server, without sending anything. */
   readonly dial: (to: Peer, signal: AbortSignal) => Promise<Duplex>;
-  /** Returns the server at an address: peers before raft 1.3 identify themselves only by address. */
+  /**
+   * Returns the server at an address: peers before raft 1.3 identify themselves only by address.
+   */
   readonly idAt: (address: string) => ServerId | undefined;
   /** Whether to accept requests of a server. By default, those of all servers are accepted. */
   readonly isKnown?: (id: ServerId) => boolean;
-  /** Whether a server has this IP address; any server if the ID is undefined. By default, all requests are trusted. */
+  /**
+   * Whether a server has this IP address; any server if the ID is undefined. By default, all
+   * requests are trusted.
+   */
   readonly hasAddress?: (id: ServerId | undefined, host: string) => boolean;
   /** Timeout of pre-votes and heartbeats. */
   readonly shortTimeoutMs: number;
@@ -101,7 +107,10 @@ export class StreamTransport implements Transport, Disposable {
     return fromWireResponse(response) as InstallSnapshotResponse;
   }
 
-  /** Replaces the connections to all peers, because the rules for new ones have changed. Snapshots continue. */
+  /**
+   * Replaces the connections to all peers, because the rules for new ones have changed. Snapshots
+   * continue.
+   */
   replaceConnections(): void {
     for (const connection of this.#connections.values()) connection.replace();
   }
@@ -115,9 +124,7 @@ export class StreamTransport implements Transport, Disposable {
     };
   }
 
-  /**
-   * Serves a connection that selected Raft with its first byte, which is already read.
-   */
+  /** Serves a connection that selected Raft with its first byte, which is already read. */
   accept(stream: Duplex, { from, onRequest, onBuffered }: IncomingConnection = { from: "" }): void {
     if (this.#isClosed) {
       stream.destroy();
@@ -131,7 +138,9 @@ export class StreamTransport implements Transport, Disposable {
       isKnown = () => true,
       hasAddress = () => true,
     } = this.#options;
-    /** The sender whose address was compared; usually all requests of a connection have the same. */
+    /**
+     * The sender whose address was compared; usually all requests of a connection have the same.
+     */
     let verified: ServerId | undefined;
     this.#incoming.add(stream);
     const onError = (error: unknown): void => {

@@ -19,7 +19,10 @@ import {
 } from "../wire/index.ts";
 
 const SNAPSHOT_VERSION = 1;
-/** Enough for 4,000 servers. The configuration in InstallSnapshot is decoded before its sender is checked. */
+/**
+ * Enough for 4,000 servers. The configuration in InstallSnapshot is decoded before its sender is
+ * checked.
+ */
 const CONFIGURATION_ELEMENTS_MAX = 16_384;
 const HEADER = { ProtocolVersion: RAFT_PROTOCOL_VERSION } as const;
 
@@ -216,8 +219,9 @@ function toWireEntry({ index, term, type, data, extensions }: Entry): LogEntry {
 
 function fromWireEntry({ Index, Term, Type, Data, Extensions }: LogEntry): Entry {
   const type = LOG_TYPES[Type];
-  if (type === undefined)
+  if (type === undefined) {
     throw new RollcallError("wire/malformed", `unknown log entry type ${Type}`);
+  }
   const entry = { index: Index, term: Term, type, data: Data ?? NO_DATA };
   return Extensions === null ? entry : { ...entry, extensions: Extensions };
 }

@@ -1,8 +1,9 @@
 /**
- * Several crashes in a row. Goal: acknowledged entries survive each crash or are reported, and torn writes are
- * never reported as corruption. Method: random operations that are not awaited, batches across many sectors that
- * are torn in the middle, bodies of zeros that look like unwritten sectors, and finally a bit flip. `SEED=7`
- * selects other runs, `RUNS=10000` more.
+ * Several crashes in a row. Goal: acknowledged entries survive each crash or are reported, and torn
+ * writes are never reported as corruption. Method: random operations that are not awaited, batches
+ * across many sectors that are torn in the middle, bodies of zeros that look like unwritten
+ * sectors, and finally a bit flip. `SEED=7` selects other runs, `RUNS=10000` more.
+ *
  * @module-tag slow
  */
 import process from "node:process";
@@ -42,12 +43,14 @@ test(
         const isExpected = lost.length === 0 && isPossible(crashed, found);
         if (!isExpected) throw new Error(describeRun(log.name, crashed, found, lost));
         const appended = [...crashed.acknowledged, ...crashed.unacknowledged].some(isAppend);
-        if (appended)
+        if (appended) {
           seen[isPossible({ ...crashed, unacknowledged: [] }, found) ? "lost" : "survived"] += 1;
+        }
         before = found;
       }
     }
-    // Some unacknowledged entries must have survived and some not; otherwise the crashes came too late.
+    // Some unacknowledged entries must have survived and some not; otherwise the crashes came too
+    // late.
     expect(Math.min(seen.survived, seen.lost)).toBeGreaterThan(RUNS / 4);
   },
 );
@@ -62,8 +65,9 @@ test("a bit flip next to a torn write does not hide acknowledged entries", async
     const crashed = await log.runUntilCrash(before);
     const flipped = await log.flipBit();
     const { found, lost } = await log.inspect();
-    if (!isPossible(crashed, found, lost))
+    if (!isPossible(crashed, found, lost)) {
       throw new Error(describeRun(log.name, crashed, found, lost));
+    }
     reported += lost.length;
     expect(lost.length, `${log.name}: ${flipped}`).toBeLessThanOrEqual(1);
   }
@@ -134,8 +138,9 @@ class CrashingLog {
   #draw(wal: Wal): Operation {
     const { firstIndex, lastIndex } = wal;
     const kind = this.#random.between(0, 19);
-    if (kind === 0)
+    if (kind === 0) {
       return { kind: "dropThrough", index: this.#random.between(firstIndex, lastIndex + 1) };
+    }
     if (kind === 1) return { kind: "vote", term: kind, vote: "a" };
     if (kind === 2 && this.#random.chance(0.2)) {
       return { kind: "resetTo", index: lastIndex + 5, term: (wal.term(lastIndex) ?? 0) + 1 };

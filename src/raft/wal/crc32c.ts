@@ -1,7 +1,7 @@
 /**
- * CRC-32C (Castagnoli: reflected polynomial 82F63B78, as in iSCSI, RFC 3720 §12.1). Processes eight bytes per step
- * ("slicing by 8"; Kounavis and Berry, 2005). Detects every error of up to three bits in the records of this log,
- * and every burst of up to 32.
+ * CRC-32C (Castagnoli: reflected polynomial 82F63B78, as in iSCSI, RFC 3720 §12.1). Processes eight
+ * bytes per step ("slicing by 8"; Kounavis and Berry, 2005). Detects every error of up to three
+ * bits in the records of this log, and every burst of up to 32.
  *
  *     "123456789"  ▶  e3069283
  */

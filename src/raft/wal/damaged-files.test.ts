@@ -1,6 +1,7 @@
 /**
  * Any zeroed block, truncation or lost file either loses no entry, or is reported.
  * durability-suite.ts flips the bits.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -57,8 +58,9 @@ test.for(
       const platform = simPlatform({ seed: 1 });
       await platform.disk.makeDirectory("/wal");
       // Many tools for backups and cleanups leave out temporary files.
-      for (const file of files.keys())
+      for (const file of files.keys()) {
         if (!file.endsWith(".tmp")) await platform.disk.replace(file, original.disk.peek(file));
+      }
       platform.disk.damage(path, damage);
       // The evidence must survive a start that is refused.
       await (await open(platform))[Symbol.asyncDispose]();

@@ -108,8 +108,9 @@ test("acknowledges nothing if the disk fails permanently, and rejects pending ca
   expect(append?.settled).toBe(true);
   expect(others.map(({ settled }) => settled)).toEqual([false, false]);
   await wal[Symbol.asyncDispose]();
-  for (const { promise } of waiting)
+  for (const { promise } of waiting) {
     await expect(promise).rejects.toMatchObject({ code: "disk/failed" });
+  }
   expect(platform.clock.timerCount).toBe(0);
   platform.disk.failSyncs = () => false;
   expect((await contents(await open())).slice(0, 2)).toEqual(expectedContents(1, 2));

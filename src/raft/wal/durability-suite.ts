@@ -1,6 +1,7 @@
 /**
- * Tests of durability after power failures and of corruption detection, on two disks: the simulated one, which
- * loses and tears unsynced writes, and a real one, on which a crash keeps the current content of the files.
+ * Tests of durability after power failures and of corruption detection, on two disks: the simulated
+ * one, which loses and tears unsynced writes, and a real one, on which a crash keeps the current
+ * content of the files.
  */
 import { describe, expect, test } from "vitest";
 import type { Clock, Disk } from "../../platform/index.ts";
@@ -61,7 +62,10 @@ const OPERATIONS: readonly Operation[] = [
   { kind: "dropThrough", index: 60 },
   { kind: "append", entries: entries(61, 61, 6) },
 ];
-/** Ends with three segments. Nothing follows the last two batches, so nothing shows that they were synced. */
+/**
+ * Ends with three segments. Nothing follows the last two batches, so nothing shows that they were
+ * synced.
+ */
 const SHORT_OPERATIONS: readonly Operation[] = [
   { kind: "vote", term: 1, vote: "a" },
   { kind: "append", entries: entries(1, 3, 1) },
@@ -204,8 +208,9 @@ async function flipEachBit(
   for (const [flippedName, bytes] of files) {
     for (const offset of bytes.keys()) {
       for (const bit of bitsOf(offset)) {
-        for (const name of restored)
+        for (const name of restored) {
           await disk.replace(`${directory}/${name}`, files.get(name) ?? bytes);
+        }
         const corrupted = bytes.slice();
         corrupted[offset] = (corrupted[offset] ?? 0) ^ (1 << bit);
         await disk.replace(`${directory}/${flippedName}`, corrupted);

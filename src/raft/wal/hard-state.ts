@@ -1,6 +1,6 @@
 /**
- * Term and vote. The file is replaced atomically and contains two copies, so that a single flipped bit cannot lose
- * a vote.
+ * Term and vote. The file is replaced atomically and contains two copies, so that a single flipped
+ * bit cannot lose a vote.
  *
  *     copy     0             8        16                20              20 + length
  *              +-------------+--------+-----------------+---------------+----------+

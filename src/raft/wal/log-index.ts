@@ -1,4 +1,7 @@
-/** The part of the log in memory: the terms of all entries, the newest entries, and the damaged ranges. */
+/**
+ * The part of the log in memory: the terms of all entries, the newest entries, and the damaged
+ * ranges.
+ */
 import type { IndexRange, WalEntry } from "./wal.ts";
 
 /** Consecutive entries of one term. */
@@ -118,7 +121,10 @@ export class EntryBuffer {
     this.#holes = 0;
   }
 
-  /** Returns at least one entry, if `from` exists, and more while their total size is at most `maxBytes`. */
+  /**
+   * Returns at least one entry, if `from` exists, and more while their total size is at most
+   * `maxBytes`.
+   */
   read(from: number, through: number, maxBytes: number): readonly WalEntry[] {
     const start = this.#holes + from - this.firstIndex;
     const entries: WalEntry[] = [];

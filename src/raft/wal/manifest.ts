@@ -1,8 +1,10 @@
 /**
- * The file `manifest`: which segments the log has, and how long the last one is. Without it, a lost or truncated file would look like
- * entries that were never written. It is replaced before an entry outside of its bounds is acknowledged: about once a megabyte.
+ * The file `manifest`: which segments the log has, and how long the last one is. Without it, a lost
+ * or truncated file would look like entries that were never written. It is replaced before an entry
+ * outside of its bounds is acknowledged: about once a megabyte.
  *
- * It also has a copy of term and vote, so that the loss of either this file or `hard-state` loses nothing.
+ * It also has a copy of term and vote, so that the loss of either this file or `hard-state` loses
+ * nothing.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { readReplaceable, type Disk, type Logger } from "../../platform/index.ts";
@@ -42,7 +44,9 @@ export class Manifest {
 
   /**
    * Reads both files, and rewrites them if they differ.
-   * @throws {RollcallError} `disk/failed` if there are segments, but neither file is readable: the server could vote twice
+   *
+   * @throws {RollcallError} `disk/failed` if there are segments, but neither file is readable: the
+   *   server could vote twice
    */
   static async open(options: ManifestOptions): Promise<Manifest> {
     const { disk, directory, logger } = options;

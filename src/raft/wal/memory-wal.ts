@@ -1,6 +1,7 @@
 /**
- * A write-ahead log in memory, for servers without a data directory. After a restart, such a server needs a new ID.
- * Entries are durable at once. Memory is released only by `dropThrough`, after a snapshot.
+ * A write-ahead log in memory, for servers without a data directory. After a restart, such a server
+ * needs a new ID. Entries are durable at once. Memory is released only by `dropThrough`, after a
+ * snapshot.
  */
 import { strict as assert } from "node:assert";
 import { RollcallError } from "../../errors/index.ts";

@@ -1,11 +1,12 @@
 /**
  * Opens the segments of a log after a restart.
  *
- * They are processed in the order of their creation. A segment replaces everything in earlier ones from its first
- * index on. Entries that are missing or corrupt are reported.
+ * They are processed in the order of their creation. A segment replaces everything in earlier ones
+ * from its first index on. Entries that are missing or corrupt are reported.
  *
- * The last batch may not have been synced when the process ended, although it is readable. It is therefore written
- * and synced again. A torn or corrupt segment stays as it is: a new one follows it.
+ * The last batch may not have been synced when the process ended, although it is readable. It is
+ * therefore written and synced again. A torn or corrupt segment stays as it is: a new one follows
+ * it.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { isUnreadable, type Disk, type DiskFile, type Logger } from "../../platform/index.ts";
@@ -21,7 +22,9 @@ import {
 import { scanSegment, type Scan } from "./segment-scan.ts";
 import { Segment } from "./segment.ts";
 
-/** More than a segment can contain. Limits the memory that is allocated for an invalid file name. */
+/**
+ * More than a segment can contain. Limits the memory that is allocated for an invalid file name.
+ */
 const SEGMENT_ENTRIES_MAX = 10_000_000;
 
 export interface Recovered extends FoundSegments {
@@ -101,7 +104,10 @@ async function recover(
   };
 }
 
-/** Reads the first bytes of a segment. The log is not repaired around a bad sector, so the error tells the operator what to do. */
+/**
+ * Reads the first bytes of a segment. The log is not repaired around a bad sector, so the error
+ * tells the operator what to do.
+ */
 async function readSegment(file: DiskFile, sizeBytes: number): Promise<Uint8Array> {
   try {
     return await file.read(0, sizeBytes);
@@ -123,7 +129,9 @@ function checkGap(entries: number, path: string): void {
 }
 
 /**
- * Opens the segments and deletes temporary files. A lost segment is created empty, so that its entries are corrupt.
+ * Opens the segments and deletes temporary files. A lost segment is created empty, so that its
+ * entries are corrupt.
+ *
  * @param found receives the segments, in the order of their sequence
  */
 async function findSegments(
@@ -143,8 +151,9 @@ async function findSegments(
     const isHeaderValid =
       read?.sequence === named.sequence && read.previousIndex === named.previousIndex;
     if (!names.includes(name)) logger.error("a segment of the log is missing", { path });
-    else if (!isHeaderValid)
+    else if (!isHeaderValid) {
       logger.error("corrupt segment header; using the file name instead", { path });
+    }
     found.push({ name, path, file, header: isHeaderValid ? read : named });
   }
 }

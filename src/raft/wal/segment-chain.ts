@@ -1,12 +1,14 @@
 /**
  * The segments on disk. Supports one write at a time.
  *
- * A batch is written and synced once, at the end of the last segment. The space there is preallocated,
- * so that a sync does not have to update the size of the file. A new segment is created atomically. The manifest records a new segment or
- * a larger size after they are durable, and before the write resolves.
+ * A batch is written and synced once, at the end of the last segment. The space there is
+ * preallocated, so that a sync does not have to update the size of the file. A new segment is
+ * created atomically. The manifest records a new segment or a larger size after they are durable,
+ * and before the write resolves.
  *
- * After a failed write or sync, the file is not written again: the system may have dropped the unwritten data, and
- * report the next sync as successful. The next attempt starts a new segment after the last synced batch.
+ * After a failed write or sync, the file is not written again: the system may have dropped the
+ * unwritten data, and report the next sync as successful. The next attempt starts a new segment
+ * after the last synced batch.
  */
 import { RollcallError } from "../../errors/index.ts";
 import type { Disk } from "../../platform/index.ts";
@@ -27,7 +29,10 @@ import type { WalEntry } from "./wal.ts";
 
 /** Step of the preallocation. */
 const PREALLOCATED_BYTES = 1024 * 1024;
-/** Large batches preallocate for this number of their kind, since each step also writes the manifest. */
+/**
+ * Large batches preallocate for this number of their kind, since each step also writes the
+ * manifest.
+ */
 const PREALLOCATED_BATCHES = 8;
 /** A larger buffer is not reused. */
 const REUSED_BYTES_MAX = 2 * 1024 * 1024;
@@ -56,7 +61,10 @@ export interface FoundSegments {
 export class SegmentChain implements AsyncDisposable {
   readonly #options: ChainOptions;
   readonly #segments: Segment[];
-  /** Deleted in the order of the sequence, so that an old segment is never left without its replacement. */
+  /**
+   * Deleted in the order of the sequence, so that an old segment is never left without its
+   * replacement.
+   */
   #obsolete: Segment[];
   #nextSequence: number;
   #lastTerm: number;
@@ -98,7 +106,9 @@ export class SegmentChain implements AsyncDisposable {
   }
 
   /**
-   * Resolves once `entries` are durable. After a failure they may or may not be durable: repeat the call.
+   * Resolves once `entries` are durable. After a failure they may or may not be durable: repeat the
+   * call.
+   *
    * @param segmentStart truncates the log first, by starting a segment there
    */
   async write(entries: readonly WalEntry[], segmentStart?: SegmentStart): Promise<void> {
@@ -113,7 +123,10 @@ export class SegmentChain implements AsyncDisposable {
     }
   }
 
-  /** Starts an empty segment after a torn one. The valid part of its last batch then counts as completely written. */
+  /**
+   * Starts an empty segment after a torn one. The valid part of its last batch then counts as
+   * completely written.
+   */
   async seal(): Promise<void> {
     if (this.#isAppendable) return;
     await this.#rotate(this.#nextStart(), [], 0).catch((error: unknown) => {
@@ -123,7 +136,10 @@ export class SegmentChain implements AsyncDisposable {
     });
   }
 
-  /** Writes the manifest, unless it is up to date. That erases the evidence of a truncated last segment. */
+  /**
+   * Writes the manifest, unless it is up to date. That erases the evidence of a truncated last
+   * segment.
+   */
   async saveExtent(): Promise<void> {
     if (this.#isRecorded) return;
     const segments = this.#segments.map(({ name }) => name);
@@ -160,8 +176,9 @@ export class SegmentChain implements AsyncDisposable {
   }
 
   /**
-   * Removes the segments whose entries all have an index up to `index`, but never the last one. They are no
-   * longer part of the log when this returns. The promise resolves once their files are deleted.
+   * Removes the segments whose entries all have an index up to `index`, but never the last one.
+   * They are no longer part of the log when this returns. The promise resolves once their files are
+   * deleted.
    */
   async dropThrough(index: number): Promise<void> {
     const firstKept = this.#segments.findIndex(({ lastIndex }) => lastIndex > index);
@@ -180,7 +197,10 @@ export class SegmentChain implements AsyncDisposable {
     }
   }
 
-  /** Marks the entries of segments whose files no longer exist as corrupt. The open files would hide that until a restart. */
+  /**
+   * Marks the entries of segments whose files no longer exist as corrupt. The open files would hide
+   * that until a restart.
+   */
   async findLostFiles(): Promise<void> {
     const segments = [...this.#segments];
     const files = (await this.#options.disk.list(this.#options.directory)) ?? [];
@@ -201,8 +221,9 @@ export class SegmentChain implements AsyncDisposable {
   /** Returns at least the first entry, or none if it is corrupt. */
   async read(from: number, through: number, maxBytes: number): Promise<readonly WalEntry[]> {
     const segment = this.#segmentOf(from);
-    if (segment === undefined)
+    if (segment === undefined) {
       throw new RollcallError("disk/failed", `entry ${from} does not exist`);
+    }
     const offset = segment.offsetOf(from);
     const entries = await segment.read(from, through, maxBytes);
     if (entries.length === 0 && offset !== 0 && segment.offsetOf(from) === offset) {

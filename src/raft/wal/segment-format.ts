@@ -16,13 +16,15 @@
  *              |kind|mask|0| length | index | term | batchStart | batchEnd | bodySum | headSum | body ^ mask | ff, 1-8 |
  *              +----+----+-+--------+-------+------+------------+----------+---------+---------+-------------+---------+
  *
- * A segment starts after `previousIndex`: it replaces the later entries of earlier segments, or all of them with the
- * flag `reset`. The log is truncated only by starting a segment, so that files are written only at their end.
+ * A segment starts after `previousIndex`: it replaces the later entries of earlier segments, or all
+ * of them with the flag `reset`. The log is truncated only by starting a segment, so that files are
+ * written only at their end.
  *
- * Checksums are CRC-32C; those of heads also depend on the location of the record. A record is padded with ff to a
- * multiple of 8 bytes. A batch (given by its offsets in the file) was written and synced at once, before any later
- * byte was written. The body is XORed with `mask`, so that no sector of a record is all zeros or all 2e. Sectors that
- * were never written are, which distinguishes a torn write from corruption (segment-scan.ts).
+ * Checksums are CRC-32C; those of heads also depend on the location of the record. A record is
+ * padded with ff to a multiple of 8 bytes. A batch (given by its offsets in the file) was written
+ * and synced at once, before any later byte was written. The body is XORed with `mask`, so that no
+ * sector of a record is all zeros or all 2e. Sectors that were never written are, which
+ * distinguishes a torn write from corruption (segment-scan.ts).
  */
 import { crc32c } from "./crc32c.ts";
 import type { WalEntry } from "./wal.ts";
@@ -226,14 +228,16 @@ function sumOfHead(bytes: Uint8Array, head: number, seed: number): number {
   return crc32c(bytes, head, head + HEAD_SUM_AT, seed);
 }
 
-/** Checksums with different seeds never match, so that a record is valid only at its own location. */
+/**
+ * Checksums with different seeds never match, so that a record is valid only at its own location.
+ */
 function seedOf(sequence: number, at: number): number {
   return (Math.imul(sequence, 0x9e37_79b1) ^ at) >>> 0;
 }
 
 /**
- * Returns a mask with which no sector of the body looks unwritten: nearly always 0. A body of more than 64 kB can
- * have a sector for each mask; it is then stored unchanged.
+ * Returns a mask with which no sector of the body looks unwritten: nearly always 0. A body of more
+ * than 64 kB can have a sector for each mask; it is then stored unchanged.
  */
 function maskFor(body: Uint8Array, at: number): number {
   const first = (SECTOR_BYTES - (at % SECTOR_BYTES)) % SECTOR_BYTES;

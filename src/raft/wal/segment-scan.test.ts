@@ -1,4 +1,7 @@
-/** Each test damages the bytes of a segment in one way. It is the last segment unless stated otherwise. */
+/**
+ * Each test damages the bytes of a segment in one way. It is the last segment unless stated
+ * otherwise.
+ */
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import {
@@ -198,7 +201,8 @@ test("does not write to a segment with the rest of a torn batch", async () => {
 test.each([[[0]], [[FILL]], [[0, 1]], [[0, FILL ^ 1]]])(
   "stores no sector that looks unwritten for an entry whose sectors have the bytes %j",
   (sectors) => {
-    // The first entry moves the second one to each position in a sector. The second one can end exactly with a sector.
+    // The first entry moves the second one to each position in a sector. The second one can end
+    // exactly with a sector.
     for (let shift = 0; shift < SECTOR_BYTES; shift += ALIGNMENT_BYTES) {
       const blank = {
         ...record(2),

@@ -1,17 +1,18 @@
 /**
  * Finds the entries of a segment, and distinguishes torn writes from corruption.
  *
- * A write that a power failure interrupts is torn: some of its sectors are still blank, or the file ends early.
- * It was never acknowledged, and is removed. An acknowledged entry that is unreadable is corrupt, and must be
- * reported. In both cases a checksum does not match.
+ * A write that a power failure interrupts is torn: some of its sectors are still blank, or the file
+ * ends early. It was never acknowledged, and is removed. An acknowledged entry that is unreadable
+ * is corrupt, and must be reported. In both cases a checksum does not match.
  *
- * Batches are written one at a time, each after the previous one is durable. An invalid record is therefore corrupt
- * if anything follows its batch: another segment, or a single byte. In the last batch it is corrupt unless a sector
- * is missing: by the format, a sector of a record is never blank. Blank is the filler of preallocated space, and zeros only
- * where the manifest knows of no filler. So a block that the disk has zeroed is corrupt, and so is the end of a truncated file.
+ * Batches are written one at a time, each after the previous one is durable. An invalid record is
+ * therefore corrupt if anything follows its batch: another segment, or a single byte. In the last
+ * batch it is corrupt unless a sector is missing: by the format, a sector of a record is never
+ * blank. Blank is the filler of preallocated space, and zeros only where the manifest knows of no
+ * filler. So a block that the disk has zeroed is corrupt, and so is the end of a truncated file.
  *
- * Assumptions about disks: a sector of 512 bytes is written completely or not at all, or at least up to some byte,
- * and writing a sector does not damage others.
+ * Assumptions about disks: a sector of 512 bytes is written completely or not at all, or at least
+ * up to some byte, and writing a sector does not damage others.
  */
 import {
   ALIGNMENT_BYTES,
@@ -88,7 +89,10 @@ class Scanner {
     };
   }
 
-  /** Whether the file is truncated, unless the filler after its last record shows that only unused space is missing. */
+  /**
+   * Whether the file is truncated, unless the filler after its last record shows that only unused
+   * space is missing.
+   */
   #mayLackRecords(): boolean {
     const { length } = this.#bytes;
     if (length >= this.#filledBytes || this.#terms.at(-1) === 0) return false;
@@ -119,8 +123,8 @@ class Scanner {
   }
 
   /**
-   * Also checks the last byte, which the checksum does not cover: without it, the batch would look torn after every
-   * restart.
+   * Also checks the last byte, which the checksum does not cover: without it, the batch would look
+   * torn after every restart.
    */
   #isValid(head: RecordHead): boolean {
     if (head.end > this.#bytes.length || this.#isBlank(head.end - 1, head.end)) return false;

@@ -76,8 +76,8 @@ export class Segment implements AsyncDisposable {
   }
 
   /**
-   * Returns entries from `from` to at most `through`: at least one, and more while their records have at most
-   * `maxBytes`. Stops before a corrupt entry.
+   * Returns entries from `from` to at most `through`: at least one, and more while their records
+   * have at most `maxBytes`. Stops before a corrupt entry.
    */
   async read(from: number, through: number, maxBytes: number): Promise<readonly WalEntry[]> {
     const start = this.offsetOf(from);

@@ -28,8 +28,8 @@ const STALLED = {
 } as const;
 
 /**
- * @throws {RollcallError} `disk/failed` for I/O errors, or if term and vote are missing, since the server could
- *   then vote twice. Corrupt entries are reported by `state`.
+ * @throws {RollcallError} `disk/failed` for I/O errors, or if term and vote are missing, since the
+ *   server could then vote twice. Corrupt entries are reported by `state`.
  */
 export async function openWal(options: WalOptions): Promise<Wal> {
   const { directory, logger, segmentMaxBytes = SEGMENT_BYTES_MAX } = options;

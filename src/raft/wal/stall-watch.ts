@@ -1,11 +1,14 @@
 /**
- * Notices disk calls that do not return. Such a call cannot be canceled, but the server can stop depending on it.
- * Model: the detection of disk stalls in CockroachDB's Pebble.
+ * Notices disk calls that do not return. Such a call cannot be canceled, but the server can stop
+ * depending on it. Model: the detection of disk stalls in CockroachDB's Pebble.
  */
 import { trackDisk, type Clock, type Disk } from "../../platform/index.ts";
 
 const CHECK_MS = 1000;
-/** Checks are counted instead of time, so that a paused process does not take its own delay for that of the disk. */
+/**
+ * Checks are counted instead of time, so that a paused process does not take its own delay for that
+ * of the disk.
+ */
 const CHECKS_MAX = 5;
 export const STALL_MS = CHECKS_MAX * CHECK_MS;
 

@@ -1,4 +1,7 @@
-/** The log stores some values twice. After a crash or a damage the copies can differ, and the log must use the right one. */
+/**
+ * The log stores some values twice. After a crash or a damage the copies can differ, and the log
+ * must use the right one.
+ */
 import { describe, expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";

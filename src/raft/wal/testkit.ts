@@ -1,6 +1,6 @@
 /**
- * Test fixtures: a disk that stops at a given call, operations on a log, and the contents that are possible
- * afterwards.
+ * Test fixtures: a disk that stops at a given call, operations on a log, and the contents that are
+ * possible afterwards.
  */
 import { noLogger, type Clock, type Disk, type DiskFile } from "../../platform/index.ts";
 import { openWal, type Wal, type WalEntry } from "./index.ts";
@@ -89,7 +89,8 @@ export function perform(wal: Wal, operation: Operation): Promise<void> {
 }
 
 /**
- * Returns the possible contents during an operation: first the old one, last the new one. Ignores deleted entries.
+ * Returns the possible contents during an operation: first the old one, last the new one. Ignores
+ * deleted entries.
  */
 function outcomes(before: Model, operation: Operation): readonly Model[] {
   const { entries: all } = before;
@@ -135,8 +136,9 @@ export function isPossible(
   lost: readonly number[] = [],
 ): boolean {
   const models = [expectedLog(acknowledged, before)];
-  for (const operation of unacknowledged)
+  for (const operation of unacknowledged) {
     models.push(...outcomes(models.at(-1) ?? before, operation));
+  }
   const dropped = [...acknowledged, ...unacknowledged].flatMap((operation) =>
     operation.kind === "dropThrough" ? [operation.index] : [],
   );
@@ -160,7 +162,10 @@ function dropThrough({ previousTerm, entries: all }: Model, index: number): Mode
 
 /** Counts the calls that change something, and stops the disk after a given number of them. */
 export class StoppingDisk implements Disk {
-  /** Remaining calls. The next one after them is started but not acknowledged; later ones have no effect. */
+  /**
+   * Remaining calls. The next one after them is started but not acknowledged; later ones have no
+   * effect.
+   */
   callsLeft: number;
   readonly calls: string[] = [];
   readonly #disk: Disk;

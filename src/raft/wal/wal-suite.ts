@@ -166,7 +166,9 @@ function toOperation({ kind, place, count, termIncrease }: Action, model: Model)
   }
 }
 
-/** Removes the entries that the log has deleted. It may delete fewer than requested, but not more. */
+/**
+ * Removes the entries that the log has deleted. It may delete fewer than requested, but not more.
+ */
 function withoutDeleted(wal: Wal, model: Model): Model {
   const previousIndex = wal.firstIndex - 1;
   const dropped = model.entries.filter(({ index }) => index <= previousIndex);

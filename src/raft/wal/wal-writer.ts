@@ -1,8 +1,8 @@
 /**
  * Performs changes on the disk one after the other, in the order of the calls.
  *
- * Entries that arrive during a sync are combined into the next write. While the disk is full or failing, the first
- * change is retried and all others wait, so that nothing is acknowledged.
+ * Entries that arrive during a sync are combined into the next write. While the disk is full or
+ * failing, the first change is retried and all others wait, so that nothing is acknowledged.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { pause, type Clock, type Logger } from "../../platform/index.ts";
@@ -76,7 +76,10 @@ export class WalWriter implements AsyncDisposable {
     }, Number.POSITIVE_INFINITY);
   }
 
-  /** @throws {RollcallError} `disk/failed` if the queue is full; the last addition can exceed the limit */
+  /**
+   * @throws {RollcallError} `disk/failed` if the queue is full; the last addition can exceed the
+   *   limit
+   */
   requireCapacity(): void {
     if (this.#closing.signal.aborted) throw closed();
     if (this.#waitingBytes < WAITING_BYTES_MAX && this.#queue.length < WAITING_MAX) return;

@@ -1,9 +1,9 @@
 /**
  * The interface of the write-ahead log.
  *
- * The log contains entries with consecutive indexes. A change is visible to readers at once, and durable when its
- * promise resolves, in the order of the calls. A leader can therefore replicate an entry while its own disk still
- * syncs, but must not acknowledge it before.
+ * The log contains entries with consecutive indexes. A change is visible to readers at once, and
+ * durable when its promise resolves, in the order of the calls. A leader can therefore replicate an
+ * entry while its own disk still syncs, but must not acknowledge it before.
  */
 import type { Clock, Disk, Logger } from "../../platform/index.ts";
 
@@ -29,9 +29,11 @@ export interface IndexRange {
 }
 
 /**
- * - `full`, `failed`: the disk accepts no writes, or a call does not return. Promises stay pending while the log retries.
- * - `corrupt`: the lowest range of entries that are unreadable. `truncateFrom`, `dropThrough` or `resetTo` ends it. If the
- *   term of the last entry is unknown, any number of further entries can be lost.
+ * - `full`, `failed`: the disk accepts no writes, or a call does not return. Promises stay pending
+ *   while the log retries.
+ * - `corrupt`: the lowest range of entries that are unreadable. `truncateFrom`, `dropThrough` or
+ *   `resetTo` ends it. If the term of the last entry is unknown, any number of further entries can
+ *   be lost.
  */
 export type WalState =
   | "ok"
@@ -41,10 +43,13 @@ export type WalState =
 export interface Wal extends AsyncDisposable {
   /** `lastIndex + 1` if there are no entries. */
   readonly firstIndex: number;
-  /** 0 in a new log; `index` after `resetTo(index, …)`. Includes entries that are not yet durable. */
+  /**
+   * 0 in a new log; `index` after `resetTo(index, …)`. Includes entries that are not yet durable.
+   */
   readonly lastIndex: number;
   /**
    * Returns the term of an entry, or of the one before `firstIndex` if known; 0 for index 0.
+   *
    * @returns undefined for other indexes, and for a corrupt entry whose term is unreadable
    */
   term(index: number): number | undefined;
@@ -58,26 +63,38 @@ export interface Wal extends AsyncDisposable {
 
   /**
    * Appends entries after `lastIndex`. Calls during a sync share the next one.
-   * @throws {RollcallError} `disk/failed` if the entries are truncated before they are durable (they must not be
-   *   acknowledged), if the write queue is full (nothing was appended), or if the log is closed first
+   *
+   * @throws {RollcallError} `disk/failed` if the entries are truncated before they are durable
+   *   (they must not be acknowledged), if the write queue is full (nothing was appended), or if the
+   *   log is closed first
    */
   append(entries: readonly WalEntry[]): Promise<void>;
   /** Removes `index` and all later entries, if any. */
   truncateFrom(index: number): Promise<void>;
   /**
-   * Deletes the segments whose entries all have an index up to `index`; see `firstIndex` for the result.
+   * Deletes the segments whose entries all have an index up to `index`; see `firstIndex` for the
+   * result.
+   *
    * @throws {RollcallError} `disk/failed` if files cannot be deleted; the next call tries again
    */
   dropThrough(index: number): Promise<void>;
   /** Removes all entries. The next one has `index + 1`; `term` is that of `index`. */
   resetTo(index: number, term: number): Promise<void>;
-  /** Reads all entries from the disk. @returns the highest index of a corrupt one; 0 if there is none */
+  /**
+   * Reads all entries from the disk.
+   *
+   * @returns the highest index of a corrupt one; 0 if there is none
+   */
   verify(): Promise<number>;
-  /** Copies the files with `index` and later entries to a directory, for an operator. A failure is only logged. */
+  /**
+   * Copies the files with `index` and later entries to a directory, for an operator. A failure is
+   * only logged.
+   */
   copyFiles(index: number, directory: string): Promise<void>;
   /**
-   * Returns at least one entry, and more up to `through` while their total size is at most `maxBytes`. Returns none
-   * if they are truncated during the read.
+   * Returns at least one entry, and more up to `through` while their total size is at most
+   * `maxBytes`. Returns none if they are truncated during the read.
+   *
    * @param from between `firstIndex` and `lastIndex`
    * @throws {RollcallError} `disk/failed`, also if the first entry is corrupt
    */

@@ -1,6 +1,8 @@
 /**
- * Mutated Raft messages: a decoder returns a message or throws a RollcallError, and never reads beyond its limits.
- * `FUZZ_RUNS=1000000 npx vitest run src/raft/wire/fuzz.test.ts` runs more inputs, `SEED` selects others.
+ * Mutated Raft messages: a decoder returns a message or throws a RollcallError, and never reads
+ * beyond its limits. `FUZZ_RUNS=1000000 npx vitest run src/raft/wire/fuzz.test.ts` runs more
+ * inputs, `SEED` selects others.
+ *
  * @module-tag fuzz
  */
 import { readdirSync, readFileSync } from "node:fs";

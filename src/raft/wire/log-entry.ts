@@ -1,6 +1,6 @@
 /**
- * Log entries, configurations and snapshot metadata as in hashicorp/raft 1.1 (log.go, configuration.go), both in
- * AppendEntries and on the disk of a Consul server.
+ * Log entries, configurations and snapshot metadata as in hashicorp/raft 1.1 (log.go,
+ * configuration.go), both in AppendEntries and on the disk of a Consul server.
  */
 import {
   bytes,
@@ -21,7 +21,8 @@ import {
  *
  * - `command`: for the state machine.
  * - `noop`: the first entry of a leader, which commits the entries of earlier terms.
- * - `addPeer`, `removePeer`: until protocol 1. `Data` is `encodePeers` of the new configuration, all voters.
+ * - `addPeer`, `removePeer`: until protocol 1. `Data` is `encodePeers` of the new configuration, all
+ *   voters.
  * - `barrier`: completes once all earlier entries are applied.
  * - `configuration`: `Data` is `encodeConfiguration`. Takes effect when it is appended.
  */
@@ -35,7 +36,10 @@ export const LOG_TYPES = [
 ] as const;
 export type LogType = (typeof LOG_TYPES)[number];
 
-/** Later versions add `AppendedAt`, which only a metric of their leader reads. It is skipped, and they accept its absence. */
+/**
+ * Later versions add `AppendedAt`, which only a metric of their leader reads. It is skipped, and
+ * they accept its absence.
+ */
 export const LOG_ENTRY = struct({
   Index: uint64,
   Term: uint64,
@@ -86,7 +90,10 @@ export function encodePeers(addresses: readonly string[]): Uint8Array {
   return PEERS_CODEC.encode(addresses.map((address) => Buffer.from(address)));
 }
 
-/** Metadata of a snapshot in hashicorp/raft's JSON format: on disk, and in Consul's snapshot archives. */
+/**
+ * Metadata of a snapshot in hashicorp/raft's JSON format: on disk, and in Consul's snapshot
+ * archives.
+ */
 export interface SnapshotMetaJson {
   readonly Version: number;
   readonly ID: string;

@@ -27,7 +27,10 @@ import {
 } from "../../msgpack/index.ts";
 import { LOG_ENTRY } from "./log-entry.ts";
 
-/** The position is the type byte: append only. Servers before raft 1.7 close the connection on `requestPreVote`. */
+/**
+ * The position is the type byte: append only. Servers before raft 1.7 close the connection on
+ * `requestPreVote`.
+ */
 const RAFT_COMMANDS = [
   "appendEntries",
   "requestVote",
@@ -68,7 +71,9 @@ const REQUESTS = {
     Candidate: bytes,
     LastLogIndex: uint64,
     LastLogTerm: uint64,
-    /** Set if the leader requested the election: voters then do not refuse because of their leader. */
+    /**
+     * Set if the leader requested the election: voters then do not refuse because of their leader.
+     */
     LeadershipTransfer: bool,
   }),
   installSnapshot: struct({
@@ -86,7 +91,9 @@ const REQUESTS = {
     /** Size of the snapshot that follows. */
     Size: int64,
   }),
-  /** `Term` is an extension of Rollcall: the leader's term, to detect a late request. Omitted if 0. */
+  /**
+   * `Term` is an extension of Rollcall: the leader's term, to detect a late request. Omitted if 0.
+   */
   timeoutNow: struct({ ...HEADER, ...SENDER, Term: omitEmpty(uint64) }),
   /** Raft 1.7. */
   requestPreVote: struct({
@@ -108,7 +115,10 @@ const RESPONSES = {
     Success: bool,
     /** Set if the logs do not match, so that the leader retries at once. */
     NoRetryBackoff: bool,
-    /** Extension of Rollcall: the receiver's term at `PrevLogEntry`, and its first index. Omitted if 0. */
+    /**
+     * Extension of Rollcall: the receiver's term at `PrevLogEntry`, and its first index. Omitted if
+     * 0.
+     */
     ConflictTerm: omitEmpty(uint64),
     ConflictIndex: omitEmpty(uint64),
     /** Extension of Rollcall: the receiver is stalled or damaged. Omitted if false. */

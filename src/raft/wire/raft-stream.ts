@@ -1,8 +1,8 @@
 /**
  * Decoders for the two directions of a Raft connection.
  *
- * Messages have no length prefix. The decoder first skips to the end of a message, which is cheap, and decodes only
- * complete messages.
+ * Messages have no length prefix. The decoder first skips to the end of a message, which is cheap,
+ * and decodes only complete messages.
  */
 import { malformed, MsgpackReader, TruncatedError, viewOf } from "../../msgpack/index.ts";
 import {
@@ -20,7 +20,10 @@ const FIELDS_MAX = 16;
 const ELEMENTS_MAX = (ENTRIES_MAX + 1) * FIELDS_MAX;
 /** 64 entries of 1 MiB, which is twice Consul's limit, and some overhead. */
 const MESSAGE_BYTES_MAX = 65 * 1024 * 1024;
-/** Limit for hosts that have not identified themselves as a server. Heartbeats and votes have a few hundred bytes. */
+/**
+ * Limit for hosts that have not identified themselves as a server. Heartbeats and votes have a few
+ * hundred bytes.
+ */
 const UNIDENTIFIED_BYTES_MAX = 1024 * 1024;
 /** Requests without a response; hashicorp/raft pipelines 128. */
 const EXPECTED_MAX = 1024;
@@ -37,17 +40,19 @@ export type RaftRequestPart =
  * Decodes an incoming connection, after the byte that selects Raft.
  *
  * @example
- * const decoder = new RaftRequestDecoder();
- * for await (const chunk of stream) {
- *   for (const part of decoder.read(chunk)) await handle(part);
- * }
+ *   const decoder = new RaftRequestDecoder();
+ *   for await (const chunk of stream) {
+ *     for (const part of decoder.read(chunk)) await handle(part);
+ *   }
  */
 export class RaftRequestDecoder {
   readonly #buffer: MessageBuffer;
   #snapshotLeft = 0;
   #requestBytes = 0;
 
-  /** @param isIdentified whether the sender may send messages of more than `UNIDENTIFIED_BYTES_MAX` */
+  /**
+   * @param isIdentified whether the sender may send messages of more than `UNIDENTIFIED_BYTES_MAX`
+   */
   constructor(isIdentified: () => boolean = () => true) {
     this.#buffer = new MessageBuffer(() =>
       isIdentified() ? MESSAGE_BYTES_MAX : UNIDENTIFIED_BYTES_MAX,
@@ -178,7 +183,11 @@ class MessageBuffer {
     return message;
   }
 
-  /** Removes up to `mostBytes` bytes from the front. @returns a copy */
+  /**
+   * Removes up to `mostBytes` bytes from the front.
+   *
+   * @returns a copy
+   */
   takeBytes(mostBytes: number): Uint8Array {
     const end = Math.min(this.#end, this.#start + mostBytes);
     const bytes = Uint8Array.prototype.slice.call(this.#buffer, this.#start, end);

@@ -1,13 +1,17 @@
 /**
- * The agent cache (Consul HTTP API, "Agent Caching"): results of `?cached`, of DNS with `use_cache`, and the intentions that authorize
- * connections. It returns them without a call to the servers, and so also while no server responds.
+ * The agent cache (Consul HTTP API, "Agent Caching"): results of `?cached`, of DNS with
+ * `use_cache`, and the intentions that authorize connections. It returns them without a call to the
+ * servers, and so also while no server responds.
  *
- * Blocking queries refresh most results in the background. Their age is 0 until these queries fail, or return an outdated result. Prepared queries and the list of
- * datacenters cannot block: they are fetched again when a caller finds them too old.
+ * Blocking queries refresh most results in the background. Their age is 0 until these queries fail,
+ * or return an outdated result. Prepared queries and the list of datacenters cannot block: they are
+ * fetched again when a caller finds them too old.
  *
- * Each of these queries costs the servers, so it is suspended if nobody requests the result. The result then ages, and serves only for outages.
+ * Each of these queries costs the servers, so it is suspended if nobody requests the result. The
+ * result then ages, and serves only for outages.
  *
- * `SavedResults` has results from before a restart. The cache returns one only if no server responds.
+ * `SavedResults` has results from before a restart. The cache returns one only if no server
+ * responds.
  */
 import { ALLOW_ALL, type PermissionSource, type ResolvedToken } from "../../acl/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
@@ -34,11 +38,17 @@ import { METHODS, type Delegate, type MethodName, type Methods } from "../method
 const ENTRY_BYTES = 8192;
 /** An entry that was not requested for this long has expired, as in Consul. */
 const IDLE_MAX_MS = 3 * 24 * 3600 * 1000;
-/** A result is refreshed for this long after its last request, plus twice the time between its first request and that one. */
+/**
+ * A result is refreshed for this long after its last request, plus twice the time between its first
+ * request and that one.
+ */
 const REFRESH_MIN_MS = 15 * 60_000;
 /** The token of a result that is saved, or is not refreshed, is resolved this often. */
 const TOKEN_CHECK_MS = 30_000;
-/** A caller that accepts the cached result if the servers fail waits this long for them. Failures take longer than DNS clients wait. */
+/**
+ * A caller that accepts the cached result if the servers fail waits this long for them. Failures
+ * take longer than DNS clients wait.
+ */
 const FALLBACK_MS = 500;
 /** The same for a saved result: the client response timer of RFC 8767 §5. */
 const SAVED_FALLBACK_MS = 1800;
@@ -103,7 +113,10 @@ export class AgentCache implements Disposable {
   readonly #options: AgentCacheOptions;
   readonly #entries: SizedCache<Entry>;
   readonly #fetches = new Map<string, Promise<unknown>>();
-  /** By `routeOf`: the queries that get saved results at once. The signal aborts when a server responds. */
+  /**
+   * By `routeOf`: the queries that get saved results at once. The signal aborts when a server
+   * responds.
+   */
   readonly #outages = new Map<string, AbortController>();
   /** The tokens whose results with other permissions were discarded. */
   readonly #compared = new WeakSet<ResolvedToken>();
@@ -122,7 +135,9 @@ export class AgentCache implements Disposable {
 
   /**
    * Returns the cached result, or fetches it. `MaxStaleMs` limits the age too.
-   * @throws {RollcallError} the error of the servers, unless `control` allows the cached result; always `request/forbidden`
+   *
+   * @throws {RollcallError} the error of the servers, unless `control` allows the cached result;
+   *   always `request/forbidden`
    */
   read<M extends MethodName>(
     method: M,
@@ -139,7 +154,11 @@ export class AgentCache implements Disposable {
     return result as Promise<CacheResult<Methods[M]["reply"]>>;
   }
 
-  /** Like `read`, but waits for an index greater than `MinQueryIndex`, for at most `MaxQueryTimeMs`. @throws the signal's reason */
+  /**
+   * Like `read`, but waits for an index greater than `MinQueryIndex`, for at most `MaxQueryTimeMs`.
+   *
+   * @throws the signal's reason
+   */
   async wait<M extends MethodName>(
     method: M,
     args: Methods[M]["args"] & QueryOptions,
@@ -167,7 +186,9 @@ export class AgentCache implements Disposable {
     return indexOf(next.reply) === indexOf(first.reply) ? next : { ...next, ageMs: undefined };
   }
 
-  /** Discards a result whose index is lower than one that a client has received by another query. */
+  /**
+   * Discards a result whose index is lower than one that a client has received by another query.
+   */
   discardOlder<M extends MethodName>(method: M, args: Methods[M]["args"], index: number): void {
     const entry = this.#entries.peek(queryOf(method, args).key);
     if (entry !== undefined && indexOf(entry.last.reply) < index) this.#delete(entry);
@@ -245,7 +266,10 @@ export class AgentCache implements Disposable {
     return result;
   }
 
-  /** While the servers do not respond, `acl.down_policy` decides whether the token keeps the permissions of the entry. */
+  /**
+   * While the servers do not respond, `acl.down_policy` decides whether the token keeps the
+   * permissions of the entry.
+   */
   async #callerOf(query: CachedQuery, known: Entry | undefined): Promise<Entry["caller"]> {
     const { permissions, config } = this.#options;
     const { Token } = query.args;
@@ -268,7 +292,11 @@ export class AgentCache implements Disposable {
     }
   }
 
-  /** Keeps the results that a token may no longer read out of the saved ones. @param fingerprint of its permissions; default: it has none */
+  /**
+   * Keeps the results that a token may no longer read out of the saved ones.
+   *
+   * @param fingerprint of its permissions; default: it has none
+   */
   #discardToken(secret: string, fingerprint = "revoked"): void {
     if (this.saved === undefined) return;
     for (const entry of this.#entries.values()) {
@@ -385,8 +413,9 @@ export class AgentCache implements Disposable {
   }
 
   /**
-   * Notices revocations without a request. Otherwise a later outage would return suspended and saved results to a token that may no
-   * longer read them. While the servers are silent, a check can take longer than its interval.
+   * Notices revocations without a request. Otherwise a later outage would return suspended and
+   * saved results to a token that may no longer read them. While the servers are silent, a check
+   * can take longer than its interval.
    */
   async #checkTokens(): Promise<void> {
     if (this.#isCheckingTokens) return;
@@ -401,7 +430,9 @@ export class AgentCache implements Disposable {
     this.#isCheckingTokens = false;
   }
 
-  /** Whether the token of a result was deleted, or has other permissions. An outage proves neither. */
+  /**
+   * Whether the token of a result was deleted, or has other permissions. An outage proves neither.
+   */
   async #isRevoked(entry: Entry): Promise<boolean> {
     try {
       const caller = await this.#callerOf(entry, undefined);
@@ -411,7 +442,10 @@ export class AgentCache implements Disposable {
     }
   }
 
-  /** Intentions stay current, because in an outage an old result would authorize connections that are denied by now. */
+  /**
+   * Intentions stay current, because in an outage an old result would authorize connections that
+   * are denied by now.
+   */
   #maySuspend({ method, last, firstUsedAt, usedAt }: Entry): boolean {
     if (method === "Intention.Match" || last.hasListeners) return false;
     return this.#options.clock.now() - usedAt >= REFRESH_MIN_MS + 2 * (usedAt - firstUsedAt);
@@ -432,7 +466,10 @@ export class AgentCache implements Disposable {
     return entry;
   }
 
-  /** The results of a server count too: they keep records in memory that its state store has replaced. */
+  /**
+   * The results of a server count too: they keep records in memory that its state store has
+   * replaced.
+   */
   #sizeOf({ args }: Entry, reply: unknown): number {
     return ENTRY_BYTES + memoryUpTo([reply, args], this.maxBytes);
   }
@@ -467,7 +504,10 @@ const isAnswered = (reading: Promise<unknown>): Promise<boolean> =>
 /** Queries with the same route need the same servers. */
 const routeOf = ({ args }: CachedQuery): string => `${args.Datacenter} ${args.Consistency}`;
 
-/** Returns the arguments that select the result, as text. DNS uses the same object for each repeated question. */
+/**
+ * Returns the arguments that select the result, as text. DNS uses the same object for each repeated
+ * question.
+ */
 const selectionOf = oncePer((args: Partial<QueryOptions>): string => {
   const { MinQueryIndex: _index, MaxQueryTimeMs: _wait, MaxStaleMs: _age, ...selection } = args;
   return hashableKeyOf(JSON.stringify(selection));

@@ -3,11 +3,17 @@ import { pause, type Clock } from "../../platform/index.ts";
 import { followQuery } from "./follow-query.ts";
 import { isOutdated, type Answer, type QueryOptions } from "../methods/query.ts";
 
-/** A server with an outdated state is asked this often, because an election does not end a blocking query. */
+/**
+ * A server with an outdated state is asked this often, because an election does not end a blocking
+ * query.
+ */
 const NO_LEADER_WAIT_MS = 5000;
 /** Minimum time between two queries that report no change. */
 const UNCHANGED_INTERVAL_MS = 1000;
-/** With the default settings, a blocking query fails at most this long after its server has stopped receiving changes. */
+/**
+ * With the default settings, a blocking query fails at most this long after its server has stopped
+ * receiving changes.
+ */
 const FAILURE_DELAY_MAX_MS = 30_000;
 
 export type Wait = Pick<QueryOptions, "MinQueryIndex" | "MaxQueryTimeMs">;
@@ -17,7 +23,10 @@ export class LastReply<R> implements Disposable {
   readonly #stopped = new AbortController();
   readonly #listeners = new Set<() => void>();
   #reply: R;
-  /** The last time at which the reply was known to be current; undefined while a blocking query keeps it current. */
+  /**
+   * The last time at which the reply was known to be current; undefined while a blocking query
+   * keeps it current.
+   */
   #currentAt: number | undefined;
   #repliedAt = 0;
 
@@ -91,7 +100,10 @@ export class LastReply<R> implements Disposable {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Resolves when the index is greater than `minIndex` or has decreased, after `waitMs`, or when `signal` aborts. */
+  /**
+   * Resolves when the index is greater than `minIndex` or has decreased, after `waitMs`, or when
+   * `signal` aborts.
+   */
   async waitForChange<A extends Answer<object>>(
     this: LastReply<A>,
     minIndex: number,

@@ -202,11 +202,12 @@ test("notifies thousands of callers in portions", async () => {
     maxQueryTimeMs: MAX_QUERY_TIME_MS,
   });
   let count = 0;
-  for (let i = 0; i < 2000; i += 1)
+  for (let i = 0; i < 2000; i += 1) {
     delegate.call("KVS.Get", { ...DEFAULT_QUERY, Key: "k", MinQueryIndex: 5 }).catch(() => {
       count += 1;
       scheduler.spend(1);
     });
+  }
   await clock.run(100);
   fail?.(new Error("No cluster leader"));
   await clock.settle();

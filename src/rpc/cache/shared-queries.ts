@@ -1,11 +1,11 @@
 /**
- * Combines equal blocking queries of an agent's clients into one query to the servers, so that their load does not
- * depend on the number of clients.
+ * Combines equal blocking queries of an agent's clients into one query to the servers, so that
+ * their load does not depend on the number of clients.
  *
- * The blocking query of the first caller is sent to a server. Its response, perhaps already in transit, can lack a
- * write that a later caller knows of. So one non-blocking query is sent for all new callers. If its index is not newer,
- * they wait for the blocking query. Each caller has its own timeout and can
- * abort; the blocking query ends with the last caller.
+ * The blocking query of the first caller is sent to a server. Its response, perhaps already in
+ * transit, can lack a write that a later caller knows of. So one non-blocking query is sent for all
+ * new callers. If its index is not newer, they wait for the blocking query. Each caller has its own
+ * timeout and can abort; the blocking query ends with the last caller.
  */
 import { RollcallError } from "../../errors/index.ts";
 import {
@@ -21,7 +21,10 @@ import { METHODS, type Delegate } from "../methods/table.ts";
 
 /** Consul's default for queries without a timeout. */
 const DEFAULT_WAIT_MS = 300_000;
-/** As on servers: timeouts are extended by up to this fraction, so that many queries do not end at once. */
+/**
+ * As on servers: timeouts are extended by up to this fraction, so that many queries do not end at
+ * once.
+ */
 const JITTER_FRACTION = 1 / 16;
 
 /** Without a reason, `abort` would create an error with its stack for each query. */
@@ -63,14 +66,19 @@ type Send = (
   signal: AbortSignal,
 ) => Promise<Answer<object>>;
 
-/** A job, because one response can answer thousands of callers. It runs when `answer` or `error` is set. */
+/**
+ * A job, because one response can answer thousands of callers. It runs when `answer` or `error` is
+ * set.
+ */
 interface Caller extends Job {
   readonly timeoutMs: number;
   /** When its timeout passes, without the jitter. */
   readonly deadline: number;
   answer: Answer<object> | undefined;
   error: unknown;
-  /** Whether it has missed no change, so that the response to the blocking query is valid for it. */
+  /**
+   * Whether it has missed no change, so that the response to the blocking query is valid for it.
+   */
   isUpToDate: boolean;
   /** Whether its timeout has passed. It then receives the current result. */
   isDue: boolean;
@@ -169,8 +177,9 @@ class SharedQuery {
         Index === this.#index ? caller === owner : Index < this.#index || caller.isUpToDate;
       for (const caller of this.#callers) if (isNotified(caller)) this.#finish(caller, answer);
     } catch (error) {
-      for (const caller of this.#callers)
+      for (const caller of this.#callers) {
         if (caller.isUpToDate) this.#finish(caller, undefined, error);
+      }
     }
     this.#isBlocking = false;
     this.#blockForNext();

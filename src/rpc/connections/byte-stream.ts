@@ -1,7 +1,7 @@
 /**
- * A byte stream for RPC calls, without a buffer: received data is passed to the user at once, and the user releases it
- * when the peer may send more. The streams of a yamux session implement it, and `ConnectionStream` adapts a whole
- * connection.
+ * A byte stream for RPC calls, without a buffer: received data is passed to the user at once, and
+ * the user releases it when the peer may send more. The streams of a yamux session implement it,
+ * and `ConnectionStream` adapts a whole connection.
  */
 import type { Duplex } from "node:stream";
 import { pauseReading, resumeReading } from "../../platform/index.ts";
@@ -9,7 +9,9 @@ import { pauseReading, resumeReading } from "../../platform/index.ts";
 export interface StreamEvents {
   /** Whether the peer sends data on this stream without further requests. */
   readonly receivesPushes?: boolean;
-  /** @param bytes valid during this call only: copy them to keep them, and `release` them after use */
+  /**
+   * @param bytes valid during this call only: copy them to keep them, and `release` them after use
+   */
   data(bytes: Uint8Array): void;
   /** The peer has ended its side. */
   ended(): void;
@@ -25,7 +27,9 @@ export interface ByteStream {
    * @returns false if some of the data waits for the peer; `drained` follows once it is sent
    */
   write(bytes: Uint8Array): boolean;
-  /** Reports that this many received bytes were processed, so that the peer may send as many again. */
+  /**
+   * Reports that this many received bytes were processed, so that the peer may send as many again.
+   */
   release(bytes: number): void;
   /** Ends this side. */
   end(): void;

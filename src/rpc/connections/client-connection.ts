@@ -1,4 +1,6 @@
-/** A client's connection to one server. Each call has a stream of its own; idle streams are reused. */
+/**
+ * A client's connection to one server. Each call has a stream of its own; idle streams are reused.
+ */
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { MsgpackWriter, type MsgpackReader } from "../../msgpack/index.ts";
@@ -20,13 +22,18 @@ export interface CallOptions {
   readonly timeoutMs?: number;
   /** The IP address of the agent for which a server forwards the call. */
   readonly origin?: string | undefined;
-  /** For `Health.Feed`. Such a call waits for changes without a timeout, and `interrupt` ends it. */
+  /**
+   * For `Health.Feed`. Such a call waits for changes without a timeout, and `interrupt` ends it.
+   */
   readonly onPush?: OnPush | undefined;
 }
 
 const DIAL_TIMEOUT_MS = 10_000;
 const IDLE_CONNECTION_MS = 120_000;
-/** Time for the calls in progress on a connection that is replaced. Blocking queries can take longer. */
+/**
+ * Time for the calls in progress on a connection that is replaced. Blocking queries can take
+ * longer.
+ */
 const RETIRED_MS = 30_000;
 /** Time to respond for a server that has given another sign of a failure. */
 const SUSPECT_PING_MS = 2000;
@@ -48,11 +55,17 @@ interface ClientConnectionOptions {
   readonly onClosed: () => void;
   /** Called when the connection fails. */
   readonly onLost: () => void;
-  /** Returns the time until the reply to a call with these arguments must begin; undefined for no limit. */
+  /**
+   * Returns the time until the reply to a call with these arguments must begin; undefined for no
+   * limit.
+   */
   readonly waitMaxMs: (args: unknown) => number | undefined;
   /** Returns the silence before a ping while all calls wait for a change. */
   readonly idleSilenceMs: () => number;
-  /** Called when the server closes the connection before its first reply: it may not accept the certificate. */
+  /**
+   * Called when the server closes the connection before its first reply: it may not accept the
+   * certificate.
+   */
   readonly onRefused: (error: string) => void;
 }
 
@@ -63,7 +76,10 @@ export class ClientConnection implements Disposable {
   #session: YamuxSession | undefined;
   readonly #idle: IdleStreams;
   #grpc: GrpcCalls | undefined;
-  /** The methods that the server has only in gRPC. Consul logs an error for each call of an unknown method. */
+  /**
+   * The methods that the server has only in gRPC. Consul logs an error for each call of an unknown
+   * method.
+   */
   readonly #grpcMethods = new Set<string>();
   /** The streams of the calls in progress that `interrupt` ends. */
   readonly #movable = new Set<ClientStream>();
@@ -112,7 +128,10 @@ export class ClientConnection implements Disposable {
     else this.#idleTimer = this.#options.clock.after(RETIRED_MS, () => this[Symbol.dispose]());
   }
 
-  /** Fails the calls in progress that are not sent yet or may be repeated. Other writes still get their replies. */
+  /**
+   * Fails the calls in progress that are not sent yet or may be repeated. Other writes still get
+   * their replies.
+   */
   interrupt(reason: string): void {
     if (!this.isOpen) this[Symbol.dispose]();
     for (const stream of this.#movable) stream.interrupt(reason);
@@ -136,8 +155,9 @@ export class ClientConnection implements Disposable {
     if (isPrompt) this.#promptCalls += 1;
     const origin = isConsul ? undefined : (options.origin ?? this.#options.ownAddress);
     try {
-      if (options.timeoutMs === undefined)
+      if (options.timeoutMs === undefined) {
         return await this.#call(method, args, options.signal, isConsul, origin, options.onPush);
+      }
       using deadline = new Deadline(this.#options.clock, options, options.timeoutMs);
       return await this.#call(method, args, deadline.signal, isConsul, origin);
     } finally {
@@ -311,7 +331,10 @@ export class ClientConnection implements Disposable {
   }
 }
 
-/** A timeout before anything was sent is a call failure; a caller's own abort reason is thrown as it is. */
+/**
+ * A timeout before anything was sent is a call failure; a caller's own abort reason is thrown as it
+ * is.
+ */
 function connectError(reason: unknown): unknown {
   return outcomeOf(reason) === undefined ? reason : notSent(reason);
 }
@@ -347,8 +370,9 @@ const IDLE_STREAMS_MIN = 32;
 const TRIM_INTERVAL_MS = 5000;
 
 /**
- * The idle streams of a connection. Opening a stream costs more than a call on it, but open streams use memory on the
- * server. So idle streams are kept for later calls, and closed after they were not needed for a while.
+ * The idle streams of a connection. Opening a stream costs more than a call on it, but open streams
+ * use memory on the server. So idle streams are kept for later calls, and closed after they were
+ * not needed for a while.
  */
 class IdleStreams implements Disposable {
   readonly #clock: Clock;

@@ -1,4 +1,7 @@
-/** However a call ends, its stream keeps nothing of it, and lets the server send as many bytes as it has received. */
+/**
+ * However a call ends, its stream keeps nothing of it, and lets the server send as many bytes as it
+ * has received.
+ */
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
 import { testMemoryWith } from "../../limits/testkit.ts";

@@ -13,7 +13,10 @@ import {
   type RpcResponseHeader,
 } from "../wire/index.ts";
 
-/** A reply with more elements counts as large. `SMALL_REPLY_BYTES` can contain 32,000 empty maps, which need 6 MB when decoded. */
+/**
+ * A reply with more elements counts as large. `SMALL_REPLY_BYTES` can contain 32,000 empty maps,
+ * which need 6 MB when decoded.
+ */
 const SMALL_REPLY_ELEMENTS = 4096;
 
 const isSmall = ({ elementCount }: RpcMessage<unknown>, sizeBytes: number): boolean =>
@@ -105,10 +108,14 @@ export class ClientStream implements StreamEvents {
     return replied;
   }
 
-  /** Fails the call in progress, unless its reply has begun to arrive. A pushed message does not end a call. */
+  /**
+   * Fails the call in progress, unless its reply has begun to arrive. A pushed message does not end
+   * a call.
+   */
   interrupt(reason: unknown): void {
-    if (this.#reply === undefined || this.#pending?.onPush !== undefined)
+    if (this.#reply === undefined || this.#pending?.onPush !== undefined) {
       this.#pending?.onError(unknownOutcome(reason));
+    }
   }
 
   /** Whether another call may be sent. */
@@ -210,7 +217,9 @@ export class ClientStream implements StreamEvents {
   }
 }
 
-/** Another server would send the same reply, so one that is too large is no failure of this server. */
+/**
+ * Another server would send the same reply, so one that is too large is no failure of this server.
+ */
 const failureOf = (error: unknown): RollcallError =>
   error instanceof LimitError ? error : unknownOutcome(error);
 

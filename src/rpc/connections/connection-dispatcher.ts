@@ -1,7 +1,8 @@
 /**
- * Accepts connections to the RPC port, and dispatches them by their first byte. Clients that do not send it in time are
- * disconnected. The connections of a client are limited. At the limit, its oldest connection without any request makes room
- * for a new one, so that idle connections cannot lock out the other agents behind the same address. The limit of open files bounds all
+ * Accepts connections to the RPC port, and dispatches them by their first byte. Clients that do not
+ * send it in time are disconnected. The connections of a client are limited. At the limit, its
+ * oldest connection without any request makes room for a new one, so that idle connections cannot
+ * lock out the other agents behind the same address. The limit of open files bounds all
  * connections, and each handler counts its connection in the memory budget.
  */
 import type { Duplex } from "node:stream";
@@ -20,7 +21,10 @@ export const CONNECTION_TYPE = {
   grpc: 8,
 } as const;
 
-/** A connection can also start with TLS itself. Then the protocol that the client has negotiated (ALPN) replaces the first byte. */
+/**
+ * A connection can also start with TLS itself. Then the protocol that the client has negotiated
+ * (ALPN) replaces the first byte.
+ */
 const TLS_HANDSHAKE_BYTE = 0x16;
 const TYPE_OF_PROTOCOL: ReadonlyMap<string, number> = new Map([
   ["consul/rpc-single", CONNECTION_TYPE.plain],
@@ -38,7 +42,11 @@ export const GOSSIP_PROTOCOLS = {
 
 const negotiated = new WeakSet<Duplex>();
 
-/** Opens a connection whose type is negotiated in its TLS handshake. @param type of `CONNECTION_TYPE` */
+/**
+ * Opens a connection whose type is negotiated in its TLS handshake.
+ *
+ * @param type of `CONNECTION_TYPE`
+ */
 export async function negotiateType(
   type: number,
   connect: (protocol: string) => Promise<Duplex>,
@@ -58,7 +66,10 @@ export const TOKEN_METADATA = "x-consul-token";
 
 /** Time that clients get for calls in progress when their connections are replaced. */
 const REPLACED_AFTER_MS = 30_000;
-/** Connections are replaced in groups: so many handshakes at once would delay the heartbeats of a leader. */
+/**
+ * Connections are replaced in groups: so many handshakes at once would delay the heartbeats of a
+ * leader.
+ */
 const REPLACED_TOGETHER = 10;
 const REPLACE_EVERY_MS = 100;
 
@@ -70,9 +81,11 @@ export interface ConnectionDispatcherOptions {
   readonly connectionsPerClientMax: number;
   /**
    * Each handler owns the connection, without its first byte.
+   *
    * @param onRequest must be called for the first complete request, at least
    * @param from the IP address of the client
-   * @param canBeServer false if the client's certificate shows that it is not a server of this datacenter
+   * @param canBeServer false if the client's certificate shows that it is not a server of this
+   *   datacenter
    */
   readonly rpc: (
     stream: Duplex,
@@ -155,8 +168,8 @@ export class ConnectionDispatcher implements Disposable {
   }
 
   /**
-   * Closes all current connections, because the rules for new ones have changed. Clients are asked to reconnect first, and get
-   * some time for their calls in progress.
+   * Closes all current connections, because the rules for new ones have changed. Clients are asked
+   * to reconnect first, and get some time for their calls in progress.
    */
   replaceConnections(): void {
     const { clock, sendGoAway } = this.#options;
@@ -255,7 +268,10 @@ export class ConnectionDispatcher implements Disposable {
     stream.destroy();
   }
 
-  /** Performs the handshake. Without `protocols`, the connection begins with a first byte again inside TLS. */
+  /**
+   * Performs the handshake. Without `protocols`, the connection begins with a first byte again
+   * inside TLS.
+   */
   async #secure(accepted: Accepted, protocols?: readonly string[]): Promise<void> {
     const secured = await this.#options.tls.accept(accepted.stream, accepted.peer, protocols);
     if (secured === undefined) return;

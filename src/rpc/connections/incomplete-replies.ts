@@ -1,9 +1,11 @@
 /**
- * Flow control for the large replies that an agent receives, so that a client that requests many large results at once does not fill the
- * pool `replies`. A reply counts until it is decoded, which can multiply its size by a hundred.
+ * Flow control for the large replies that an agent receives, so that a client that requests many
+ * large results at once does not fill the pool `replies`. A reply counts until it is decoded, which
+ * can multiply its size by a hundred.
  *
- * While the replies use more than `BUSY_SHARE` of the pool, only the oldest one is received further. While decoded results that wait
- * for their encoding use as much, no reply is received or decoded.
+ * While the replies use more than `BUSY_SHARE` of the pool, only the oldest one is received
+ * further. While decoded results that wait for their encoding use as much, no reply is received or
+ * decoded.
  */
 import type { Account, LimitError, MemoryBudget } from "../../limits/index.ts";
 import type { Clock, Job, Scheduler } from "../../platform/index.ts";
@@ -44,7 +46,9 @@ export class IncompleteReplies {
   }
 
   /**
-   * Adds bytes that `reply` has received. A server sends the first yamux window of each reply without waiting.
+   * Adds bytes that `reply` has received. A server sends the first yamux window of each reply
+   * without waiting.
+   *
    * @returns false if its call has failed
    */
   add(reply: IncompleteReply, sizeBytes: number): boolean {
@@ -64,7 +68,9 @@ export class IncompleteReplies {
     return true;
   }
 
-  /** Calls `decode` for a reply that is now complete, in a job, unless the reply is removed before. */
+  /**
+   * Calls `decode` for a reply that is now complete, in a job, unless the reply is removed before.
+   */
   complete(reply: IncompleteReply, decode: () => void, isWatch = false): void {
     const job: Job = {
       priority: isWatch ? "watch" : "bulk",
@@ -83,7 +89,8 @@ export class IncompleteReplies {
     const job = this.#jobs.get(reply);
     if (job !== undefined) this.#options.scheduler.delete(job);
     this.#jobs.delete(reply);
-    // In another iteration of the event loop, so that complete replies are processed before more are received.
+    // In another iteration of the event loop, so that complete replies are processed before more
+    // are received.
     if (this.#replies.size > 0) this.#continueAfter(0);
   }
 

@@ -1,6 +1,7 @@
 /**
- * Calls of agents without a certificate. Their connections use TLS without a client certificate (first byte 7), and servers
- * accept only `AutoEncrypt.Sign` and `AutoConfig.InitialConfiguration` there.
+ * Calls of agents without a certificate. Their connections use TLS without a client certificate
+ * (first byte 7), and servers accept only `AutoEncrypt.Sign` and `AutoConfig.InitialConfiguration`
+ * there.
  */
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../../errors/index.ts";

@@ -1,6 +1,7 @@
 /**
- * Flow control for the replies of one connection: they are encoded only while little is unsent. A connection without unsent replies may
- * always encode one, so that clients that read are not blocked by others. Small replies do not wait behind large ones.
+ * Flow control for the replies of one connection: they are encoded only while little is unsent. A
+ * connection without unsent replies may always encode one, so that clients that read are not
+ * blocked by others. Small replies do not wait behind large ones.
  */
 import type { MemoryBudget } from "../../limits/index.ts";
 import type { Clock } from "../../platform/index.ts";
@@ -8,7 +9,9 @@ import type { Clock } from "../../platform/index.ts";
 const UNSENT_MAX_BYTES = 4 * 1024 * 1024;
 export const SMALL_REPLY_BYTES = 32_768;
 const SMALL_UNSENT_MAX_BYTES = 512 * 1024;
-/** With a larger share of the pool `replies` in use, each connection has one large reply at a time. */
+/**
+ * With a larger share of the pool `replies` in use, each connection has one large reply at a time.
+ */
 const BUSY_SHARE = 0.25;
 /** Other connections do not report when they free memory. */
 const RETRY_MS = 100;

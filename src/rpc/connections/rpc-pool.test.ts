@@ -156,8 +156,9 @@ test("thousands of blocking queries leave streams for other calls", async () => 
     undefined,
     testMemoryWith("requests", 2000 * 5120),
   );
-  for (let at = 0; at < 3000; at += 1)
+  for (let at = 0; at < 3000; at += 1) {
     pool.call(SERVER, "KVS.Get", query(`k${at}`, 1)).catch(() => {});
+  }
   await clock.run(1000);
   expect(await clock.until(pool.call(SERVER, "KVS.Get", query("a")))).toEqual(nothing);
   expect(arrived).toHaveLength(2);
@@ -662,8 +663,9 @@ test.each([
 test("beyond 32 calls, blocking queries use a second connection, and other calls do not", async () => {
   const { clock, pool, arrived } = await startPool(() => new Promise(() => {}));
   const connectionsAfter = async (count: number, minIndex: number): Promise<number> => {
-    for (let at = 0; at < count; at += 1)
+    for (let at = 0; at < count; at += 1) {
       void errorOf(pool.call(SERVER, "KVS.Get", query("k", minIndex)));
+    }
     await clock.run(100);
     return arrived.length;
   };

@@ -1,4 +1,7 @@
-/** Calls to servers, over up to four connections per server. Unused connections are closed after a while. */
+/**
+ * Calls to servers, over up to four connections per server. Unused connections are closed after a
+ * while.
+ */
 import type { MemoryBudget } from "../../limits/index.ts";
 import { SizedCache, type Clock, type Logger, type Scheduler } from "../../platform/index.ts";
 import { KEEPALIVE_TIMEOUT, notSent, outcomeOf } from "../call-failure.ts";
@@ -16,31 +19,48 @@ export interface RpcPoolOptions {
   readonly logger: Logger;
   /** Opens a connection to the RPC port of a server. */
   readonly dial: DialServer;
-  /** Called when a connection fails, and when a server asks this client to reconnect: it may be about to stop. */
+  /**
+   * Called when a connection fails, and when a server asks this client to reconnect: it may be
+   * about to stop.
+   */
   readonly onUnavailable?: (server: RemoteServer) => void;
-  /** Called when a server closes a connection before its first reply: it may not accept the certificate. */
+  /**
+   * Called when a server closes a connection before its first reply: it may not accept the
+   * certificate.
+   */
   readonly onRefused?: RpcTls["refused"];
   /** The caller's own: replaces an empty datacenter in the arguments. */
   readonly datacenter: string;
   /** The IP address of a server: the origin of its own calls. Absent on a client agent. */
   readonly ownAddress?: string;
-  /** Returns the timeout of calls that have none and do not wait for a change. 0 or absent: none. */
+  /**
+   * Returns the timeout of calls that have none and do not wait for a change. 0 or absent: none.
+   */
   readonly timeoutMs?: () => number;
-  /** Returns the size of the gossip pool. The client agents of a large one send fewer pings. Absent on a server. */
+  /**
+   * Returns the size of the gossip pool. The client agents of a large one send fewer pings. Absent
+   * on a server.
+   */
   readonly memberCount?: () => number;
   /** The settings from which the deadlines of blocking queries follow. Absent: they have none. */
   readonly blocking?: { readonly maxQueryTimeMs: number; readonly rpcHoldTimeoutMs: number };
 }
 
-/** With this number of calls on a connection, further blocking queries use another one. Otherwise, they could take all streams that the server allows, and writes would fail. */
+/**
+ * With this number of calls on a connection, further blocking queries use another one. Otherwise,
+ * they could take all streams that the server allows, and writes would fail.
+ */
 const SHARED_CALLS_MAX = 32;
 /** If there are more, the least recently used connection is closed. */
 const CONNECTIONS_MAX = 4096;
-/** The goal for all client agents together, while they only wait for changes. With 5,000 agents, the usual pings would outnumber all calls. */
+/**
+ * The goal for all client agents together, while they only wait for changes. With 5,000 agents, the
+ * usual pings would outnumber all calls.
+ */
 const IDLE_PINGS_PER_S = 128;
 /**
- * The longest silence before an idle agent pings its server. With this bound, the agent still leaves a silent server within the
- * 15 s of docs/internals/guarantees.md.
+ * The longest silence before an idle agent pings its server. With this bound, the agent still
+ * leaves a silent server within the 15 s of docs/internals/guarantees.md.
  */
 const IDLE_SILENCE_MAX_MS = 8000;
 
@@ -52,7 +72,10 @@ interface PooledConnection {
 
 /** Servers extend the wait of a query by up to this fraction. */
 const JITTER_FRACTION = 1 / 16;
-/** A server that finds no leader says so after `rpc_hold_timeout`. That error must arrive before the deadline. */
+/**
+ * A server that finds no leader says so after `rpc_hold_timeout`. That error must arrive before the
+ * deadline.
+ */
 const ERROR_DELAY_MS = 2000;
 
 export class RpcPool implements AsyncDisposable {
@@ -61,7 +84,9 @@ export class RpcPool implements AsyncDisposable {
   readonly #connections = new SizedCache<PooledConnection>(CONNECTIONS_MAX, ({ connection }) =>
     connection[Symbol.dispose](),
   );
-  /** The most recent key. Joining and hashing a new one takes longer than the rest of the search. */
+  /**
+   * The most recent key. Joining and hashing a new one takes longer than the rest of the search.
+   */
   #lastKey: Readonly<{ name: string; address: string; isBulk: boolean; key: string }> | undefined;
   /** The replacement connections that are not established yet. */
   readonly #replacements = new Set<ClientConnection>();
@@ -74,8 +99,8 @@ export class RpcPool implements AsyncDisposable {
   }
 
   /**
-   * @throws {RollcallError} the server's error; the signal's reason; `CallFailure` if there is no reply, see
-   *   `outcomeOf`
+   * @throws {RollcallError} the server's error; the signal's reason; `CallFailure` if there is no
+   *   reply, see `outcomeOf`
    */
   async call<M extends RemoteMethodName>(
     server: RemoteServer,
@@ -99,7 +124,10 @@ export class RpcPool implements AsyncDisposable {
     }
   }
 
-  /** Fails the calls to a server that may be sent to another one, because it is no longer their target. */
+  /**
+   * Fails the calls to a server that may be sent to another one, because it is no longer their
+   * target.
+   */
   interrupt(server: RemoteServer, reason: string): void {
     for (const connection of this.#connectionsTo(server)) connection.interrupt(reason);
   }
@@ -117,8 +145,8 @@ export class RpcPool implements AsyncDisposable {
   }
 
   /**
-   * Replaces all connections by new ones, because the rules for new ones have changed. Calls use the previous connection
-   * until the new one is established: if that fails, nothing changes.
+   * Replaces all connections by new ones, because the rules for new ones have changed. Calls use
+   * the previous connection until the new one is established: if that fails, nothing changes.
    */
   replaceConnections(): void {
     for (const { key, connection, server } of this.#connections.values()) {

@@ -29,8 +29,8 @@ export interface RpcServerOptions extends Pick<ServerStreamOptions, "errorText">
   readonly memory: MemoryBudget;
 }
 /**
- * "plain": the connection is one stream. "multiplexed": it is a yamux session. "new-client": it is one stream, for the methods
- * that a client agent without a certificate may call.
+ * "plain": the connection is one stream. "multiplexed": it is a yamux session. "new-client": it is
+ * one stream, for the methods that a client agent without a certificate may call.
  */
 export type StreamKind = "plain" | "multiplexed" | "new-client";
 
@@ -100,7 +100,10 @@ export class RpcServer implements Disposable {
     this.#connections.set(connection, session);
   }
 
-  /** Asks all clients to use other servers. Waits until they have closed their connections, for a limited time. */
+  /**
+   * Asks all clients to use other servers. Waits until they have closed their connections, for a
+   * limited time.
+   */
   async drain(): Promise<void> {
     for (const session of this.#connections.values()) session?.goAway();
     if (this.#connections.size === 0) return;

@@ -1,4 +1,7 @@
-/** TLS of the connections between agents, as the RPC port and its callers use it. Consul: `RPCTLS` in agent/pool/conn.go. */
+/**
+ * TLS of the connections between agents, as the RPC port and its callers use it. Consul: `RPCTLS`
+ * in agent/pool/conn.go.
+ */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
 import { afterRunningFor, type Clock, type IpAddress, type Network } from "../../platform/index.ts";
@@ -19,7 +22,9 @@ export interface RpcTls {
   logPlaintext(peer: IpAddress): void;
   /**
    * Performs the handshake as the server, after the byte that selects TLS.
-   * @param protocols for ALPN. As in Consul, the client then needs a certificate, whatever `verify_incoming` is
+   *
+   * @param protocols for ALPN. As in Consul, the client then needs a certificate, whatever
+   *   `verify_incoming` is
    * @returns undefined if it failed: the connection is closed and the failure logged
    */
   accept(
@@ -32,22 +37,30 @@ export interface RpcTls {
   /** The certificates that can sign those of the servers: PEM. */
   authorities(): readonly string[];
   /**
-   * Connects to the RPC port of a server, with TLS if the configuration requires it. Sends nothing else.
+   * Connects to the RPC port of a server, with TLS if the configuration requires it. Sends nothing
+   * else.
+   *
    * @param address `host:port`
    * @throws {RollcallError} `net/dial`, or the signal's reason
    */
   readonly connect: (address: string, datacenter: string, signal: AbortSignal) => Promise<Duplex>;
-  /** Reports that a server closed a connection of this agent before its first reply: it may not accept the certificate. */
+  /**
+   * Reports that a server closed a connection of this agent before its first reply: it may not
+   * accept the certificate.
+   */
   readonly refused: (server: string, error: string) => void;
   /**
-   * Connects to the RPC port of a server of this datacenter, without a client certificate: for the methods that new client
-   * agents call.
+   * Connects to the RPC port of a server of this datacenter, without a client certificate: for the
+   * methods that new client agents call.
+   *
    * @throws {RollcallError} `net/dial`, or the signal's reason
    */
   readonly connectAsNewClient: (address: string, signal: AbortSignal) => Promise<Duplex>;
   /**
    * Calls the listener when open connections may violate new settings, and must be replaced.
-   * @param side "dialer" for connections that this agent opened, "acceptor" for those that it accepted
+   *
+   * @param side "dialer" for connections that this agent opened, "acceptor" for those that it
+   *   accepted
    */
   onChange(side: "dialer" | "acceptor", listener: () => void): Disposable;
 }
@@ -70,14 +83,21 @@ export const plaintextRpc = (network: Network): RpcTls => ({
 
 const DIAL_TIMEOUT_MS = 10_000;
 
-/** Which server a connection is for, by its name in its pool, and its type of `CONNECTION_TYPE`. A mesh gateway needs both. */
+/**
+ * Which server a connection is for, by its name in its pool, and its type of `CONNECTION_TYPE`. A
+ * mesh gateway needs both.
+ */
 type Target = Readonly<{ name: string; type: number }>;
 /** Like `RpcTls.connect`. The caller begins with `prefaceOf`. */
 export type DialServer = (
   ...args: [...Parameters<RpcTls["connect"]>, target?: Target]
 ) => Promise<Duplex>;
 
-/** Connects to a server. @throws {RollcallError} `net/dial`, also after a timeout */
+/**
+ * Connects to a server.
+ *
+ * @throws {RollcallError} `net/dial`, also after a timeout
+ */
 export async function dialServer(
   { clock, dial }: { readonly clock: Clock; readonly dial: DialServer },
   address: string,

@@ -1,6 +1,7 @@
 /**
- * The server side of an RPC stream (Go's net/rpc): handles one call after the other. The next request is decoded once
- * the last reply was sent, so that a stream buffers at most one reply. The same applies to the messages that a feed pushes before its reply.
+ * The server side of an RPC stream (Go's net/rpc): handles one call after the other. The next
+ * request is decoded once the last reply was sent, so that a stream buffers at most one reply. The
+ * same applies to the messages that a feed pushes before its reply.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { MILLISECOND } from "../../go/index.ts";
@@ -45,9 +46,15 @@ const USUAL_HEADER_BYTES = 256;
 const PEEKED_BYTES = 2048;
 /** Memory of a decoded element at most: an empty map. */
 const ELEMENT_BYTES = 256;
-/** An idle stream. The server adds this to the account of the connection, and the stream removes it when it closes. */
+/**
+ * An idle stream. The server adds this to the account of the connection, and the stream removes it
+ * when it closes.
+ */
 export const STREAM_BYTES = 1024;
-/** A call in progress, such as a blocking query. A waiting or incomplete request counts as much at least: it is part of a larger buffer. */
+/**
+ * A call in progress, such as a blocking query. A waiting or incomplete request counts as much at
+ * least: it is part of a larger buffer.
+ */
 const CALL_BYTES = 4096;
 /** The encoded arguments of a usual call, which `CALL_BYTES` includes. */
 const USUAL_CALL_BYTES = 1024;
@@ -71,8 +78,8 @@ const writer = new MsgpackWriter({ maxBytes: LIMITS.reply_size.value, tooLarge: 
 const smallWriter = new MsgpackWriter({ maxBytes: SMALL_REPLY_BYTES });
 
 /**
- * Unused controllers, since creating one costs more than a call. They belong to no stream, because an idle stream with a
- * controller would use twice the memory.
+ * Unused controllers, since creating one costs more than a call. They belong to no stream, because
+ * an idle stream with a controller would use twice the memory.
  */
 const controllers: AbortController[] = [];
 const CONTROLLERS_MAX = 256;
@@ -104,7 +111,10 @@ export class ServerStream implements StreamEvents, PushStream {
   #unreleasedBytes = 0;
   /** Size of the last reply, until it is sent. */
   #replyBytes = 0;
-  /** The buffer of a large reply until it is sent, or its result until it is encoded. The connection's account holds it. */
+  /**
+   * The buffer of a large reply until it is sent, or its result until it is encoded. The
+   * connection's account holds it.
+   */
   #held: object | undefined;
   /** The part of the current call that counts for the connection. */
   #callBytes = 0;
@@ -120,12 +130,18 @@ export class ServerStream implements StreamEvents, PushStream {
   #delayed: (() => void) | undefined;
   /** Continues the current call, once the message that it has pushed is sent. */
   #afterPush: (() => void) | undefined;
-  /** Starts the next request while it waits in the scheduler. Afterward, it tells in which queue the current call has waited. */
+  /**
+   * Starts the next request while it waits in the scheduler. Afterward, it tells in which queue the
+   * current call has waited.
+   */
   #startJob: Job | undefined;
   #peerHasEnded = false;
   /** Whether the stream handles no further requests. */
   #isStopped = false;
-  /** A client can keep its side of a stopped stream open. The stream and its last reply count until both sides are closed. */
+  /**
+   * A client can keep its side of a stopped stream open. The stream and its last reply count until
+   * both sides are closed.
+   */
   #isClosed = false;
 
   constructor(stream: ByteStream, options: ServerStreamOptions) {
@@ -191,7 +207,9 @@ export class ServerStream implements StreamEvents, PushStream {
   }
 
   /**
-   * Handles requests until it must wait for a handler, for the client, for more data, or for the scheduler.
+   * Handles requests until it must wait for a handler, for the client, for more data, or for the
+   * scheduler.
+   *
    * @param isScheduled whether the scheduler has started the first request
    */
   #next(isScheduled = false): void {
@@ -271,15 +289,19 @@ export class ServerStream implements StreamEvents, PushStream {
       this.#options.limitLog.report(error, this.#options.from);
       const header = this.#nextHeader();
       // Without a reply, the client would have to assume that its write may have taken effect.
-      if (header !== undefined)
+      if (header !== undefined) {
         this.#write(header, `rpc: cannot read request: ${messageOf(error)}`, nothing);
+      }
       this.closed();
       this.#stream.destroy();
       return undefined;
     }
   }
 
-  /** @throws {RollcallError} if the incomplete request is not a call of a known method, or is too large for a new client */
+  /**
+   * @throws {RollcallError} if the incomplete request is not a call of a known method, or is too
+   *   large for a new client
+   */
   #checkMethod(): void {
     const header = this.#reader.peekHeader();
     if (header === undefined) throw malformed("header too large");
@@ -316,7 +338,8 @@ export class ServerStream implements StreamEvents, PushStream {
     // The received request no longer counts.
     this.#reportMemory();
     const argumentBytes = estimateArgumentBytes(body.offset, elementsLeft - body.elementsLeft);
-    // Large arguments have an account that outlives the stream: not every wait of a handler can be aborted.
+    // Large arguments have an account that outlives the stream: not every wait of a handler can be
+    // aborted.
     const own = argumentBytes > SMALL_ARGUMENT_BYTES ? budget.open("requests", from) : undefined;
     const callBytes = CALL_BYTES + (own === undefined ? argumentBytes : 0);
     if (own?.grow(argumentBytes) === false || !memory.requests.grow(callBytes)) {
@@ -327,8 +350,8 @@ export class ServerStream implements StreamEvents, PushStream {
     this.#callBytes = callBytes;
     this.#reportedBytes += callBytes;
     this.#aborting = controllers.pop() ?? new AbortController();
-    // A forwarded call counts here too, because the first server may not have its token or its key yet. If it comes from the API of
-    // that server, only that server knows the caller.
+    // A forwarded call counts here too, because the first server may not have its token or its key
+    // yet. If it comes from the API of that server, only that server knows the caller.
     const usage = handlers.recorder?.usage;
     const use =
       usage && useOfRpc(header.ServiceMethod, this.#args, origin === from ? undefined : source);
@@ -340,14 +363,18 @@ export class ServerStream implements StreamEvents, PushStream {
         this.#reply(header, "", write);
       },
       (error: unknown) => {
-        if (use)
+        if (use) {
           usage.end(use, error instanceof RollcallError && error.code === "request/forbidden");
+        }
         this.#fail(header, error);
       },
     );
   }
 
-  /** Returns undefined unless the call comes from a server. The address alone is weak proof, because any member can announce a server in gossip. */
+  /**
+   * Returns undefined unless the call comes from a server. The address alone is weak proof, because
+   * any member can announce a server in gossip.
+   */
   #originOf({ Origin }: RpcRequestHeader): string | undefined {
     const { handlers, from, canBeServer } = this.#options;
     return Origin !== undefined && canBeServer && handlers.isServerAddress?.(from)
@@ -416,8 +443,9 @@ export class ServerStream implements StreamEvents, PushStream {
     this.#startJob = undefined;
     this.#callBytes = 0;
     if (this.#isStopped) return this.#reportMemory();
-    if (finished?.signal.aborted === false && controllers.length < CONTROLLERS_MAX)
+    if (finished?.signal.aborted === false && controllers.length < CONTROLLERS_MAX) {
       controllers.push(finished);
+    }
     try {
       this.#write(header, error, write);
     } catch (failure) {
@@ -489,8 +517,8 @@ export class ServerStream implements StreamEvents, PushStream {
   }
 
   /**
-   * A job, because clients can close a hundred thousand streams at once. It waits in the same queue as the call did, so that a client
-   * cannot start calls faster than they are aborted.
+   * A job, because clients can close a hundred thousand streams at once. It waits in the same queue
+   * as the call did, so that a client cannot start calls faster than they are aborted.
    */
   #abort(): void {
     const aborting = this.#aborting;

@@ -4,8 +4,8 @@
  *     client    05 │ SnapshotRequest  │ to restore: the archive │ half close
  *     server         SnapshotResponse │ to save: the archive    │ close
  *
- * The archive ends with the stream. Its checksums detect a truncated archive. A response with an error is not followed
- * by an archive.
+ * The archive ends with the stream. Its checksums detect a truncated archive. A response with an
+ * error is not followed by an archive.
  */
 import type { Duplex } from "node:stream";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
@@ -39,7 +39,9 @@ import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
 export interface SnapshotOptions {
   /** Empty: the server's own. */
   readonly datacenter: string;
-  /** "stale": saves the state of any server, which may be outdated. "default": that of the leader. */
+  /**
+   * "stale": saves the state of any server, which may be outdated. "default": that of the leader.
+   */
   readonly consistency: "default" | "stale";
   /** The ACL token; may be empty. */
   readonly token: string;
@@ -50,8 +52,9 @@ export interface SavedSnapshot {
   readonly knownLeader: boolean;
   readonly lastContactMs: number;
   /**
-   * The archive, which is created while it is read. Throws a RollcallError if that fails. It may use a connection: a
-   * caller that does not read it to the end must call `return`, which also frees a generator that was not started.
+   * The archive, which is created while it is read. Throws a RollcallError if that fails. It may
+   * use a connection: a caller that does not read it to the end must call `return`, which also
+   * frees a generator that was not started.
    */
   readonly archive: AsyncGenerator<Uint8Array, void>;
 }
@@ -89,13 +92,18 @@ const HEAD_BYTES_MAX = 65_536;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Time for a client to finish its upload and read the refusal. */
 const REFUSAL_TIMEOUT_MS = 60_000;
-/** A server is silent while it encodes or restores a state, which can take minutes for gigabytes. */
+/**
+ * A server is silent while it encodes or restores a state, which can take minutes for gigabytes.
+ */
 const SILENCE_MAX_MS = 600_000;
 /** The event of a stream whose bytes were read or written. */
 const TRANSFERRED = Symbol("transferred");
 const NANOSECONDS = 1_000_000;
 
-/** Closes the stream if it transfers nothing for a long time. TCP keepalive does not detect a paused process. */
+/**
+ * Closes the stream if it transfers nothing for a long time. TCP keepalive does not detect a paused
+ * process.
+ */
 function closeAfterSilence(stream: Duplex, clock: Clock): void {
   if (stream.destroyed) return;
   const start = (): Disposable => afterRunningFor(clock, SILENCE_MAX_MS, () => stream.destroy());
@@ -199,14 +207,15 @@ function responseOf(saved: SavedSnapshot | undefined): SnapshotResponse {
 }
 
 /**
- * Time after which the client ends its side. A follower of Consul forwards a request only then. Not at once, because in a TLS
- * connection, OpenSSL can then take a session ticket for the end of the stream, and a Consul server that does not read the end
- * resets the connection.
+ * Time after which the client ends its side. A follower of Consul forwards a request only then. Not
+ * at once, because in a TLS connection, OpenSSL can then take a session ticket for the end of the
+ * stream, and a Consul server that does not read the end resets the connection.
  */
 const END_DELAY_MS = 1000;
 
 /**
- * Saves a snapshot of a server. The archive uses the connection until it is read to its end or `return` is called.
+ * Saves a snapshot of a server. The archive uses the connection until it is read to its end or
+ * `return` is called.
  *
  * @param stream a new connection to the server's port; it is closed afterwards
  */
@@ -237,8 +246,10 @@ export async function requestSnapshot(
 
 /**
  * Restores an archive on a server.
+ *
  * @param stream as for `requestSnapshot`
- * @param beforeUpload delays the archive. Consul resets a connection with unread bytes, which can discard its refusal.
+ * @param beforeUpload delays the archive. Consul resets a connection with unread bytes, which can
+ *   discard its refusal.
  */
 export async function requestRestore(
   stream: Duplex,
@@ -338,7 +349,11 @@ async function* restOf(
   }
 }
 
-/** Resolves when more data can be written. @throws {RollcallError} `net/dial` if the connection is closed */
+/**
+ * Resolves when more data can be written.
+ *
+ * @throws {RollcallError} `net/dial` if the connection is closed
+ */
 async function write(stream: Duplex, bytes: Uint8Array): Promise<void> {
   stream.emit(TRANSFERRED);
   if (!stream.destroyed && stream.write(bytes)) return;

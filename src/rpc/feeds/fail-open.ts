@@ -1,6 +1,7 @@
 /**
- * Fail open: a service without a healthy instance returns its failing ones, so that a wrong check cannot remove all of them. The model
- * is Amazon Route 53. Agents apply the rule, so it works with the servers of Consul. client/src/resolve.ts has the same rule.
+ * Fail open: a service without a healthy instance returns its failing ones, so that a wrong check
+ * cannot remove all of them. The model is Amazon Route 53. Agents apply the rule, so it works with
+ * the servers of Consul. client/src/resolve.ts has the same rule.
  */
 import {
   FAIL_OPEN,
@@ -20,7 +21,10 @@ export type FailOpenRead = <M extends "Health.ServiceNodes" | "ConfigEntry.Get">
   args: Methods[M]["args"],
 ) => Promise<Methods[M]["reply"]>;
 
-/** Returns the instances on live nodes, or else those whose only failing check is `serfHealth`. Never returns one in maintenance mode. */
+/**
+ * Returns the instances on live nodes, or else those whose only failing check is `serfHealth`.
+ * Never returns one in maintenance mode.
+ */
 function selectFailing(all: readonly CheckServiceNode[], status: Status): CheckServiceNode[] {
   const candidates = all.filter(({ Checks }) => !Checks?.some(isMaintenance));
   const onLiveNodes = candidates.filter(({ Checks }) => !Checks?.some(isNodeFailure));
@@ -54,8 +58,8 @@ const withAnyStatus = oncePer((args: HealthServiceQuery): HealthServiceQuery => 
 }));
 
 /**
- * Applies the rule to `strict`, the reply to `args`. Reads nothing if it has an instance, or if the service belongs to a peer.
- * The index of the result also covers the config entry.
+ * Applies the rule to `strict`, the reply to `args`. Reads nothing if it has an instance, or if the
+ * service belongs to a peer. The index of the result also covers the config entry.
  */
 export async function failOpen(
   read: FailOpenRead,
@@ -79,7 +83,10 @@ export async function failOpen(
   };
 }
 
-/** Counts a result that has failed open, and logs it once a minute for each service. Ignores other results. */
+/**
+ * Counts a result that has failed open, and logs it once a minute for each service. Ignores other
+ * results.
+ */
 export type ReportFailOpen = (result: Instances) => void;
 
 export function createFailOpenReporter(clock: Clock, meter: Meter, logger: Logger): ReportFailOpen {
@@ -95,7 +102,10 @@ export function createFailOpenReporter(clock: Clock, meter: Meter, logger: Logge
   };
 }
 
-/** Applies the rule to the lookups of DNS. If its reads fail, the strict result remains: most services do not use the rule. */
+/**
+ * Applies the rule to the lookups of DNS. If its reads fail, the strict result remains: most
+ * services do not use the rule.
+ */
 export function withFailOpen(delegate: Delegate, report: ReportFailOpen): Delegate {
   const read: FailOpenRead = (method, args) => delegate.call(method, args);
   const apply = (args: HealthServiceQuery, strict: Answer<Instances>) =>

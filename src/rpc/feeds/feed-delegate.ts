@@ -1,9 +1,11 @@
 /**
- * Answers a client agent's blocking queries for the instances of a service from the feed of that service, without a request to a server.
- * The agent selects by status, tags and filters itself. It subscribes once for each token, because only the server knows in time when
- * the permissions of a token end. All tokens share one list.
+ * Answers a client agent's blocking queries for the instances of a service from the feed of that
+ * service, without a request to a server. The agent selects by status, tags and filters itself. It
+ * subscribes once for each token, because only the server knows in time when the permissions of a
+ * token end. All tokens share one list.
  *
- * Whenever a feed cannot answer, the query goes to a server as a blocking query. So the server still decides about all errors.
+ * Whenever a feed cannot answer, the query goes to a server as a blocking query. So the server
+ * still decides about all errors.
  */
 import { RollcallError } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
@@ -31,11 +33,17 @@ import type { ServerList } from "../server-list.ts";
 
 /** A query with a shorter timeout may end before a new subscription has its first event. */
 const WAIT_MIN_MS = 1000;
-/** As on servers: timeouts are extended by up to this fraction, so that many queries do not end at once. */
+/**
+ * As on servers: timeouts are extended by up to this fraction, so that many queries do not end at
+ * once.
+ */
 const JITTER_FRACTION = 1 / 16;
 /** A subscription ends this long after its last query. */
 const IDLE_MS = 30_000;
-/** For this long after a server has refused a subscription, its queries are sent as blocking queries. */
+/**
+ * For this long after a server has refused a subscription, its queries are sent as blocking
+ * queries.
+ */
 const REFUSED_MS = 30_000;
 const REFUSALS_MAX = 4096;
 /** A subscription with its call, or a service without its instances. */
@@ -66,7 +74,9 @@ export interface FeedDelegateOptions {
 
 interface InstanceList {
   readonly items: readonly FeedItem[];
-  /** By the arguments that select instances. Equal queries share one object, and so its encoding. */
+  /**
+   * By the arguments that select instances. Equal queries share one object, and so its encoding.
+   */
   readonly selections: Map<string, Instances>;
 }
 interface FeedState {
@@ -83,7 +93,8 @@ const NO_STATE: FeedState = { list: { items: [], selections: new Map() }, index:
 
 /**
  * - `interrupted`: another subscription can continue.
- * - `ended`: the server has ended it, for example after a restore. Its queries return at once, as blocking queries would.
+ * - `ended`: the server has ended it, for example after a restore. Its queries return at once, as
+ *   blocking queries would.
  * - `refused`: as `ended`, but another subscription would have the same result for a while.
  */
 type End = "interrupted" | "ended" | "refused";
@@ -92,7 +103,10 @@ export class FeedDelegate implements Delegate, Disposable {
   readonly #options: FeedDelegateOptions;
   /** By service and token. */
   readonly #subscriptions = new Map<string, Subscription>();
-  /** Only subscriptions that a server has accepted count here, so a caller without permissions evicts nothing. */
+  /**
+   * Only subscriptions that a server has accepted count here, so a caller without permissions
+   * evicts nothing.
+   */
   readonly #services: SizedCache<Service>;
   readonly #refusals = new SizedCache<{ server: string; untilMs: number }>(REFUSALS_MAX);
 
@@ -145,14 +159,16 @@ export class FeedDelegate implements Delegate, Disposable {
         continue;
       }
       if (state !== undefined) {
-        // The next server is behind the previous one, or has restored a snapshot. Only a query can tell which.
+        // The next server is behind the previous one, or has restored a snapshot. Only a query can
+        // tell which.
         if (state.index < seenIndex) break;
         seenIndex = state.index;
         subscription.usedAt = clock.now();
         const answer = answerOf(state, args, hasFilterNote);
         if (answer === undefined) break;
-        if (seenIndex > args.MinQueryIndex || (isDue && seenIndex === args.MinQueryIndex))
+        if (seenIndex > args.MinQueryIndex || (isDue && seenIndex === args.MinQueryIndex)) {
           return answer;
+        }
       }
       if (isDue) break;
       await subscription.wait(deadline - clock.now(), options?.signal);
@@ -182,8 +198,9 @@ export class FeedDelegate implements Delegate, Disposable {
     const subscription = new Subscription(this.#options, server, Token, (end) => {
       this.#subscriptions.delete(key);
       this.#services.peek(serviceKey)?.subscriptions.delete(subscription);
-      if (end === "refused")
+      if (end === "refused") {
         this.#refusals.set(key, { server: server.name, untilMs: clock.now() + REFUSED_MS });
+      }
     });
     this.#subscriptions.set(key, subscription);
     let base = service?.state ?? NO_STATE;
@@ -213,7 +230,10 @@ export class FeedDelegate implements Delegate, Disposable {
     return subscription;
   }
 
-  /** Returns the new state of a subscription. Its list is the one of another subscription, if that has the same instances. */
+  /**
+   * Returns the new state of a subscription. Its list is the one of another subscription, if that
+   * has the same instances.
+   */
   #store(
     serviceKey: string,
     subscription: Subscription,
@@ -313,7 +333,11 @@ class Subscription {
     for (const waiter of this.#waiters) this.#options.scheduler.add(waiter);
   }
 
-  /** Resolves after the next event, at the end of the subscription, or after `waitMs`. @throws the signal's reason */
+  /**
+   * Resolves after the next event, at the end of the subscription, or after `waitMs`.
+   *
+   * @throws the signal's reason
+   */
   wait(waitMs: number, signal: AbortSignal | undefined): Promise<void> {
     const { clock, scheduler } = this.#options;
     this.#idleTimer?.[Symbol.dispose]();

@@ -1,9 +1,11 @@
 /**
- * The events of a feed: a server encodes them, and a client agent applies them to its list of instances.
+ * The events of a feed: a server encodes them, and a client agent applies them to its list of
+ * instances.
  *
- * Each version of an instance has a stamp, which is a hash of its encoding. An index alone cannot tell that a check was removed, or that
- * a restore has replaced an instance by an older one. So an event that continues from an index names the stamps of all unchanged
- * instances, and a subscriber that lacks one of them starts again.
+ * Each version of an instance has a stamp, which is a hash of its encoding. An index alone cannot
+ * tell that a check was removed, or that a restore has replaced an instance by an older one. So an
+ * event that continues from an index names the stamps of all unchanged instances, and a subscriber
+ * that lacks one of them starts again.
  */
 import { hash } from "node:crypto";
 import { LIMITS, memoryUpTo, replyTooLarge } from "../../limits/index.ts";
@@ -25,12 +27,18 @@ const FeedEvent = struct("FeedEvent", {
   Index: int(),
   /** The number of instances after the event. */
   Count: int(),
-  /** If true, `Stamps` names the instances that stay. Otherwise the event follows the previous one, and `Stamps` names those that go. */
+  /**
+   * If true, `Stamps` names the instances that stay. Otherwise the event follows the previous one,
+   * and `Stamps` names those that go.
+   */
   IsResumption: bool(),
   Stamps: list(text()),
   /** Sorted by their position in the new list. */
   Added: list(struct("FeedInstance", { Position: int(), Stamp: text(), Instance: bytes() })),
-  /** Only in a resumption. Whether answers to queries that select by content must say that ACLs may have filtered them. */
+  /**
+   * Only in a resumption. Whether answers to queries that select by content must say that ACLs may
+   * have filtered them.
+   */
   HasFilterNote: bool(),
 });
 export type FeedEvent = Static<typeof FeedEvent>;
@@ -58,7 +66,10 @@ interface EncodedInstance {
   readonly changedAt: number;
 }
 
-/** Encodes the states of one feed, whose indexes increase. It encodes each version of an instance once, and each change once. */
+/**
+ * Encodes the states of one feed, whose indexes increase. It encodes each version of an instance
+ * once, and each change once.
+ */
 export class FeedEncoder {
   readonly #reserve: (sizeBytes: number) => void;
   #encoded: readonly EncodedInstance[] = [];
@@ -71,13 +82,19 @@ export class FeedEncoder {
     this.#reserve = reserve;
   }
 
-  /** Returns the message that all subscribers with the previous state share; undefined if `sentIndex` is that of an earlier one. */
+  /**
+   * Returns the message that all subscribers with the previous state share; undefined if
+   * `sentIndex` is that of an earlier one.
+   */
   changeTo(state: ServiceState, sentIndex: number): Uint8Array | undefined {
     this.#update(state);
     return this.#change?.fromIndex === sentIndex ? this.#change.message : undefined;
   }
 
-  /** Returns the message for a subscriber that has the instances of `knownIndex` from any server. With 0, it contains all instances. */
+  /**
+   * Returns the message for a subscriber that has the instances of `knownIndex` from any server.
+   * With 0, it contains all instances.
+   */
   resumptionOf(state: ServiceState, knownIndex: number, HasFilterNote: boolean): Uint8Array {
     this.#update(state);
     const isKnown = ({ changedAt }: EncodedInstance) => knownIndex > 0 && changedAt <= knownIndex;
@@ -101,7 +118,8 @@ export class FeedEncoder {
       }
       // The message of the change can repeat each instance.
       sizeBytes += ENCODED_BYTES + 2 * one.encoding.length;
-      // Each instance repeats the checks of its node, so the encodings can be much larger than the records.
+      // Each instance repeats the checks of its node, so the encodings can be much larger than the
+      // records.
       if (sizeBytes > 2 * reservedBytes) this.#reserve((reservedBytes = sizeBytes));
       return one;
     });
@@ -158,6 +176,7 @@ export interface FeedItem {
 
 /**
  * Returns the list after an event; undefined if the event does not fit the list.
+ *
  * @throws {RollcallError} `wire/malformed`
  */
 export function applyFeedEvent(

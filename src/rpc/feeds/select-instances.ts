@@ -1,4 +1,7 @@
-/** Selects instances by status, tags, node metadata and a filter. Servers do so for a query, and client agents for the result of a feed. */
+/**
+ * Selects instances by status, tags, node metadata and a filter. Servers do so for a query, and
+ * client agents for the result of a feed.
+ */
 import {
   entriesOf,
   foldCase,
@@ -48,7 +51,9 @@ export function selectsByContent(args: object): boolean {
   return hasList || hasStatus || `${Filter}${ServiceAddress}${Search}` !== "";
 }
 
-/** Returns a function that lists the reasons to exclude an instance; none if it is in the result. */
+/**
+ * Returns a function that lists the reasons to exclude an instance; none if it is in the result.
+ */
 function exclusionRule(
   args: HealthServiceQuery,
   matches: (instance: CheckServiceNode) => boolean,
@@ -104,8 +109,8 @@ type Pair = readonly [key: string, value: string];
 /** Stands for a filter without keeping its texts in memory. */
 const identityOf = oncePer((_wanted: Metadata) => ({}));
 /**
- * Thousands of checks and instances can belong to the same node. Only the last comparison of each node is cached, because thousands of blocking
- * queries can each have a filter.
+ * Thousands of checks and instances can belong to the same node. Only the last comparison of each
+ * node is cached, because thousands of blocking queries can each have a filter.
  */
 const lastComparisons = new WeakMap<Metadata, Readonly<{ filter: object; missingAt: number }>>();
 

@@ -134,10 +134,13 @@ function recordAnswer<N extends string, T extends TSchema>(
 
 const tokenReply = unconvertedReply(msgpackCodec(AclToken));
 
-/** Servers of Consul 1.16 store a token or role without its templated policies, and report no error. */
+/**
+ * Servers of Consul 1.16 store a token or role without its templated policies, and report no error.
+ */
 function requireTemplatesStored<R extends AclToken | AclRole>(stored: R, given: R): R {
-  if ((given.TemplatedPolicies ?? []).length === 0 || stored.TemplatedPolicies !== null)
+  if ((given.TemplatedPolicies ?? []).length === 0 || stored.TemplatedPolicies !== null) {
     return stored;
+  }
   const id = "ID" in stored ? stored.ID : stored.AccessorID;
   throw refused(
     `The servers do not support templated policies, and stored ${id} without them. Give it a policy instead.`,
@@ -402,7 +405,10 @@ export const ACL = {
     reply: DONE,
   }),
 
-  /** Writes or deletes a policy, role or binding rule with its ID. Returns false if it has another index. Consul does not have this method. */
+  /**
+   * Writes or deletes a policy, role or binding rule with its ID. Returns false if it has another
+   * index. Consul does not have this method.
+   */
   "ACL.Restore": method<WriteArgs & { readonly Restore: AclRestore }, boolean>({
     ...WRITE,
     changesPermissions: () => true,
@@ -453,7 +459,10 @@ export const ACL = {
     args: writeArgs("ACLLoginRequest", { Auth: pointer(AclLoginParams) }),
     reply: tokenReply,
   }),
-  /** Returns the page of the identity provider where a login with the browser starts. Consul's open version lacks this method. */
+  /**
+   * Returns the page of the identity provider where a login with the browser starts. Consul's open
+   * version lacks this method.
+   */
   "ACL.OIDCAuthURL": method<WriteArgs & { readonly Auth: AclOidcAuthUrlParams }, string>({
     routing: "leader",
     rate: "read",
@@ -483,7 +492,9 @@ export const ACL = {
     args: queryArgs({ Requests: list(AclAuthorizationRequest) }),
     reply: listReply(AclAuthorizationResponse),
   }),
-  /** Records what a token uses, on all servers of the datacenter. Consul does not have this method. */
+  /**
+   * Records what a token uses, on all servers of the datacenter. Consul does not have this method.
+   */
   "ACL.Record": method<AclRecordQuery, AclRecording>({
     routing: "any-server",
     rate: "read",

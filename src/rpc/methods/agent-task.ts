@@ -1,4 +1,7 @@
-/** AgentTask: changes that the agent of a node makes for a client of another agent. Consul does not have these methods. */
+/**
+ * AgentTask: changes that the agent of a node makes for a client of another agent. Consul does not
+ * have these methods.
+ */
 import { refused } from "../../errors/index.ts";
 import { AgentChange, AgentTask, msgpackCodec, struct, text } from "../../model/index.ts";
 import { method, NO_REPLY, requestArgs, unconvertedReply } from "./method.ts";

@@ -60,7 +60,10 @@ export interface ServiceQuery extends NodeMetaQuery {
   readonly ServiceName: string;
   /** All must match, ignoring case. */
   readonly ServiceTags: readonly string[];
-  /** For Catalog.ServiceNodes: returns the services at this address, and ignores `ServiceName`. Compared as text. */
+  /**
+   * For Catalog.ServiceNodes: returns the services at this address, and ignores `ServiceName`.
+   * Compared as text.
+   */
   readonly ServiceAddress?: string;
   /** Whether proxies have the settings of config entries. In Consul since version 1.13. */
   readonly MergeCentralConfig?: boolean;

@@ -1,8 +1,8 @@
 /**
  * ConfigEntry and DiscoveryChain: config entries, and what follows from them.
  *
- * Consul encodes most of these structs as one msgpack raw that contains several values, since the kind of an entry decides
- * about its type.
+ * Consul encodes most of these structs as one msgpack raw that contains several values, since the
+ * kind of an entry decides about its type.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import {
@@ -59,7 +59,10 @@ import {
 } from "./query.ts";
 import { BLOCKING_READ, DELETE, WRITE } from "./traits.ts";
 
-/** With `-cas`: only if the entry still has the `ModifyIndex` of `Entry`, or if there is none with 0. */
+/**
+ * With `-cas`: only if the entry still has the `ModifyIndex` of `Entry`, or if there is none with
+ * 0.
+ */
 export interface ConfigEntryWrite<Op extends string> {
   readonly Datacenter: string;
   readonly Token?: string;
@@ -198,7 +201,10 @@ export interface DiscoveryChainQuery extends QueryOptions {
   /** Empty: that of the request. */
   readonly EvaluateInDatacenter: string;
   readonly EvaluateInNamespace: string;
-  /** null: the caller needs a chain in the form of Consul 1.8, whose requests do not have this field. */
+  /**
+   * null: the caller needs a chain in the form of Consul 1.8, whose requests do not have this
+   * field.
+   */
   readonly EvaluateInPartition: unknown;
   readonly OverrideProtocol: string;
   /** Nanoseconds. */

@@ -31,7 +31,10 @@ export const FEDERATION_STATE = {
     args: requestArgs(FederationStateRequest),
     reply: unconvertedReply(msgpackCodec(bool())),
   }),
-  /** `Name` is the datacenter whose state is read. In Consul's struct, it takes the place of the one that responds. */
+  /**
+   * `Name` is the datacenter whose state is read. In Consul's struct, it takes the place of the one
+   * that responds.
+   */
   "FederationState.Get": query<
     QueryOptions & { readonly Name: string },
     { readonly State: FederationState | null }

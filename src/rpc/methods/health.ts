@@ -1,8 +1,8 @@
 /**
  * Health: checks, and the healthy instances of services.
  *
- * Health.ServiceNodes extends Consul's method by `Status` and `Excluded`. Consul's servers return all instances, and the
- * caller filters them by status. Consul does not have Health.Feed.
+ * Health.ServiceNodes extends Consul's method by `Status` and `Excluded`. Consul's servers return
+ * all instances, and the caller filters them by status. Consul does not have Health.Feed.
  */
 import {
   bool,
@@ -56,7 +56,10 @@ export type Reason =
 export interface ExcludedInstance {
   readonly Node: string;
   readonly ServiceID: string;
-  /** Name of a proxy or gateway, for the access rules. Only the server that evaluates the query knows it. */
+  /**
+   * Name of a proxy or gateway, for the access rules. Only the server that evaluates the query
+   * knows it.
+   */
   readonly Service?: string;
   readonly Reasons: readonly Reason[];
 }
@@ -64,7 +67,10 @@ export interface Instances {
   readonly Nodes: readonly CheckServiceNode[];
   /** The service's other instances, with the reasons why they are not in `Nodes`. */
   readonly Excluded: readonly ExcludedInstance[];
-  /** Whether `Nodes` has failing instances, because none is healthy. Only agents set it (../fail-open.ts). */
+  /**
+   * Whether `Nodes` has failing instances, because none is healthy. Only agents set it
+   * (../fail-open.ts).
+   */
   readonly FailOpen?: boolean;
 }
 export interface Checks {
@@ -186,7 +192,10 @@ const FEED_ARGS: ArgsCodec<FeedArgs, FeedArgs> = {
   fromWire: (wire) => wire,
 };
 
-/** Reports whether the instances of a feed in this datacenter determine the result of a call, and are recent enough for it. */
+/**
+ * Reports whether the instances of a feed in this datacenter determine the result of a call, and
+ * are recent enough for it.
+ */
 export const hasFeed = (
   method: string,
   args: HealthServiceQuery,
@@ -223,7 +232,10 @@ export const HEALTH = {
     args: instanceArgs("ingress"),
     reply: INSTANCES,
   }),
-  /** Pushes an event for each change of the instances (../feed-events.ts). It replies when the feed ends, or at once if there is none. */
+  /**
+   * Pushes an event for each change of the instances (../feed-events.ts). It replies when the feed
+   * ends, or at once if there is none.
+   */
   "Health.Feed": serverMethod<FeedArgs, void>({
     rate: "read",
     args: FEED_ARGS,

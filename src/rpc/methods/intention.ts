@@ -1,8 +1,8 @@
 /**
  * Intention: which services may connect to which.
  *
- * Agents of Consul 1.8 need IDs, and would take the source of a peer for a local service. The server that receives a request
- * recognizes them by a missing field, and converts the reply.
+ * Agents of Consul 1.8 need IDs, and would take the source of a peer for a local service. The
+ * server that receives a request recognizes them by a missing field, and converts the reply.
  */
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
@@ -194,7 +194,10 @@ export interface IntentionList extends QueryOptions {
   /** Lists the table of Consul 1.8, also after the migration. */
   readonly Legacy?: boolean;
 }
-/** `Legacy` and `PeerName` are null in the requests of Consul 1.8. A later version sends only `PeerName` while it replicates the table. */
+/**
+ * `Legacy` and `PeerName` are null in the requests of Consul 1.8. A later version sends only
+ * `PeerName` while it replicates the table.
+ */
 const LIST_FIELDS = {
   ...NODE_QUERY,
   Legacy: extension(nullableBool()),
@@ -230,7 +233,8 @@ const intentionsAnswer = (toWire: (value: Intentions, wireArgs: never) => Intent
 function listFor(value: Intentions, { Legacy, PeerName }: WireList): Intentions {
   if (Legacy !== null) return value;
   const all = toLegacyIntentions(value.Intentions);
-  // Consul 1.16 stops its replication of the table, without a message, at permissions or at the origin `config`.
+  // Consul 1.16 stops its replication of the table, without a message, at permissions or at the
+  // origin `config`.
   const Intentions = PeerName === null ? all : all.map((one) => ({ ...one, Permissions: null }));
   return { Intentions, DataOrigin: "legacy" };
 }
@@ -254,7 +258,10 @@ export const INTENTION = {
     args: listArgs,
     reply: intentionsAnswer(listFor),
   }),
-  /** For each name the intentions that can apply, highest precedence first. Those of a destination include the sources of peers. */
+  /**
+   * For each name the intentions that can apply, highest precedence first. Those of a destination
+   * include the sources of peers.
+   */
   "Intention.Match": query<IntentionMatch, Matches>({
     ...BLOCKING_READ,
     args: matchArgs,

@@ -141,7 +141,9 @@ export const INTERNAL = {
     reply: unconvertedReply(msgpackCodec(ManualVirtualIpsResult)),
   }),
   "Internal.NodeDump": nodeDump,
-  /** Consul does not have this method. Without it, the client reads all records, and has no times. */
+  /**
+   * Consul does not have this method. Without it, the client reads all records, and has no times.
+   */
   "Internal.CatalogSummary": query<QueryOptions, CatalogSummary>({
     ...BLOCKING_READ,
     reads: "leader",
@@ -222,7 +224,10 @@ export const INTERNAL = {
       meta: { Index: 1, KnownLeader: true, LastContactMs: 0 },
     }),
   }),
-  /** Deletes the history on all servers of the datacenter. Consul does not have this method, nor the next. */
+  /**
+   * Deletes the history on all servers of the datacenter. Consul does not have this method, nor the
+   * next.
+   */
   "Internal.PurgeHistory": method<PurgeRequest, HistoryPurge>({
     ...PURGE,
     routing: "leader",

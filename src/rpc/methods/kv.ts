@@ -41,22 +41,28 @@ const PAGE = { After: extension(text()), Limit: extension(int()) };
 
 export interface KeyTreeQuery extends KeyQuery, PageQuery {
   /**
-   * Returns only the entries that changed after this index, and `Count`. 0 or absent: all entries. An extension to
-   * Consul's arguments: servers that do not support it return all entries.
+   * Returns only the entries that changed after this index, and `Count`. 0 or absent: all entries.
+   * An extension to Consul's arguments: servers that do not support it return all entries.
    */
   readonly Since?: number;
 }
 export interface KeyListQuery extends QueryOptions, PageQuery {
   readonly Prefix: string;
   readonly Seperator: string;
-  /** Returns only the keys that contain this text. An extension to Consul's arguments: its servers return all keys. */
+  /**
+   * Returns only the keys that contain this text. An extension to Consul's arguments: its servers
+   * return all keys.
+   */
   readonly Search?: string;
 }
 export interface Entries {
   readonly Entries: readonly DirEntry[];
 }
 export interface ChangedEntries extends Entries {
-  /** Number of all entries under the key. Present if only the changed ones were requested and returned. */
+  /**
+   * Number of all entries under the key. Present if only the changed ones were requested and
+   * returned.
+   */
   readonly Count?: number;
 }
 
@@ -66,7 +72,10 @@ const LockRequest = struct(
   { Token: text() },
 );
 const LockReply = struct("LockReply", { IsAcquired: bool(), Fence: int() });
-/** `Fence` is the number for `KVS.ApplyFenced`; 0 if the lock was not acquired, or the leader runs Consul. */
+/**
+ * `Fence` is the number for `KVS.ApplyFenced`; 0 if the lock was not acquired, or the leader runs
+ * Consul.
+ */
 export type LockReply = Static<typeof LockReply>;
 
 /** `Fence` is a number of the lock of the key `Lock`. */
@@ -94,7 +103,10 @@ const apply = method<KvsRequest, boolean>({
 export const KV = {
   /** Returns false if the condition of the operation was not met. */
   "KVS.Apply": apply,
-  /** Acquires a lock. Waits for it for up to `WaitMs`, in the order of the requests. Leaders that run Consul do not wait. */
+  /**
+   * Acquires a lock. Waits for it for up to `WaitMs`, in the order of the requests. Leaders that
+   * run Consul do not wait.
+   */
   "KVS.Acquire": method<Static<typeof LockRequest>, LockReply>({
     ...WRITE,
     args: requestArgs(LockRequest),
@@ -105,7 +117,10 @@ export const KV = {
       return { IsAcquired: await call("KVS.Apply", apply, args), Fence: 0 };
     },
   }),
-  /** A write that takes effect only while the session that got `Fence` holds the lock. Returns false otherwise. */
+  /**
+   * A write that takes effect only while the session that got `Fence` holds the lock. Returns false
+   * otherwise.
+   */
   "KVS.ApplyFenced": method<Static<typeof FencedRequest>, boolean>({
     ...WRITE,
     args: requestArgs(FencedRequest),
@@ -115,7 +130,10 @@ export const KV = {
       return Promise.reject(refused(text));
     },
   }),
-  /** Writes a key that the servers delete after `TtlMs`. Returns false if the condition of the operation was not met. */
+  /**
+   * Writes a key that the servers delete after `TtlMs`. Returns false if the condition of the
+   * operation was not met.
+   */
   "KVS.ApplyExpiring": method<Static<typeof ExpiringRequest>, boolean>({
     ...WRITE,
     args: requestArgs(ExpiringRequest),

@@ -1,4 +1,7 @@
-/** Internal: the upstreams and gateways of a service, which the agents of Consul read for their proxies. */
+/**
+ * Internal: the upstreams and gateways of a service, which the agents of Consul read for their
+ * proxies.
+ */
 import {
   CheckServiceNode,
   extension,
@@ -69,7 +72,10 @@ export const MESH_TOPOLOGY = {
   "Internal.IntentionUpstreams": upstreams,
   /** The same for destinations outside of the catalog. */
   "Internal.IntentionUpstreamsDestination": upstreams,
-  /** The imported services of the mesh. Intentions stay in their cluster, so a transparent proxy may try all of them. */
+  /**
+   * The imported services of the mesh. Intentions stay in their cluster, so a transparent proxy may
+   * try all of them.
+   */
   "Internal.PeeredUpstreams": query<
     QueryOptions,
     { readonly Services: readonly Static<typeof ImportedService>[] }

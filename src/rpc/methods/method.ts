@@ -1,8 +1,8 @@
 /**
  * The definition of an RPC method: its types, its traits, and its encoding in Consul's structs.
  *
- * Each resource has a file with its methods; `table.ts` collects them and derives the types of `Delegate.call`. The
- * handlers are in `server/endpoints/`, under the same names.
+ * Each resource has a file with its methods; `table.ts` collects them and derives the types of
+ * `Delegate.call`. The handlers are in `server/endpoints/`, under the same names.
  */
 import {
   bool,
@@ -39,7 +39,10 @@ import type { CallTraits, MethodTraits } from "./traits.ts";
 
 /** The encoding of a method. `A` and `R` are its arguments and its reply. */
 export interface Encoding<A, R> {
-  /** The name in Consul's protocol, if it differs. The server then decodes the call as the method with that name. */
+  /**
+   * The name in Consul's protocol, if it differs. The server then decodes the call as the method
+   * with that name.
+   */
   readonly wireName?: string | ((args: A) => string);
   readonly args: ArgsCodec<A>;
   readonly reply: ReplyCodec<R, A>;
@@ -50,7 +53,10 @@ export type Method<A, R> = Encoding<A, R> &
   MethodTraits<A> & {
     /** Whether its reply is an `Answer`, whose index a caller can wait for. */
     readonly isQuery?: true;
-    /** Returns the method that handles a request, where one method of Consul corresponds to two of ours. */
+    /**
+     * Returns the method that handles a request, where one method of Consul corresponds to two of
+     * ours.
+     */
     targetFor?(wire: unknown): string;
     /** Returns whether the caller is Rollcall, whose decoder needs no fields with zero values. */
     omitsZerosFor?(wire: unknown): boolean;
@@ -60,7 +66,11 @@ export type Method<A, R> = Encoding<A, R> &
 export type Fallback<A, R> = (call: CallSameServer, args: A, server: SameServer) => Promise<R>;
 export interface SameServer {
   readonly datacenter: string;
-  /** Calls a gRPC method. @throws {RollcallError} like a call of RPC */
+  /**
+   * Calls a gRPC method.
+   *
+   * @throws {RollcallError} like a call of RPC
+   */
   callGrpc(request: GrpcRequest): Promise<GrpcReply>;
 }
 export interface GrpcRequest {
@@ -75,7 +85,10 @@ export interface GrpcReply {
 }
 export type CallSameServer = <A, R>(name: string, encoding: Encoding<A, R>, args: A) => Promise<R>;
 
-/** A method for one particular server, which `Delegate` does not route. Most are calls of servers on each other. */
+/**
+ * A method for one particular server, which `Delegate` does not route. Most are calls of servers on
+ * each other.
+ */
 export interface ServerMethod<A, R> extends Encoding<A, R>, CallTraits {
   handle(
     hooks: ServerHooks,
@@ -205,7 +218,10 @@ export const NO_REPLY: ReplyCodec<void> = {
 };
 export const unconvertedReply = <T>(codec: Codec<T>): ReplyCodec<T> => ({ codec });
 export const TEXT_REPLY = unconvertedReply(msgpackCodec(text()));
-/** @param isConditional whether the request has a condition: without one, Consul's servers reply false */
+/**
+ * @param isConditional whether the request has a condition: without one, Consul's servers reply
+ *   false
+ */
 export const conditionReply = <A>(
   isConditional: (args: A) => boolean,
 ): ReplyCodec<boolean, A, boolean, A> => ({
@@ -227,7 +243,10 @@ export function answerCodec<F extends Fields>(fields: F): Codec<WireAnswer<F>> {
   return msgpackCodec(struct("QueryResponse", { ...QUERY_META, ...result }));
 }
 
-/** The reply to a query, with fields that are converted, and with the metadata that all queries have. */
+/**
+ * The reply to a query, with fields that are converted, and with the metadata that all queries
+ * have.
+ */
 export function answer<F extends Fields, V extends object, A>(
   fields: F,
   convert: {
@@ -254,7 +273,9 @@ export function answer<F extends Fields, V extends object, A>(
   return reply;
 }
 
-/** The reply to a query whose result is one list. `index` is 0 for results that cannot be watched. */
+/**
+ * The reply to a query whose result is one list. `index` is 0 for results that cannot be watched.
+ */
 export function listAnswer<N extends string, T extends TSchema>(
   name: N,
   items: T,

@@ -1,6 +1,6 @@
 /**
- * Methods for client agents that have no certificate yet. They are called over TLS without a certificate, on connections that
- * serve nothing else (first byte 7).
+ * Methods for client agents that have no certificate yet. They are called over TLS without a
+ * certificate, on connections that serve nothing else (first byte 7).
  */
 import {
   AutoConfigRequest,
@@ -15,7 +15,9 @@ import type { SignArgs } from "./server-hooks.ts";
 
 export interface AutoConfigArgs {
   readonly Request: AutoConfigRequest;
-  /** The caller's own: the request of an unknown client must not be forwarded to other datacenters. */
+  /**
+   * The caller's own: the request of an unknown client must not be forwarded to other datacenters.
+   */
   readonly Datacenter?: "";
 }
 
@@ -24,14 +26,20 @@ const MESSAGE = msgpackCodec(bytes());
 const NO_BYTES = new Uint8Array(0);
 
 export const NEW_CLIENT = {
-  /** Signs the certificate of a client agent. The token needs `node:write` for the node in the request. */
+  /**
+   * Signs the certificate of a client agent. The token needs `node:write` for the node in the
+   * request.
+   */
   "AutoEncrypt.Sign": serverMethod<SignArgs, SignedResponse>({
     rate: "write",
     args: SIGN_ARGS,
     reply: unconvertedReply(msgpackCodec(SignedResponse)),
     handle: (hooks, args, signal) => hooks.signClientAgent(args, signal),
   }),
-  /** Returns the configuration of a client agent, with a certificate and a token. A JWT proves the identity of the agent. */
+  /**
+   * Returns the configuration of a client agent, with a certificate and a token. A JWT proves the
+   * identity of the agent.
+   */
   "AutoConfig.InitialConfiguration": method<AutoConfigArgs, AutoConfigResponse>({
     routing: "leader",
     rate: "read",

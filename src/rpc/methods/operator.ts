@@ -1,8 +1,8 @@
 /**
  * Operator: the Raft servers, their health, and autopilot.
  *
- * Consul has one method for the servers in the Raft configuration and one for their health. `Operator.Servers` returns
- * both; on a server that does not have it, the two are called instead.
+ * Consul has one method for the servers in the Raft configuration and one for their health.
+ * `Operator.Servers` returns both; on a server that does not have it, the two are called instead.
  */
 import { refused } from "../../errors/index.ts";
 import { MEMBER_STATUSES } from "../../gossip/serf/wire/index.ts";
@@ -312,11 +312,14 @@ export const OPERATOR = {
     reply: unconvertedReply(msgpackCodec(StorageUsage)),
     fallback: () => Promise.resolve({ SizeBytes: 0, QuotaBytes: 0 }),
   }),
-  /** A leader that runs Rollcall handles it, otherwise any server. Consul does not have this method. */
+  /**
+   * A leader that runs Rollcall handles it, otherwise any server. Consul does not have this method.
+   */
   "Operator.Verify": method<DatacenterArgs, Verification>({
     ...ABOUT_CLUSTER,
     routing: "any-server",
-    // A verification can end the leadership of its own server, and a second one would not find that difference again.
+    // A verification can end the leadership of its own server, and a second one would not find that
+    // difference again.
     isPinned: true,
     args: DATACENTER_ARGS,
     reply: unconvertedReply(msgpackCodec(Verification)),
@@ -325,7 +328,10 @@ export const OPERATOR = {
         refused("The request reached a Consul server. Send it to a server that runs Rollcall"),
       ),
   }),
-  /** Records the calls of all servers; with `Forwarded`, returns all rows of one server. Consul does not have this method. */
+  /**
+   * Records the calls of all servers; with `Forwarded`, returns all rows of one server. Consul does
+   * not have this method.
+   */
   "Operator.Top": method<TopRequest, Top>({
     ...ABOUT_CLUSTER,
     routing: "any-server",
@@ -334,7 +340,10 @@ export const OPERATOR = {
     reply: unconvertedReply(msgpackCodec(Top)),
     fallback: () => Promise.reject(refused("The server runs Consul. Use another")),
   }),
-  /** Returns the reports of all servers; with `Forwarded`, that of one server. Consul does not have this method. */
+  /**
+   * Returns the reports of all servers; with `Forwarded`, that of one server. Consul does not have
+   * this method.
+   */
   "Operator.Reports": method<ReportsRequest, ServerReports>({
     ...ABOUT_CLUSTER,
     routing: "any-server",
@@ -350,7 +359,10 @@ export const OPERATOR = {
     args: PLAIN_QUERY_ARGS,
     reply: RAFT_CONFIGURATION,
   }),
-  /** If `ID` is empty, the server with the most complete log becomes leader. Consul has a gRPC method instead, since version 1.15. */
+  /**
+   * If `ID` is empty, the server with the most complete log becomes leader. Consul has a gRPC
+   * method instead, since version 1.15.
+   */
   "Operator.RaftTransferLeader": method<DatacenterArgs & { readonly ID: string }, void>({
     ...ABOUT_CLUSTER,
     routing: "leader",
@@ -363,7 +375,8 @@ export const OPERATOR = {
     ),
     reply: NO_REPLY,
     fallback: async (_, { Datacenter, ID, Token = "" }, server) => {
-      // Consul's method has no argument for the datacenter, so it would make the leader of the wrong datacenter step down.
+      // Consul's method has no argument for the datacenter, so it would make the leader of the
+      // wrong datacenter step down.
       if (Datacenter !== "" && Datacenter !== server.datacenter) {
         throw refused(`The request reached a Consul server. Send it to an agent in ${Datacenter}`);
       }

@@ -1,6 +1,7 @@
 /**
- * Peering: the peerings with other clusters, and their trust bundles. Consul has gRPC methods instead. Each row describes its
- * counterpart: clients call it on a Consul server, and `server/grpc/` serves it.
+ * Peering: the peerings with other clusters, and their trust bundles. Consul has gRPC methods
+ * instead. Each row describes its counterpart: clients call it on a Consul server, and
+ * `server/grpc/` serves it.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { MILLISECOND, parseDuration } from "../../go/index.ts";
@@ -45,7 +46,10 @@ export interface GrpcCounterpart<Request = object, Response = object> {
   /** The further fields of the request that only Consul Enterprise accepts. */
   readonly scope: MessageType<Readonly<Record<string, string>>>;
   readonly response: MessageType<Response>;
-  /** A further field of the response. A Consul server that forwards a query omits the index from the metadata. */
+  /**
+   * A further field of the response. A Consul server that forwards a query omits the index from the
+   * metadata.
+   */
   readonly index?: MessageType<{ readonly Index: number }>;
 }
 
@@ -219,7 +223,10 @@ export const PEERING = {
       index: indexIn(1),
     },
   ),
-  /** The bundles of the peers that can reach a service; with the `Kind` of mesh gateways, those of all peers. */
+  /**
+   * The bundles of the peers that can reach a service; with the `Kind` of mesh gateways, those of
+   * all peers.
+   */
   "Peering.TrustBundleListByService": peeringQuery(
     "store",
     { ServiceName: text(), Kind: text() },

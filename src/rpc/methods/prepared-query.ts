@@ -37,7 +37,9 @@ export interface PreparedQueryExecution extends QueryOptions {
   readonly Limit: number;
   /** Returns instances that are reached over the mesh, even if the query does not require it. */
   readonly Connect: boolean;
-  /** `Node` is the value of `?near=`: a node, `_agent`, or `_ip`, the node with the address `Ip`. */
+  /**
+   * `Node` is the value of `?near=`: a node, `_agent`, or `_ip`, the node with the address `Ip`.
+   */
   readonly Source: { readonly Node: string; readonly Ip: string };
   /** The agent that received the request. */
   readonly Agent: { readonly Node: string };
@@ -156,7 +158,10 @@ export const PREPARED_QUERY = {
     args: queryArgs({ Connect: bool(), Limit: int(), Query: PreparedQuery }),
     reply: RESULT,
   }),
-  /** Returns the query that would run, with templates rendered. Does not block. Throws `request/not-found`. */
+  /**
+   * Returns the query that would run, with templates rendered. Does not block. Throws
+   * `request/not-found`.
+   */
   "PreparedQuery.Explain": query<
     QueryOptions & { readonly QueryIDOrName: string },
     { readonly Query: PreparedQuery }

@@ -1,4 +1,7 @@
-/** Options and metadata of queries, and their fields in Consul's structs (`QueryOptions`, `QueryMeta`). */
+/**
+ * Options and metadata of queries, and their fields in Consul's structs (`QueryOptions`,
+ * `QueryMeta`).
+ */
 import { MILLISECOND } from "../../go/index.ts";
 import {
   bool,
@@ -19,10 +22,16 @@ export interface QueryOptions {
   readonly Token: string;
   /** Blocks until the index of the result is greater. 0 does not block. */
   readonly MinQueryIndex: number;
-  /** Longest time to block in milliseconds, without the jitter that the server adds. 0: the server's default. */
+  /**
+   * Longest time to block in milliseconds, without the jitter that the server adds. 0: the server's
+   * default.
+   */
   readonly MaxQueryTimeMs: number;
   readonly Consistency: "default" | "consistent" | "stale";
-  /** With "stale": repeats the query in default mode if the result is older than this many milliseconds. */
+  /**
+   * With "stale": repeats the query in default mode if the result is older than this many
+   * milliseconds.
+   */
   readonly MaxStaleMs: number | undefined;
   /** A filter expression; empty matches everything. */
   readonly Filter: string;
@@ -41,7 +50,9 @@ export const DEFAULT_QUERY: QueryOptions = {
   Filter: "",
 };
 
-/** Does not block, but has the priority of a blocking query: it checks the index on behalf of some. */
+/**
+ * Does not block, but has the priority of a blocking query: it checks the index on behalf of some.
+ */
 export const WATCH_CHECK = { MinQueryIndex: 0, MaxQueryTimeMs: 1 };
 
 /** Reports whether the arguments of a call are those of a blocking query, or of `WATCH_CHECK`. */
@@ -58,7 +69,9 @@ export function waitsForChange(args: unknown): boolean {
 
 /** Arguments of a query of the catalog. */
 export interface PeerQuery extends QueryOptions {
-  /** Selects the records that were imported from this peer, instead of the local ones. Never empty. */
+  /**
+   * Selects the records that were imported from this peer, instead of the local ones. Never empty.
+   */
   readonly PeerName?: string;
 }
 export const PEER_QUERY = { PeerName: extension(text()) };
@@ -67,7 +80,10 @@ export const toPeer = (PeerName: string): Pick<PeerQuery, "PeerName"> =>
   PeerName === "" ? LOCAL : { PeerName };
 const LOCAL = {};
 
-/** Returns the records that a query has selected. Servers without peering ignore its peer, and return local ones. */
+/**
+ * Returns the records that a query has selected. Servers without peering ignore its peer, and
+ * return local ones.
+ */
 export const selectedBy = <R extends { readonly PeerName?: string }>(
   { PeerName }: Pick<PeerQuery, "PeerName">,
   records: readonly R[] | null,
@@ -83,16 +99,23 @@ export interface QueryMeta {
   readonly KnownLeader: boolean;
   /** Milliseconds since the responding server was last known to have all committed changes. */
   readonly LastContactMs: number;
-  /** Whether entries were left out that the token may not read. Only set for callers with a token. */
+  /**
+   * Whether entries were left out that the token may not read. Only set for callers with a token.
+   */
   readonly IsFilteredByAcls?: boolean;
   /** Whether the first result was older than `MaxStaleMs`. Set by the agent. */
   readonly IsRepeatedOnLeader?: boolean;
 }
 
-/** Two election timeouts with `raft_multiplier = 1`. The state of a follower that keeps up is about 50 ms old. */
+/**
+ * Two election timeouts with `raft_multiplier = 1`. The state of a follower that keeps up is about
+ * 50 ms old.
+ */
 const CURRENT_AGE_MAX_MS = 2000;
 
-/** Whether a result may lack changes because its server has no leader, or does not keep up with it. */
+/**
+ * Whether a result may lack changes because its server has no leader, or does not keep up with it.
+ */
 export const isOutdated = ({ KnownLeader, LastContactMs }: QueryMeta): boolean =>
   !KnownLeader || LastContactMs >= CURRENT_AGE_MAX_MS;
 
@@ -104,8 +127,8 @@ export function outdatedMetaOf(args: unknown, reply: unknown): QueryMeta | undef
 }
 
 /**
- * The result of a query. `value` is the same object for as long as the result has not changed, so that callers can
- * cache its encoded bytes. Its fields must not be changed.
+ * The result of a query. `value` is the same object for as long as the result has not changed, so
+ * that callers can cache its encoded bytes. Its fields must not be changed.
  */
 export interface Answer<T extends object> {
   readonly value: T;
@@ -196,7 +219,9 @@ export function fromQuery(query: QueryOptions, datacenter: string): WireQuery {
 /** Replaces an empty datacenter by the caller's own: Consul's servers reject an empty one. */
 export const datacenterOr = (named: string, own: string): string => (named === "" ? own : named);
 
-/** A source in another datacenter is ignored: coordinates are comparable within one datacenter only. */
+/**
+ * A source in another datacenter is ignored: coordinates are comparable within one datacenter only.
+ */
 export function toNear(wire: { readonly Datacenter: string; readonly Source: QuerySource }): {
   readonly Near?: string;
 } {

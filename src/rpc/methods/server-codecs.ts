@@ -28,8 +28,9 @@ function serverCodec(name: string, definition: Definition): ServerCodec {
     kind: definition.isQuery && !definition.hasLargeArgs ? "query" : "write",
     respond: (server, wire, signal, origin, stream) => {
       const given = args.fromWire(wire);
-      if (definition.handle !== undefined)
+      if (definition.handle !== undefined) {
         return definition.handle(server.hooks, given, signal, stream);
+      }
       const method = (definition.target ?? definition.targetFor?.(wire) ?? name) as MethodName;
       return server.call(method, given as never, { signal, origin });
     },
@@ -87,7 +88,10 @@ const RESTRICTIONS: ReadonlyMap<string, string> = new Map([
   ["EnvoyExtensions", "extensions of Envoy"],
 ]);
 
-/** Without such a field of a later Consul, a request would apply to other records, or allow more. Other fields are skipped. */
+/**
+ * Without such a field of a later Consul, a request would apply to other records, or allow more.
+ * Other fields are skipped.
+ */
 function checkUnknownField(name: string, from: MsgpackReader): void {
   const restriction = RESTRICTIONS.get(name);
   if (restriction === undefined && !isScopeField(name)) return;
@@ -97,7 +101,10 @@ function checkUnknownField(name: string, from: MsgpackReader): void {
   requireLocalScope({ [name]: value.text() });
 }
 
-/** @throws {RollcallError} `wire/malformed` for arguments of another method; `request/…` for a field that must not be ignored */
+/**
+ * @throws {RollcallError} `wire/malformed` for arguments of another method; `request/…` for a field
+ *   that must not be ignored
+ */
 export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall {
   from.onUnknownField = checkUnknownField;
   const args = codec.args.read(from);

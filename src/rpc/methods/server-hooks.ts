@@ -84,7 +84,10 @@ export interface ReplicaHooks {
   readonly hashes: (request: ReplicaRequest) => Promise<readonly TableHashes[]>;
   readonly records: (request: ReplicaRequest) => Promise<readonly RecordHash[]>;
   readonly close: (request: ReplicaRequest) => void;
-  /** Marks this server as damaged. Returns false instead if it has already repaired itself for that record. */
+  /**
+   * Marks this server as damaged. Returns false instead if it has already repaired itself for that
+   * record.
+   */
   readonly repair: (request: ReplicaRequest) => Promise<boolean>;
 }
 
@@ -100,7 +103,10 @@ export interface FeedArgs {
 
 /** The stream of a call that sends messages before its reply. */
 export interface PushStream {
-  /** Returns whether a message may be pushed now. If not, it calls `retry` once that may have changed. */
+  /**
+   * Returns whether a message may be pushed now. If not, it calls `retry` once that may have
+   * changed.
+   */
   hasRoom(retry: () => void): boolean;
   /** @param message begins with `PUSH_HEADER`. Many streams can share it. */
   push(message: Uint8Array): void;

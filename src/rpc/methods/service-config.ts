@@ -1,6 +1,7 @@
 /**
- * The messages of ConfigEntry.ResolveServiceConfig. Consul 1.8 names the upstreams in other fields, and cannot decode a list in
- * `UpstreamConfigs`. So requests have both forms, and a reply has that of its request.
+ * The messages of ConfigEntry.ResolveServiceConfig. Consul 1.8 names the upstreams in other fields,
+ * and cannot decode a list in `UpstreamConfigs`. So requests have both forms, and a reply has that
+ * of its request.
  */
 import {
   any,
@@ -98,8 +99,9 @@ function legacyFields({ UpstreamConfigs }: ServiceConfig, { Upstreams }: WireArg
   const configs = (UpstreamConfigs ?? [])
     .filter(({ Upstream }) => Upstream.Peer === "" && Upstream.ServiceName.Name !== "*")
     .map(({ Config, Upstream }) => [Upstream.ServiceName.Name, Config] as const);
-  if (Upstreams?.length)
+  if (Upstreams?.length) {
     return { UpstreamConfigs: Object.fromEntries(configs), UpstreamIDConfigs: null };
+  }
   const byId = configs.map(([ID, Config]) => ({ Config, Upstream: { ID } }));
   return { UpstreamConfigs: null, UpstreamIDConfigs: byId.length === 0 ? null : byId };
 }

@@ -72,7 +72,10 @@ export const STATUS = {
     ),
     handle: (hooks) => hooks.raftStats(),
   }),
-  /** Consul does not have this method. Like `Status.RaftStats` it needs no token: the reply is only an index. */
+  /**
+   * Consul does not have this method. Like `Status.RaftStats` it needs no token: the reply is only
+   * an index.
+   */
   "Status.ReadIndex": serverMethod<ReadIndexArgs, number>({
     ...ABOUT_CLUSTER,
     args: READ_INDEX_ARGS,

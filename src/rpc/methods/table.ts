@@ -90,7 +90,10 @@ export function isRepeatable(method: MethodName): boolean {
   return routing !== "leader" || isIdempotent;
 }
 
-/** Whether a call may be ended, and sent to another server. The methods that servers call on each other are for one server. */
+/**
+ * Whether a call may be ended, and sent to another server. The methods that servers call on each
+ * other are for one server.
+ */
 export function isMovable(method: RemoteMethodName): boolean {
   const definition = METHODS[method];
   return "routing" in definition && !definition.isPinned && isRepeatable(method as MethodName);
@@ -134,7 +137,10 @@ export interface RpcHandlers {
   readonly hooks: ServerHooks;
   /** Returns the error for a call beyond the rate limit. */
   readonly refusalOf?: (name: string, rate: Rate, caller: Caller) => Error | undefined;
-  /** Returns whether an IP address is that of a server of this datacenter. Only these can name the origin of a call. */
+  /**
+   * Returns whether an IP address is that of a server of this datacenter. Only these can name the
+   * origin of a call.
+   */
   readonly isServerAddress?: (host: string) => boolean;
   readonly recorder?: CallRecorder;
 }

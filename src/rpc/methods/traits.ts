@@ -1,4 +1,7 @@
-/** How agents route, limit and measure the calls of a method. No other file decides this by the name of a method. */
+/**
+ * How agents route, limit and measure the calls of a method. No other file decides this by the name
+ * of a method.
+ */
 
 /** The bucket of `limits.request_limits`. */
 export type Rate = "read" | "write" | "exempt";
@@ -6,23 +9,36 @@ export type Rate = "read" | "write" | "exempt";
 /** The traits of all methods, also of those that servers call on each other. */
 export interface CallTraits {
   readonly rate: Rate;
-  /** A call with the priority `liveness` starts before other waiting calls, and even a server with a full heap accepts it. */
+  /**
+   * A call with the priority `liveness` starts before other waiting calls, and even a server with a
+   * full heap accepts it.
+   */
   readonly priority?: "liveness" | undefined;
-  /** HTTP aborts such a call when its client disconnects. A `bulk` call also has a connection of its own, where it delays no other reply. */
+  /**
+   * HTTP aborts such a call when its client disconnects. A `bulk` call also has a connection of its
+   * own, where it delays no other reply.
+   */
   readonly replySize?: "large" | "bulk";
 }
 
-/** The servers that may respond: only the leader, every server, or as `QueryOptions.Consistency` says. */
+/**
+ * The servers that may respond: only the leader, every server, or as `QueryOptions.Consistency`
+ * says.
+ */
 type Routed =
   | { readonly routing: "leader" | "any-server"; readonly reads?: never; readonly canBlock?: never }
   | {
       readonly routing: "by-consistency";
       /**
-       * `store`: followers answer too. `leader`: the result contains memory that is not replicated, such as the state of streams.
-       * `ca`: as `store`, after the leader has created the certificate authority at the first such read.
+       * `store`: followers answer too. `leader`: the result contains memory that is not replicated,
+       * such as the state of streams. `ca`: as `store`, after the leader has created the
+       * certificate authority at the first such read.
        */
       readonly reads: "store" | "leader" | "ca";
-      /** Whether the handler waits for `MinQueryIndex`. The agent cache refreshes only such results in the background. */
+      /**
+       * Whether the handler waits for `MinQueryIndex`. The agent cache refreshes only such results
+       * in the background.
+       */
       readonly canBlock: boolean;
     };
 export type Routing = Routed["routing"];
@@ -30,29 +46,45 @@ export type Routing = Routed["routing"];
 export type MethodTraits<A> = CallTraits &
   Routed & {
     /**
-     * Whether a call to the leader may be repeated when its outcome is unknown. Calls to other servers always may. Do not set it for a write
-     * to a name that clients choose: its repetition could undo the write of another client.
+     * Whether a call to the leader may be repeated when its outcome is unknown. Calls to other
+     * servers always may. Do not set it for a write to a name that clients choose: its repetition
+     * could undo the write of another client.
      */
     readonly isIdempotent?: boolean;
     /** A call in progress is never ended and sent to another server. */
     readonly isPinned?: true;
-    /** A server with a full heap accepts the call: it frees memory, or its refusal would look like a failure. */
+    /**
+     * A server with a full heap accepts the call: it frees memory, or its refusal would look like a
+     * failure.
+     */
     readonly isVital?: true;
-    /** `limits.rpc_rate` does not apply: operators need the call to find out why that limit is reached. */
+    /**
+     * `limits.rpc_rate` does not apply: operators need the call to find out why that limit is
+     * reached.
+     */
     readonly ignoresRpcRate?: true;
     /** The metric for the duration of the handler. */
     readonly timer?: string;
-    /** `PeerName` selects an imported catalog. The access rule and the handler then get the permissions for imported records. */
+    /**
+     * `PeerName` selects an imported catalog. The access rule and the handler then get the
+     * permissions for imported records.
+     */
     readonly readsImports?: true;
     /** `dns_config.use_cache` applies, and `cache.persist`. */
     readonly isCachedForDns?: true;
     /** `cache.persist` applies. */
     readonly isSavedInCache?: true;
-    /** The result depends on a token in a record, which can be deleted while the agent cache has the result. */
+    /**
+     * The result depends on a token in a record, which can be deleted while the agent cache has the
+     * result.
+     */
     readonly usesStoredToken?: true;
     /** The arguments of this query may be as large as those of a write. */
     readonly hasLargeArgs?: true;
-    /** Returns whether a call can change the permissions of an existing token. A server applies such a change before it replies. */
+    /**
+     * Returns whether a call can change the permissions of an existing token. A server applies such
+     * a change before it replies.
+     */
     changesPermissions?(args: A): boolean;
   };
 

@@ -1,11 +1,16 @@
-/** Methods of features that Rollcall does not support. They are refused like on a Consul server on which the feature is disabled. */
+/**
+ * Methods of features that Rollcall does not support. They are refused like on a Consul server on
+ * which the feature is disabled.
+ */
 import { RollcallError } from "../../errors/index.ts";
 import { any, msgpackCodec } from "../../model/index.ts";
 import { NO_REPLY } from "./method.ts";
 import type { ServerCodec } from "./table.ts";
 import type { Rate } from "./traits.ts";
 
-/** Removes the types of a method's arguments and reply, so that one table can contain all methods. */
+/**
+ * Removes the types of a method's arguments and reply, so that one table can contain all methods.
+ */
 export const serverCodec = <A, R>(codec: ServerCodec<A, R>): ServerCodec => codec;
 
 const ANY_ARGS = msgpackCodec(any());

@@ -33,8 +33,9 @@ export const USAGE = {
     reply: unconvertedReply(msgpackCodec(text())),
   }),
   /**
-   * A server that stops hands its rows to another one. It may have missed the latest token of the servers, which each election replaces.
-   * So it proves itself with the ID of its run in `Name`, which only the servers know.
+   * A server that stops hands its rows to another one. It may have missed the latest token of the
+   * servers, which each election replaces. So it proves itself with the ID of its run in `Name`,
+   * which only the servers know.
    */
   "Internal.HandOverUsage": method<UsageExchange, void>({
     ...BETWEEN_SERVERS,

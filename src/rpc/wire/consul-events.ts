@@ -1,8 +1,9 @@
 /**
- * The Serf user events of Consul's agents (Consul: agent/user_event.go, agent/consul/server_serf.go).
+ * The Serf user events of Consul's agents (Consul: agent/user_event.go,
+ * agent/consul/server_serf.go).
  *
- * Their payload is the only one in gossip that uses the extended msgpack format, with bin for bytes and str8 for
- * longer text. Both formats are decoded.
+ * Their payload is the only one in gossip that uses the extended msgpack format, with bin for bytes
+ * and str8 for longer text. Both formats are decoded.
  */
 import {
   bytes,

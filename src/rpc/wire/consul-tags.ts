@@ -1,7 +1,7 @@
 /**
- * The Serf tags of Consul's agents, and how a server is recognized by them (Consul: agent/metadata/server.go). Tags
- * that do not apply are absent, not empty. A member with a missing or invalid required tag is not treated as a server,
- * even if its role is `consul`.
+ * The Serf tags of Consul's agents, and how a server is recognized by them (Consul:
+ * agent/metadata/server.go). Tags that do not apply are absent, not empty. A member with a missing
+ * or invalid required tag is not treated as a server, even if its role is `consul`.
  */
 import type { Tags } from "../../gossip/serf/wire/index.ts";
 
@@ -59,7 +59,10 @@ export function clientTags(agent: AgentTags): Tags {
   return { role: "node", ...agentTags(agent) };
 }
 
-/** The tags are the same in both pools, except for `wan_join_port`, which is omitted in the WAN pool. */
+/**
+ * The tags are the same in both pools, except for `wan_join_port`, which is omitted in the WAN
+ * pool.
+ */
 export function serverTags(server: ServerTags, pool: "lan" | "wan"): Tags {
   const { Port, WanJoinPort, RaftVersion, Bootstrap, Expect, NonVoter, UseTLS } = server;
   const features = Object.entries(server.Features).map(([feature, value]) => {

@@ -4,7 +4,8 @@
  *     request    map {Origin, Seq, ServiceMethod} │ the arguments
  *     response   map {Error, Seq, ServiceMethod} │ the reply; an empty map if Error is not ""
  *
- * Messages have no length. Their end is found by skipping values as data arrives; each byte is examined once.
+ * Messages have no length. Their end is found by skipping values as data arrives; each byte is
+ * examined once.
  */
 import {
   LIMITS,
@@ -36,7 +37,10 @@ const REQUEST_HEADER = struct({
 });
 const RESPONSE_HEADER = struct({ Error: text, Seq: wideUint64, ServiceMethod: text });
 export interface RpcRequestHeader {
-  /** The IP address of the agent that has made the call. Only Rollcall servers send it; Consul skips unknown fields. */
+  /**
+   * The IP address of the agent that has made the call. Only Rollcall servers send it; Consul skips
+   * unknown fields.
+   */
   readonly Origin?: string | undefined;
   readonly Seq: bigint;
   readonly ServiceMethod: string;
@@ -54,7 +58,10 @@ export function writeRpcResponseHeader(into: MsgpackWriter, header: RpcResponseH
   responseHeader.write(into, header);
 }
 
-/** The header of a message that a server sends before the reply to a call. Only Rollcall has these, and it numbers its calls from 1. */
+/**
+ * The header of a message that a server sends before the reply to a call. Only Rollcall has these,
+ * and it numbers its calls from 1.
+ */
 export const PUSH_HEADER: RpcResponseHeader = { Error: "", Seq: 0n, ServiceMethod: "" };
 
 /** For encoded messages, which are released when they are sent. */
@@ -72,7 +79,10 @@ export interface RpcMessage<Header> {
 export interface RpcBounds {
   readonly messageBytes: number;
   readonly tooLarge: () => LimitError;
-  /** Total number of elements of all lists and maps, since they use more memory than bytes on the wire. */
+  /**
+   * Total number of elements of all lists and maps, since they use more memory than bytes on the
+   * wire.
+   */
   readonly elements: number;
   readonly tooMany: () => LimitError;
 }
@@ -95,8 +105,9 @@ export const RPC_RESPONSE_BOUNDS: RpcBounds = {
  * Decodes the messages of one direction of a stream.
  *
  * @example
- * reader.add(chunk);
- * for (let message = reader.take(); message !== undefined; message = reader.take()) await handle(message);
+ *   reader.add(chunk);
+ *   for (let message = reader.take(); message !== undefined; message = reader.take())
+ *     await handle(message);
  */
 export class RpcMessageReader<Header> {
   readonly #header: Codec<Header>;
@@ -157,7 +168,10 @@ export class RpcMessageReader<Header> {
     return { header: this.#header.read(body), body, elementCount };
   }
 
-  /** Returns the header of the next message, if it was received and ends within `maxBytes`. The rest may be incomplete. */
+  /**
+   * Returns the header of the next message, if it was received and ends within `maxBytes`. The rest
+   * may be incomplete.
+   */
   peekHeader(maxBytes = Infinity): Header | undefined {
     return this.peek(maxBytes, (header) => header);
   }

@@ -1,6 +1,6 @@
 /**
- * The frames of yamux, version 0: a 12-byte header (big-endian), followed by `length` bytes in data frames
- * (hashicorp/yamux, spec.md).
+ * The frames of yamux, version 0: a 12-byte header (big-endian), followed by `length` bytes in data
+ * frames (hashicorp/yamux, spec.md).
  *
  *     0         1         2         4                   8                  12
  *     +---------+---------+---------+-------------------+-------------------+
@@ -8,8 +8,8 @@
  *     | u8 = 0  | u8      | u16     | u32, 0 = session  | u32               |
  *     +---------+---------+---------+-------------------+-------------------+
  *
- * In a window update, `length` is the increment in bytes; in a ping, an ID that the reply repeats; in a go-away, the
- * reason.
+ * In a window update, `length` is the increment in bytes; in a ping, an ID that the reply repeats;
+ * in a go-away, the reason.
  */
 import { malformed, viewOf } from "../../msgpack/index.ts";
 
@@ -42,7 +42,10 @@ export function encodeYamuxHeader(header: YamuxHeader, into: Uint8Array, offset:
   writeU32(header.length, into, offset + 8);
 }
 
-/** @throws {RollcallError} `wire/malformed` for another version or an unknown type: the connection must be closed */
+/**
+ * @throws {RollcallError} `wire/malformed` for another version or an unknown type: the connection
+ *   must be closed
+ */
 export function decodeYamuxHeader(from: Uint8Array, offset: number): YamuxHeader {
   const type = from[offset + 1] ?? 0;
   if (from[offset] !== 0) throw malformed(`yamux version ${from[offset]}`);
@@ -58,13 +61,19 @@ export interface YamuxSink {
   payload(bytes: Uint8Array): void;
 }
 
-/** Decodes the frames of one direction of a connection from chunks of any size. Buffers at most one header. */
+/**
+ * Decodes the frames of one direction of a connection from chunks of any size. Buffers at most one
+ * header.
+ */
 export class YamuxDecoder {
   readonly #partial = new Uint8Array(YAMUX_HEADER_BYTES);
   #partialBytes = 0;
   #payloadLeft = 0;
 
-  /** @throws {RollcallError} `wire/malformed`, and errors of `sink`; the decoder cannot be used afterwards */
+  /**
+   * @throws {RollcallError} `wire/malformed`, and errors of `sink`; the decoder cannot be used
+   *   afterwards
+   */
   read(chunk: Uint8Array, sink: YamuxSink): void {
     let at = 0;
     while (at < chunk.length) {

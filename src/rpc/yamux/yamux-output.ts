@@ -1,9 +1,10 @@
 /**
- * The frames that a yamux session sends: those of one iteration of the event loop are written together, except for
- * the first few.
+ * The frames that a yamux session sends: those of one iteration of the event loop are written
+ * together, except for the first few.
  *
- * Bounds: data stays in its streams while more than `OUT_BYTES_MAX` are being written. If control frames accumulate,
- * the session must stop reading (`isFull`). A connection that accepts no data for `WRITE_TIMEOUT_MS` is closed.
+ * Bounds: data stays in its streams while more than `OUT_BYTES_MAX` are being written. If control
+ * frames accumulate, the session must stop reading (`isFull`). A connection that accepts no data
+ * for `WRITE_TIMEOUT_MS` is closed.
  */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
@@ -12,13 +13,18 @@ import { encodeYamuxHeader, YAMUX_HEADER_BYTES, type YamuxHeader } from "../wire
 import type { YamuxStream } from "./yamux-stream.ts";
 
 const OUT_BYTES_MAX = 262_144;
-/** Unsent control frames, beyond which the session stops reading. The last received chunk can add 64 KiB. */
+/**
+ * Unsent control frames, beyond which the session stops reading. The last received chunk can add 64
+ * KiB.
+ */
 const CONTROL_BYTES_MAX = 16_384;
 /** Then control frames are encoded early, since objects use ten times as much memory. */
 const FRAMES_MAX = 256;
 /** Longer payloads are written as they are, shorter ones are copied into one chunk. */
 const COPIED_BYTES_MAX = 16_384;
-/** This number of frames is written before the iteration ends, so that the peer can start its work. */
+/**
+ * This number of frames is written before the iteration ends, so that the peer can start its work.
+ */
 const EARLY_FRAMES = 6;
 const WRITE_TIMEOUT_MS = 10_000;
 
@@ -108,7 +114,9 @@ export class YamuxOutput {
     this.#chunks = [];
   }
 
-  /** Another frame must follow: only `#flushNow` notices that the connection accepts no more data. */
+  /**
+   * Another frame must follow: only `#flushNow` notices that the connection accepts no more data.
+   */
   #writeEarly(): void {
     if (this.#hasWrittenEarly || !this.hasRoom || this.#connection.destroyed) return;
     this.#hasWrittenEarly = true;

@@ -1,16 +1,18 @@
 /**
- * A yamux session over a connection: opens and accepts streams, and enforces their windows (hashicorp/yamux, spec.md
- * and session.go).
+ * A yamux session over a connection: opens and accepts streams, and enforces their windows
+ * (hashicorp/yamux, spec.md and session.go).
  *
- * Bounds: streams do not buffer received data (`ByteStream`), and send only what the peer's window allows. If control
- * frames accumulate because the peer does not read (yamux-output.ts), the session stops reading. A stream is accepted,
- * and acknowledged, with its first data; until then it is a number in `#backlog`. Streams beyond `BACKLOG_MAX` or
- * `STREAMS_MAX` are reset.
+ * Bounds: streams do not buffer received data (`ByteStream`), and send only what the peer's window
+ * allows. If control frames accumulate because the peer does not read (yamux-output.ts), the
+ * session stops reading. A stream is accepted, and acknowledged, with its first data; until then it
+ * is a number in `#backlog`. Streams beyond `BACKLOG_MAX` or `STREAMS_MAX` are reset.
  *
- * Signs of life extend yamux. The ID of a dialer's ping can say which silence it allows. The acceptor then ends each such silence
- * with a frame that needs no answer, to many dialers at the same time. That costs a server less than their pings, which wake it one by
- * one. Other acceptors only return the ID, and get further pings. In place of a stream ID, a sign has the number of bytes that the
- * acceptor has received. The dialer ignores it if bytes are missing, so that it notices a connection that works in only one direction.
+ * Signs of life extend yamux. The ID of a dialer's ping can say which silence it allows. The
+ * acceptor then ends each such silence with a frame that needs no answer, to many dialers at the
+ * same time. That costs a server less than their pings, which wake it one by one. Other acceptors
+ * only return the ID, and get further pings. In place of a stream ID, a sign has the number of
+ * bytes that the acceptor has received. The dialer ignores it if bytes are missing, so that it
+ * notices a connection that works in only one direction.
  */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
@@ -30,24 +32,34 @@ import { WINDOW_MAX_BYTES, YamuxStream, type FrameSender } from "./yamux-stream.
 const STREAMS_MAX = 65_536;
 /** Maximum number of streams that the peer has not accepted yet. Further ones are queued. */
 const UNACKNOWLEDGED_MAX = 256;
-/** Twice the number that Consul and `UNACKNOWLEDGED_MAX` allow, since a peer may replace streams that it closes. */
+/**
+ * Twice the number that Consul and `UNACKNOWLEDGED_MAX` allow, since a peer may replace streams
+ * that it closes.
+ */
 const BACKLOG_MAX = 512;
 const QUEUED_MAX = 16_384;
 /**
- * A side that has received nothing for `silenceMs` sends a ping, and closes the session if it receives nothing for `timeoutMs` more. The
- * acceptor has the times of Consul. The calls of the dialer must reach another server before sessions expire.
+ * A side that has received nothing for `silenceMs` sends a ping, and closes the session if it
+ * receives nothing for `timeoutMs` more. The acceptor has the times of Consul. The calls of the
+ * dialer must reach another server before sessions expire.
  */
 const KEEPALIVE = {
   dialer: { silenceMs: 4000, timeoutMs: 6000 },
   acceptor: { silenceMs: 30_000, timeoutMs: 10_000 },
 } as const;
-/** An answer to no ping. A ping with a greater ID asks for it, and the difference is the allowed silence in seconds. Consul counts from 0. */
+/**
+ * An answer to no ping. A ping with a greater ID asks for it, and the difference is the allowed
+ * silence in seconds. Consul counts from 0.
+ */
 const SIGN_OF_LIFE = {
   type: YAMUX_TYPE.ping,
   flags: YAMUX_FLAG.ack,
   length: 0xffff_0000,
 } as const;
-/** Signs of life are sent at multiples of this time, and at least this long before the allowed silence ends. */
+/**
+ * Signs of life are sent at multiples of this time, and at least this long before the allowed
+ * silence ends.
+ */
 const SIGNS_EVERY_MS = 500;
 
 export interface YamuxOptions {
@@ -70,7 +82,10 @@ export class YamuxSession implements Disposable {
   readonly #connection: Duplex;
   readonly #options: YamuxOptions;
   readonly #streams = new Map<number, YamuxStream>();
-  /** The peer's streams without data, by ID: the number of bytes by which the peer has increased its window. */
+  /**
+   * The peer's streams without data, by ID: the number of bytes by which the peer has increased its
+   * window.
+   */
   readonly #backlog = new Map<number, number>();
   /** Queued streams, which are opened once the peer has accepted earlier ones. */
   #queued: YamuxStream[] = [];
@@ -143,8 +158,9 @@ export class YamuxSession implements Disposable {
   /** @throws {RollcallError} `net/dial` if no stream can be opened */
   open(events: StreamEvents): YamuxStream {
     if (this.#isClosed) throw new RollcallError("net/dial", "session shutdown");
-    if (!this.canOpen)
+    if (!this.canOpen) {
       throw new RollcallError("net/dial", "remote end is not accepting connections");
+    }
     if (this.#queued.length >= QUEUED_MAX || this.streamCount >= STREAMS_MAX) {
       throw new RollcallError("net/dial", "streams exhausted");
     }
@@ -155,14 +171,19 @@ export class YamuxSession implements Disposable {
     return stream;
   }
 
-  /** Tells the peer not to open streams. Existing streams continue, and those that the peer opened before it knew. */
+  /**
+   * Tells the peer not to open streams. Existing streams continue, and those that the peer opened
+   * before it knew.
+   */
   goAway(): void {
     if (this.#hasSentGoAway) return;
     this.#hasSentGoAway = true;
     this.#sendGoAway(YAMUX_GO_AWAY.normal);
   }
 
-  /** Sends a ping, and closes the session with this error unless the peer sends anything in time. */
+  /**
+   * Sends a ping, and closes the session with this error unless the peer sends anything in time.
+   */
   ping(timeoutMs: number, errorText: string, id = 0): void {
     if (this.#isClosed) return;
     const { clock } = this.#options;
@@ -239,7 +260,10 @@ export class YamuxSession implements Disposable {
     if (this.#output.isFull) pauseReading(this.#connection, this);
   }
 
-  /** A server that no longer receives anything continues to push, also on streams that the dialer has closed. */
+  /**
+   * A server that no longer receives anything continues to push, also on streams that the dialer
+   * has closed.
+   */
   #mayBeAnswer({ type, streamId }: YamuxHeader): boolean {
     if (this.#options.role === "acceptor" || type !== YAMUX_TYPE.data) return true;
     return this.#streams.get(streamId)?.receivesPushes === false;
@@ -361,10 +385,12 @@ export class YamuxSession implements Disposable {
     this.#nextSign?.[Symbol.dispose]();
     if (this.#isClosed) return;
     this.#nextSign = clock.after(dueAt - clock.now(), () => {
-      // The frame that starts a silence is written at the end of its iteration, so slightly after `sentAt`.
+      // The frame that starts a silence is written at the end of its iteration, so slightly after
+      // `sentAt`.
       const isSilent = this.#output.writtenAt < sentAt + SIGNS_EVERY_MS / 10;
-      if (isSilent && this.#output.hasRoom)
+      if (isSilent && this.#output.hasRoom) {
         this.#output.send({ ...SIGN_OF_LIFE, streamId: this.#receivedBytes });
+      }
       this.#scheduleSign(isSilent ? clock.now() : this.#output.writtenAt);
     });
   }

@@ -1,6 +1,7 @@
 /**
- * A stream of a yamux session: its send and receive windows, and its unsent data. The stream passes received data on at
- * once. The receive window grows again when the consumer has processed the data and calls `release`.
+ * A stream of a yamux session: its send and receive windows, and its unsent data. The stream passes
+ * received data on at once. The receive window grows again when the consumer has processed the data
+ * and calls `release`.
  */
 import type { ByteStream, StreamEvents } from "../connections/byte-stream.ts";
 import { YAMUX_FLAG, YAMUX_TYPE, YAMUX_WINDOW_BYTES } from "../wire/index.ts";
@@ -113,7 +114,11 @@ export class YamuxStream implements ByteStream {
     this.#closeIfDone();
   }
 
-  /** Reserves the receive window for a data frame. @returns false if the frame exceeds it */
+  /**
+   * Reserves the receive window for a data frame.
+   *
+   * @returns false if the frame exceeds it
+   */
   reserveWindow(bytes: number): boolean {
     if (bytes > this.#receiveWindow) return false;
     this.#receiveWindow -= bytes;

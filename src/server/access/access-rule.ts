@@ -1,6 +1,6 @@
 /**
- * Rules that authorize the calls of RPC methods. A rule checks the arguments of a call, and returns a filter for its reply if
- * the caller may see only a part of it.
+ * Rules that authorize the calls of RPC methods. A rule checks the arguments of a call, and returns
+ * a filter for its reply if the caller may see only a part of it.
  */
 import {
   requireAccess,
@@ -14,9 +14,15 @@ import type { Answer, MethodName, Methods, QueryMeta } from "../../rpc/index.ts"
 import type { ReadView } from "../state/index.ts";
 import type { FilteredValue, FilteredValues } from "./filtered-values.ts";
 
-/** The commands in flight, as `PendingOwners` records them. Each list has the values that a record can get from them. */
+/**
+ * The commands in flight, as `PendingOwners` records them. Each list has the values that a record
+ * can get from them.
+ */
 export interface PendingRecords {
-  /** @throws {RollcallError} `request/refused` if there are too many, as do the other methods that return a list */
+  /**
+   * @throws {RollcallError} `request/refused` if there are too many, as do the other methods that
+   *   return a list
+   */
   namesOfService(node: string, id: string): readonly string[];
   /** Contains "" if the check can become a node check. */
   serviceIdsOfCheck(node: string, id: string): readonly string[];
@@ -42,6 +48,7 @@ export interface AccessContext extends Records {
 
 /**
  * Returns the part of the reply that the caller may see.
+ *
  * @throws {RollcallError} `request/forbidden`
  */
 export type ReplyFilter<R> = (reply: R, cache: FilteredValues) => R | Promise<R>;
@@ -72,8 +79,8 @@ export const requires =
   };
 
 /**
- * Filters the value of a query. `filter` depends on nothing but the value and the permissions. It may return a promise, to
- * filter a large value in portions.
+ * Filters the value of a query. `filter` depends on nothing but the value and the permissions. It
+ * may return a promise, to filter a large value in portions.
  */
 export const filterValue =
   <V extends object>(
@@ -89,7 +96,10 @@ export const filterValue =
     return filtered instanceof Promise ? filtered.then(toAnswer) : toAnswer(filtered);
   };
 
-/** Notes in an answer that the caller may read only a part. Anyone can send requests without a token, and does not learn this. */
+/**
+ * Notes in an answer that the caller may read only a part. Anyone can send requests without a
+ * token, and does not learn this.
+ */
 export function withFilterNote<R>({ accessor }: Pick<ResolvedToken, "accessor">, reply: R): R {
   if (accessor === ANONYMOUS_ACCESSOR_ID) return reply;
   const { meta } = reply as { readonly meta: QueryMeta };

@@ -1,6 +1,6 @@
 /**
- * Calls every RPC method with a token without permissions. A method that is missing in `CALLS` does not compile, and one
- * whose rule lets everything through is found.
+ * Calls every RPC method with a token without permissions. A method that is missing in `CALLS` does
+ * not compile, and one whose rule lets everything through is found.
  */
 import { ALL_CHANGES } from "../endpoints/testkit.ts";
 import { expect, test } from "vitest";
@@ -355,7 +355,9 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
 };
 const METHODS = Object.keys(CALLS) as MethodName[];
 
-/** `denied`: an error that names the permission, or a reply and a state as if there were nothing. */
+/**
+ * `denied`: an error that names the permission, or a reply and a state as if there were nothing.
+ */
 type Outcome = "denied" | "shown" | "written" | "empty" | `failed: ${string}`;
 
 /** JSON has no bigints. */
@@ -399,7 +401,10 @@ test("methods that need no permission", () => {
   ]);
 });
 
-/** They only concern the token of the caller itself, which is not linked to the records and comes from no login. */
+/**
+ * They only concern the token of the caller itself, which is not linked to the records and comes
+ * from no login.
+ */
 const OF_CALLER: readonly MethodName[] = ["ACL.PolicyResolve", "ACL.RoleResolve", "ACL.Logout"];
 const PROTECTED = METHODS.filter(
   (method) => ACCESS_RULES[method] !== "public" && method !== "ACL.Authorize",
@@ -412,7 +417,10 @@ test.each(PROTECTED)("%s does and shows nothing without permission", async (meth
   expect((await outcomeOf(acl, method, MANAGEMENT_SECRET)) === "denied").toBe(isOfCaller);
 });
 
-/** The certificate authority, the peerings and the batches of coordinates write for many callers. The history has none of them. */
+/**
+ * The certificate authority, the peerings and the batches of coordinates write for many callers.
+ * The history has none of them.
+ */
 const WITHOUT_AUTHOR = /^(?:ConnectCA|Peering|Coordinate)\./;
 
 test(
@@ -459,7 +467,9 @@ test(
   },
 );
 
-/** Their handlers leave out what the caller may not read, so that the index does not tell about it. */
+/**
+ * Their handlers leave out what the caller may not read, so that the index does not tell about it.
+ */
 const FILTERED_BY_HANDLER: readonly MethodName[] = [
   "KVS.List",
   "KVS.ListKeys",
@@ -486,7 +496,9 @@ test.each(RULED)(
   },
 );
 
-/** Calls the method once with a token that has all permissions. Returns the rules of what it used. */
+/**
+ * Calls the method once with a token that has all permissions. Returns the rules of what it used.
+ */
 async function recordCall(method: MethodName): Promise<string> {
   const acl = await setUp();
   const ACLToken = { ...ZERO_TOKEN, Policies: [{ ID: GLOBAL_MANAGEMENT_ID, Name: "" }] };

@@ -53,7 +53,10 @@ export const aclAccess: AccessRules<"ACL"> = {
   /** Needs the token of a login, which it deletes. */
   "ACL.Logout": "by-handler",
   "ACL.Authorize": "by-handler",
-  /** It tells which names another token uses, which a caller with this permission could also see with a token of its own. */
+  /**
+   * It tells which names another token uses, which a caller with this permission could also see
+   * with a token of its own.
+   */
   "ACL.Record": WRITE,
   "ACL.ReplicationStatus": "public",
   "ACL.Get": "public",

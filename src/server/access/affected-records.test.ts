@@ -1,4 +1,7 @@
-/** Writes need permission for every record that they create, replace, rename or remove, however the request spells it. */
+/**
+ * Writes need permission for every record that they create, replace, rename or remove, however the
+ * request spells it.
+ */
 import { expect, test } from "vitest";
 import {
   DEFAULT_SERVICE,

@@ -1,7 +1,8 @@
 /**
- * The records of the catalog that a write affects, as the owners whose permissions it needs: those that it creates, and those
- * that it replaces, renames or removes. They are found with the same lookups as the state store uses, which ignore case and also
- * find nodes by their ID. What commands in flight write counts as stored.
+ * The records of the catalog that a write affects, as the owners whose permissions it needs: those
+ * that it creates, and those that it replaces, renames or removes. They are found with the same
+ * lookups as the state store uses, which ignore case and also find nodes by their ID. What commands
+ * in flight write counts as stored.
  */
 import {
   announcesGateways,
@@ -55,7 +56,8 @@ function requireWrites(caller: ResolvedToken, owners: readonly Owner[]): void {
 }
 
 /**
- * Only changes need permissions: a service can be registered with the node data that the catalog has already.
+ * Only changes need permissions: a service can be registered with the node data that the catalog
+ * has already.
  *
  * @throws {RollcallError} `request/forbidden`; `request/refused` for a check of an unknown service
  */
@@ -67,8 +69,9 @@ export function requireRegistration(
   const { Node: node, Service, Check, Checks } = request;
   const { view, pending } = records;
   const known = view.node(node);
-  // `SkipNodeUpdate` waives the permission for the node only if the request also writes a service or check. Without that
-  // condition, any caller could fill the log with requests that need no permission, because all their fields are skipped.
+  // `SkipNodeUpdate` waives the permission for the node only if the request also writes a service
+  // or check. Without that condition, any caller could fill the log with requests that need no
+  // permission, because all their fields are skipped.
   const isSkipped = request.SkipNodeUpdate && (Service ?? Check ?? Checks?.[0]) !== undefined;
   // The outcome would confirm a guessed address of a hidden node. An ID is too long to guess.
   const canCompare = (): boolean =>
@@ -99,18 +102,23 @@ export function changesNode(known: Node, node: Node): boolean {
 }
 
 /**
- * Servers send the requests in the checks of an external node. The token of each machine may write its own node, and must not use that.
- * A token that registers external services differs from it in that it may write a service.
+ * Servers send the requests in the checks of an external node. The token of each machine may write
+ * its own node, and must not use that. A token that registers external services differs from it in
+ * that it may write a service.
  */
 function requireNode(caller: ResolvedToken, node: Node, records: Records): void {
   requireWrites(caller, affectedByNode(node, records));
   const isExternal = (one: Node | undefined): boolean => one?.Meta?.[EXTERNAL_NODE_META] === "true";
   const becomesExternal = isExternal(node) && !isExternal(records.view.node(node.Node));
-  if (becomesExternal && !caller.authorizer.allowsAny("service", "write"))
+  if (becomesExternal && !caller.authorizer.allowsAny("service", "write")) {
     requireAccess(caller, "service", "any service", "write");
+  }
 }
 
-/** A node with the same ID and another name is renamed: its services, checks and sessions are deleted. */
+/**
+ * A node with the same ID and another name is renamed: its services, checks and sessions are
+ * deleted.
+ */
 function affectedByNode(
   { ID, Node: name }: Pick<Node, "ID" | "Node">,
   { view, pending }: Records,
@@ -206,19 +214,25 @@ function ownersOfCheck(node: string, id: string, records: Records): Owner[] {
   ];
 }
 
-/** The check has the name that its service had when the check was written. The service can have another one now. */
+/**
+ * The check has the name that its service had when the check was written. The service can have
+ * another one now.
+ */
 function ownerOfStoredCheck({ Node, ServiceID, ServiceName }: HealthCheck, view: ReadView): Owner {
   if (ServiceID === "") return stored("node", Node);
   return stored("service", view.service(Node, ServiceID)?.Service.Service ?? ServiceName);
 }
 
-/** @throws {RollcallError} `request/forbidden`; `request/refused` for an unknown service or check */
+/**
+ * @throws {RollcallError} `request/forbidden`; `request/refused` for an unknown service or check
+ */
 export function requireDeregistration(
   caller: ResolvedToken,
   { Node: node, ServiceID, CheckID }: Pick<DeregisterRequest, "Node" | "ServiceID" | "CheckID">,
   records: Records,
 ): void {
-  // These are the texts of Consul 1.8. Consul 1.16 writes `service ID` and `check ID`, and its agents match both forms.
+  // These are the texts of Consul 1.8. Consul 1.16 writes `service ID` and `check ID`, and its
+  // agents match both forms.
   if (ServiceID !== "") {
     const owners = ownersOfService(node, ServiceID, records);
     requireRemoval(caller, node, owners, `Unknown service '${ServiceID}'`);

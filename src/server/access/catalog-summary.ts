@@ -1,4 +1,7 @@
-/** Summarizes the catalog in portions: 10,000 services take about 50 ms, and other requests must not wait that long. */
+/**
+ * Summarizes the catalog in portions: 10,000 services take about 50 ms, and other requests must not
+ * wait that long.
+ */
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
   CatalogSummarizer,
@@ -39,8 +42,11 @@ export async function summarizeInPortions(
 const queueOf = oncePer(() => ({ last: Promise.resolve(), count: 0 }));
 
 /**
- * Summarizes the catalog for one caller at a time: each set of permissions needs a summary of its own.
- * @throws {RollcallError} `request/overloaded`, synchronously: callers would cache a rejected promise
+ * Summarizes the catalog for one caller at a time: each set of permissions needs a summary of its
+ * own.
+ *
+ * @throws {RollcallError} `request/overloaded`, synchronously: callers would cache a rejected
+ *   promise
  */
 export function summarizeAfterOthers(
   view: ReadView,

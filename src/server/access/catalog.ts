@@ -1,4 +1,7 @@
-/** Access to the catalog: nodes, services and checks, also as the health endpoints and the web UI show them. */
+/**
+ * Access to the catalog: nodes, services and checks, also as the health endpoints and the web UI
+ * show them.
+ */
 import {
   readerOfImports,
   requireAccess,
@@ -76,11 +79,16 @@ function filterInstances(
   }));
 }
 
-/** With the note, an answer says that it may be filtered if its query selects by content. See `hidingMatches`. */
+/**
+ * With the note, an answer says that it may be filtered if its query selects by content. See
+ * `hidingMatches`.
+ */
 export type FeedAccess = "plain" | "with filter note";
 
 /**
- * Returns undefined unless the caller may read a service on all nodes, so that `filterInstances` and `filterProxies` would remove nothing.
+ * Returns undefined unless the caller may read a service on all nodes, so that `filterInstances`
+ * and `filterProxies` would remove nothing.
+ *
  * @param names those of the instances
  */
 export function feedAccessOf(
@@ -241,8 +249,9 @@ export const internalAccess: AccessRules<"Internal"> = {
   "Internal.IntentionUpstreams": readableNames,
   "Internal.IntentionUpstreamsDestination": readableNames,
   "Internal.PeeredUpstreams": (caller): undefined => {
-    if (!caller.authorizer.allowsAny("service", "write"))
+    if (!caller.authorizer.allowsAny("service", "write")) {
       requireAccess(caller, "service", "any service", "write");
+    }
   },
   "Internal.ExportedServicesForPeer": (caller) =>
     caller.authorizer.allows("mesh", "", "write") ? undefined : readableNames(caller),
@@ -271,7 +280,10 @@ export const internalAccess: AccessRules<"Internal"> = {
   "Internal.CatalogOverview": (caller): undefined => {
     requireAccess(caller, "operator", "", "read");
   },
-  /** The numbers of instances cannot be filtered, so they are counted again from the records that the caller may see. */
+  /**
+   * The numbers of instances cannot be filtered, so they are counted again from the records that
+   * the caller may see.
+   */
   "Internal.CatalogSummary": (caller, _, { view, scheduler }) =>
     canReadCatalog(caller.authorizer)
       ? undefined

@@ -1,4 +1,7 @@
-/** Access to config entries: to the service that an entry is for, and to those where it sends requests. */
+/**
+ * Access to config entries: to the service that an entry is for, and to those where it sends
+ * requests.
+ */
 import { requireAccess, requireChoices, type ResolvedToken } from "../../acl/index.ts";
 import { referencesOf } from "../../connect/discovery-chain/index.ts";
 import { RollcallError } from "../../errors/index.ts";

@@ -1,4 +1,7 @@
-/** Caches the readable parts of results, by result and permissions. Equal requests get the same object, and so share its encoding. */
+/**
+ * Caches the readable parts of results, by result and permissions. Equal requests get the same
+ * object, and so share its encoding.
+ */
 import type { Authorizer } from "../../acl/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import { sameRecord } from "../../model/index.ts";
@@ -56,7 +59,10 @@ export class FilteredValues {
   }
 }
 
-/** Reports whether a filter has only copied the lists of a value. Callers can then share its memory and its encoding. */
+/**
+ * Reports whether a filter has only copied the lists of a value. Callers can then share its memory
+ * and its encoding.
+ */
 function hasSameItems(value: object, part: object): boolean {
   return Object.keys({ ...value, ...part }).every((key) => {
     const [all, kept]: readonly unknown[] = [Reflect.get(value, key), Reflect.get(part, key)];

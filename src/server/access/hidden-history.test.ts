@@ -1,7 +1,9 @@
 /**
- * The history tells a token nothing that it may not read. Two servers apply the same random requests, but the second one omits or
- * alters all that an oracle hides from the token. Both must give it equal responses (noninterference: Goguen and Meseguer, 1982).
- * As in all of Consul's API, an index tells that something was written. `POLICIES` sets the number of policies, `SEED` the first one.
+ * The history tells a token nothing that it may not read. Two servers apply the same random
+ * requests, but the second one omits or alters all that an oracle hides from the token. Both must
+ * give it equal responses (noninterference: Goguen and Meseguer, 1982). As in all of Consul's API,
+ * an index tells that something was written. `POLICIES` sets the number of policies, `SEED` the
+ * first one.
  */
 import { expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
@@ -26,7 +28,10 @@ const REQUESTS = 60;
 const FIRST_INDEX = 100;
 const START_MS = 1_700_000_000_000;
 
-/** The names of nodes, services and keys. Config entries also have `A`, which replaces `a`, and has its permissions. */
+/**
+ * The names of nodes, services and keys. Config entries also have `A`, which replaces `a`, and has
+ * its permissions.
+ */
 const NAMES = ["a", "ab", "abc", "b", "ba"];
 const KEYS = [...NAMES, "a/1", "a/2", "b/1"];
 const MANY_KEYS = Array.from({ length: 140 }, (_, at) => `${at % 2 ? "ab" : "a"}/many/${at}`);
@@ -100,8 +105,9 @@ function oracleOf({ rules, defaultPolicy, enableKeyListPolicy }: Policy) {
   const levelOf = (resource: string, name: string): Level => {
     const rule = ruleOf(resource === "intention" ? "service" : resource, name.toLowerCase());
     if (rule === undefined && resource === "mesh") return levelOf("operator", "");
-    if (rule === undefined)
+    if (rule === undefined) {
       return defaultPolicy === "allow" && resource !== "acl" ? "write" : "deny";
+    }
     if (resource !== "intention") return rule.level;
     return rule.intentions ?? (rule.level === "deny" ? "deny" : "read");
   };
@@ -163,7 +169,10 @@ const deleteTree: Draw = (random) => {
   return () => kvs("delete-tree", prefix);
 };
 
-/** The instance `shared` and its check move between services. A hidden service cannot be omitted there, so it gets another status. */
+/**
+ * The instance `shared` and its check move between services. A hidden service cannot be omitted
+ * there, so it gets another status.
+ */
 const register: Draw = (random) => {
   const [node, name, status] = [random.pick(NAMES), random.pick(NAMES), random.below(3)];
   const ID = random.pick([name, "shared", "shared", ""]);
@@ -213,7 +222,10 @@ const writeEntry: Draw = (random) => {
   };
 };
 
-/** No token gets the secret or the description of another token. Policies have earlier versions for `acl:read`. */
+/**
+ * No token gets the secret or the description of another token. Policies have earlier versions for
+ * `acl:read`.
+ */
 const writeAcl: Draw = (random) => {
   const [ID, choice] = [uuid(20 + random.below(2)), random.below(4)];
   return (oracle) => {
@@ -269,7 +281,7 @@ async function startServer(seed: number, policy: Policy, oracle: Oracle) {
     }),
   );
   const Policies = [{ ID: TOKEN, Name: "p" }];
-  for (const id of [TOKEN, ...AUTHORS])
+  for (const id of [TOKEN, ...AUTHORS]) {
     apply(
       aclCommand.setToken({
         ...ZERO_TOKEN,
@@ -279,15 +291,18 @@ async function startServer(seed: number, policy: Policy, oracle: Oracle) {
         Policies,
       }),
     );
-  for (const name of NAMES)
+  }
+  for (const name of NAMES) {
     apply({ type: "Register", body: registration(`${name}-holder`, { address: "10.1.0.1" }) });
+  }
   const random = new Dice(`requests ${seed}`);
   for (let at = 0; at < REQUESTS; at += 1) {
     const command = random.pick(DRAWS)(random)(oracle);
     const [accessorId, source] = [random.pick(AUTHORS), addressOf(random.pick(NAMES))];
     const author = oracle.reads("acl") ? { accessorId, source } : { accessorId: "", source: "" };
-    if (command)
+    if (command) {
       store.apply(FIRST_INDEX + at, command, { wallMs: START_MS + at * 1000, ...author });
+    }
   }
   // Every token sees this change, so both servers report the same index.
   store.apply(
@@ -409,7 +424,8 @@ test(
         ]);
       }
     }
-    for (const field of ["Count", "Previous", "Withheld", "Author", "Before", "IsRecursive", "→"])
+    for (const field of ["Count", "Previous", "Withheld", "Author", "Before", "IsRecursive", "→"]) {
       expect(Buffer.from(shown, "latin1").includes(field), `some response has ${field}`).toBe(true);
+    }
   },
 );

@@ -1,4 +1,7 @@
-/** Lists return exactly the readable keys, and do not visit others: the duration would tell their names. */
+/**
+ * Lists return exactly the readable keys, and do not visit others: the duration would tell their
+ * names.
+ */
 import * as fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { createAuthorizer, parsePolicy } from "../../acl/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Access to the history. A change needs today's read permission for its record, and its previous value the write permission,
- * except that `acl:read` is enough for ACL objects.
+ * Access to the history. A change needs today's read permission for its record, and its previous
+ * value the write permission, except that `acl:read` is enough for ACL objects.
  */
 import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
 import type { ChangeKind, HistoryFilter, HistoryPage } from "../../model/index.ts";
@@ -55,8 +55,9 @@ export function canSeeChange(
   const { authorizer } = caller;
   const keyAccess = requiresKeyList ? "list" : "read";
   // A summary can stand for any record whose name has its prefix.
-  if (count !== undefined)
+  if (count !== undefined) {
     return Kind === "key" ? authorizer.allowsPrefix("key", Name, keyAccess) : canReadAll(caller);
+  }
   switch (Kind) {
     case "key":
       return authorizer.allows("key", Name, keyAccess);

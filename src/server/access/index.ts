@@ -1,4 +1,7 @@
-/** Authorizes the calls of RPC methods, and removes the parts of replies that the caller may not see. */
+/**
+ * Authorizes the calls of RPC methods, and removes the parts of replies that the caller may not
+ * see.
+ */
 import type { MethodName } from "../../rpc/index.ts";
 import type { AccessRule } from "./access-rule.ts";
 import { aclAccess } from "./acl.ts";

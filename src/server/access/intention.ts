@@ -28,8 +28,9 @@ export function requireIntentionWrite(
     return;
   }
   const known = view.intentions.find(given.ID);
-  if (known !== undefined)
+  if (known !== undefined) {
     requireAccessToStored(caller, "intention", known.DestinationName, "write");
+  }
   // An update can give the intention another destination.
   if (Op !== "delete") requireAccess(caller, "intention", given.DestinationName, "write");
   if (Op === "delete" && known === undefined) requireAccess(caller, "intention", "*", "write");

@@ -1,4 +1,7 @@
-/** Access to the key-value store, and to the sessions that lock its keys. A session belongs to its node. */
+/**
+ * Access to the key-value store, and to the sessions that lock its keys. A session belongs to its
+ * node.
+ */
 import {
   partlyDeniedError,
   requireAccess,
@@ -10,7 +13,10 @@ import type { Answer, Sessions } from "../../rpc/index.ts";
 import type { ReadView } from "../state/index.ts";
 import { filterValue, withFilterNote, type AccessRules, type ReplyFilter } from "./access-rule.ts";
 
-/** The handlers of lists leave out what the caller may not read: otherwise the index would tell that it exists. */
+/**
+ * The handlers of lists leave out what the caller may not read: otherwise the index would tell that
+ * it exists.
+ */
 export const kvAccess: AccessRules<"KVS"> = {
   "KVS.Apply": (caller, { Op, DirEnt }) => {
     requireKeyWrite(caller, Op, DirEnt.Key);

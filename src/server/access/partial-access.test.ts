@@ -1,4 +1,7 @@
-/** The records that tokens with some permissions see and change, where it is not obvious. The expectations are those of Consul 1.8.7. */
+/**
+ * The records that tokens with some permissions see and change, where it is not obvious. The
+ * expectations are those of Consul 1.8.7.
+ */
 import { expect, test } from "vitest";
 import {
   HealthCheck,

@@ -1,4 +1,7 @@
-/** What each kind of command claims while it is in flight. affected-records.test.ts tests the effect on other writes. */
+/**
+ * What each kind of command claims while it is in flight. affected-records.test.ts tests the effect
+ * on other writes.
+ */
 import { expect, test } from "vitest";
 import {
   DEFAULT_SERVICE,
@@ -102,7 +105,8 @@ test.each<[title: string, command: Command, claims: string[]]>([
 test("a registration that skips its node claims the node if another command may remove it", () => {
   const owners = emptyOwners();
   const apply = owners.track(() => new Promise(() => {}));
-  for (const command of [deregister("", ""), register({ Address: MOVED.Address })])
+  for (const command of [deregister("", ""), register({ Address: MOVED.Address })]) {
     void apply(command);
+  }
   expect(claimsOf(owners)).toEqual(["node n1", "change", "removal"]);
 });

@@ -1,7 +1,8 @@
 /**
- * The owners that records can get from commands in flight: proposed, but not applied yet. A write is authorized before its command
- * is proposed, and applied after all those commands. So it needs the permissions for these owners, too: otherwise it could replace
- * a record that another caller creates meanwhile. Consul checks only the applied state.
+ * The owners that records can get from commands in flight: proposed, but not applied yet. A write
+ * is authorized before its command is proposed, and applied after all those commands. So it needs
+ * the permissions for these owners, too: otherwise it could replace a record that another caller
+ * creates meanwhile. Consul checks only the applied state.
  */
 import {
   foldCase,
@@ -21,7 +22,9 @@ import { hasName } from "./prepared-query.ts";
 
 const NONE: readonly string[] = [];
 
-/** A record, and the owner that a command gives it. For a node, the second part is its data as JSON. */
+/**
+ * A record, and the owner that a command gives it. For a node, the second part is its data as JSON.
+ */
 type Claim = readonly [record: string, owner: string];
 
 /** The length separates the parts, which can contain any character. */

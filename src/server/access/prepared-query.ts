@@ -1,6 +1,7 @@
 /**
- * Access to prepared queries. A query without a name is bound to a session, and belongs to everybody who knows its ID. A query
- * can have a token of its own, with which it runs; only callers with `acl:write` see it. They can read all queries.
+ * Access to prepared queries. A query without a name is bound to a session, and belongs to
+ * everybody who knows its ID. A query can have a token of its own, with which it runs; only callers
+ * with `acl:write` see it. They can read all queries.
  */
 import { requireAccess, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
 import { REDACTED_SECRET, type PreparedQuery } from "../../model/index.ts";
@@ -31,7 +32,10 @@ export const preparedQueryAccess: AccessRules<"PreparedQuery"> = {
       Queries: Queries.filter(isReadable).map((query) => redacted(caller, query)),
     }));
   },
-  /** The result is filtered with the token of the query, if it has one, before instances are selected. */
+  /**
+   * The result is filtered with the token of the query, if it has one, before instances are
+   * selected.
+   */
   "PreparedQuery.Execute": "by-handler",
   "PreparedQuery.ExecuteRemote": "by-handler",
   "PreparedQuery.Explain": (caller) =>

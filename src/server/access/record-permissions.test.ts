@@ -1,4 +1,7 @@
-/** One row for each kind of record: the smallest permission that reads or changes it, and similar permissions that do not. */
+/**
+ * One row for each kind of record: the smallest permission that reads or changes it, and similar
+ * permissions that do not.
+ */
 import { describe, expect, test } from "vitest";
 import type { ResolvedToken } from "../../acl/index.ts";
 import {
@@ -175,7 +178,10 @@ describe("a prepared query with the name old", () => {
   });
 });
 
-/** The instance s of the node n1 had the name old when its check c was written, and now has the name web. */
+/**
+ * The instance s of the node n1 had the name old when its check c was written, and now has the name
+ * web.
+ */
 async function serverWithInstance(permissions: string) {
   const server = await serverWithToken(permissions);
   const checks = [{ CheckID: "c", ServiceID: "s" }, { CheckID: "disk" }];

@@ -1,6 +1,6 @@
 /**
- * Resolves the token of a request to its permissions, from the state store of this server. A secondary datacenter without
- * token replication asks the primary one.
+ * Resolves the token of a request to its permissions, from the state store of this server. A
+ * secondary datacenter without token replication asks the primary one.
  */
 import { createHash, timingSafeEqual } from "node:crypto";
 import {
@@ -37,7 +37,10 @@ export interface TokenResolverOptions {
   readonly config: Pick<AclConfig, "enableTokenReplication">;
   /** Returns `acl.default_policy`, which a reload can change. */
   readonly defaultPolicy: () => DefaultPolicy;
-  /** Resolves tokens in the primary datacenter, with the same recorder. Undefined if this is the primary datacenter. */
+  /**
+   * Resolves tokens in the primary datacenter, with the same recorder. Undefined if this is the
+   * primary datacenter.
+   */
   readonly primary?: PermissionSource | undefined;
   readonly recorder: AccessRecorder;
   /** See `Condition.hasState`. Default: true. */
@@ -98,9 +101,9 @@ export class TokenResolver implements PermissionSource {
   }
 
   /**
-   * Whether this server resolves tokens from its state store. With token replication, a secondary datacenter does so from the
-   * first replicated token on. Until then the primary datacenter resolves tokens, so that an operator can set the replication
-   * token.
+   * Whether this server resolves tokens from its state store. With token replication, a secondary
+   * datacenter does so from the first replicated token on. Until then the primary datacenter
+   * resolves tokens, so that an operator can set the replication token.
    */
   get hasTokens(): boolean {
     const { primary, config, store } = this.#options;
@@ -110,8 +113,10 @@ export class TokenResolver implements PermissionSource {
 
   /**
    * @param secret of a request; "": the anonymous token
-   * @returns a promise only if the primary datacenter resolves the token, or if the token may not be replicated yet
-   * @throws {RollcallError} `request/forbidden`: `ACL not found`; `raft/no-leader` while the store lacks the state
+   * @returns a promise only if the primary datacenter resolves the token, or if the token may not
+   *   be replicated yet
+   * @throws {RollcallError} `request/forbidden`: `ACL not found`; `raft/no-leader` while the store
+   *   lacks the state
    */
   resolve(secret: string): ResolvedToken | Promise<ResolvedToken> {
     const { clock, meter = noMeter } = this.#options;
@@ -136,7 +141,10 @@ export class TokenResolver implements PermissionSource {
     }
   }
 
-  /** As `resolve`, but never waits. Returns undefined unless the state store has a valid token with this secret. */
+  /**
+   * As `resolve`, but never waits. Returns undefined unless the state store has a valid token with
+   * this secret.
+   */
   find(secret: string): ResolvedToken | undefined {
     try {
       this.#requireState();
@@ -147,7 +155,10 @@ export class TokenResolver implements PermissionSource {
     }
   }
 
-  /** As `find`, for the record of usage: the result may have expired, and `rollcall acl record` does not see its checks. */
+  /**
+   * As `find`, for the record of usage: the result may have expired, and `rollcall acl record` does
+   * not see its checks.
+   */
   peek(secret: string): ResolvedToken | undefined {
     const known = this.#resolved().value.bySecret.get(secret || ANONYMOUS_SECRET);
     // An error for each invented token would be expensive.
@@ -164,7 +175,11 @@ export class TokenResolver implements PermissionSource {
     if (this.#options.hasState?.() === false) throw new RollcallError("raft/no-leader");
   }
 
-  /** Waits if the state store lacks the token, and may be behind. @throws {RollcallError} `request/overloaded` if it stays behind */
+  /**
+   * Waits if the state store lacks the token, and may be behind.
+   *
+   * @throws {RollcallError} `request/overloaded` if it stays behind
+   */
   waitForReplication(secret: string): Promise<void> | undefined {
     const { store, catchUp } = this.#options;
     return store.view().acl.tokenBySecret(secret) === undefined ? catchUp?.(secret) : undefined;
@@ -176,7 +191,10 @@ export class TokenResolver implements PermissionSource {
     return secret !== "" && this.hasTokens && acl.tokenBySecret(secret) === undefined;
   }
 
-  /** Returns the token for a request to another datacenter, which does not know the local tokens of this one. */
+  /**
+   * Returns the token for a request to another datacenter, which does not know the local tokens of
+   * this one.
+   */
   tokenForOtherDatacenter(secret: string): string {
     const isLocal = this.#options.store.view().acl.tokenBySecret(secret)?.Local === true;
     return isLocal ? "" : secret;
@@ -217,16 +235,17 @@ export class TokenResolver implements PermissionSource {
   }
 
   #notFound(): RollcallError {
-    if (!this.isPrimary || this.#options.store.indexes.index(indexRow.aclBootstrap) > 0)
+    if (!this.isPrimary || this.#options.store.indexes.index(indexRow.aclBootstrap) > 0) {
       return tokenNotFound();
+    }
     const text =
       "ACL system must be bootstrapped before making any requests that require authorization: ACL not found";
     return new RollcallError("request/forbidden", text);
   }
 
   /**
-   * Calls the listener once the token is deleted. The leader deletes a token soon after it expires. Tokens that only the
-   * primary datacenter has are not watched.
+   * Calls the listener once the token is deleted. The leader deletes a token soon after it expires.
+   * Tokens that only the primary datacenter has are not watched.
    */
   onRevoked(secret: string, listener: (reason: RollcallError) => void): Disposable {
     if (!this.hasTokens) return NO_SUBSCRIPTION;
@@ -247,7 +266,10 @@ export class TokenResolver implements PermissionSource {
     return this.#options.store.read(TOKENS[this.#options.defaultPolicy()], noResolvedTokens);
   }
 
-  /** Returns the authorizer that all tokens with these policies share. It is cached until a policy changes. */
+  /**
+   * Returns the authorizer that all tokens with these policies share. It is cached until a policy
+   * changes.
+   */
   #authorizerOf(policies: readonly NamedPolicy[]): Authorizer {
     const defaultPolicy = this.#options.defaultPolicy();
     const cached = this.#options.store.read<Authorizers>(AUTHORIZERS[defaultPolicy], ({ acl }) => {

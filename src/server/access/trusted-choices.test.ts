@@ -1,4 +1,7 @@
-/** The permissions of acl/trusted-choices.ts, on each way that a name, kind or setting takes into a complete agent. */
+/**
+ * The permissions of acl/trusted-choices.ts, on each way that a name, kind or setting takes into a
+ * complete agent.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { messageOf } from "../../errors/index.ts";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
@@ -212,8 +215,9 @@ test("the certificate of a service has host names and addresses only for a gatew
   };
   const ingress = { dnsNames: ["db.ingress.consul"] };
   expect(await sign({})).toBe("ok");
-  for (const names of [ingress, { ipAddresses: ["127.0.0.1"] }])
+  for (const names of [ingress, { ipAddresses: ["127.0.0.1"] }]) {
     expect(await sign(names)).toContain(`lacks permission 'mesh:write' on "DNS and IP names"`);
+  }
   expect(await sign(ingress, acl.managementSecret)).toBe("ok");
   for (const [Name, expected] of [
     ["WEB", "lacks permission"],

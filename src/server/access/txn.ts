@@ -1,4 +1,7 @@
-/** Access to the operations of a transaction: the same as for single requests. Reads that are not allowed return nothing. */
+/**
+ * Access to the operations of a transaction: the same as for single requests. Reads that are not
+ * allowed return nothing.
+ */
 import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
@@ -17,8 +20,8 @@ import { idOfService, requireTxnWrite } from "./affected-records.ts";
 import { canReadKey, requireKeyWrite } from "./kv.ts";
 
 /**
- * Returns why the caller may not run the operations. A record that the caller may not read looks like a missing one: otherwise
- * the outcome of the transaction would tell that it exists.
+ * Returns why the caller may not run the operations. A record that the caller may not read looks
+ * like a missing one: otherwise the outcome of the transaction would tell that it exists.
  */
 export function txnAccessFaults(
   caller: ResolvedToken,
@@ -93,14 +96,16 @@ function requireKvOp(caller: ResolvedToken, { Verb, DirEnt }: NonNullable<TxnOp[
   else if (Verb === "check-index" || Verb === "check-session") {
     requireAccess(caller, "key", DirEnt.Key, "read");
   } else if (Verb === "get-tree") {
-    // Has no effect but in a recording, which has to contain the prefix and not only the keys that exist.
+    // Has no effect but in a recording, which has to contain the prefix and not only the keys that
+    // exist.
     caller.authorizer.allowsPrefix("key", DirEnt.Key, "read");
   }
 }
 
 /**
- * Whether the operation reads what the caller may not read, whatever exists. It is ignored, as in Consul. A service or check is
- * requested by its ID, so only a caller that may read no service at all is certain to be denied.
+ * Whether the operation reads what the caller may not read, whatever exists. It is ignored, as in
+ * Consul. A service or check is requested by its ID, so only a caller that may read no service at
+ * all is certain to be denied.
  */
 export function isIgnored({ authorizer }: ResolvedToken, op: TxnOp): boolean {
   const { KV, Node, Service } = op;
@@ -116,7 +121,9 @@ export function isIgnored({ authorizer }: ResolvedToken, op: TxnOp): boolean {
   return !mayBeReadable;
 }
 
-/** Whether the caller may read some records of this kind, but not this one, or it does not exist. */
+/**
+ * Whether the caller may read some records of this kind, but not this one, or it does not exist.
+ */
 function isHidden(caller: ResolvedToken, op: TxnOp, view: ReadView): boolean {
   const { authorizer } = caller;
   const { KV, Node, Service, Check } = op;

@@ -1,4 +1,7 @@
-/** Access to reports of usage. The report itself hides the tokens, nodes and subjects that the caller may not read. */
+/**
+ * Access to reports of usage. The report itself hides the tokens, nodes and subjects that the
+ * caller may not read.
+ */
 import { partlyDeniedError, requireAccess, type ResolvedToken } from "../../acl/index.ts";
 import { keyGroupOf, type UsageRequest } from "../../model/index.ts";
 import type { AccessContext } from "./access-rule.ts";
@@ -9,12 +12,15 @@ export function requireUsageAccess(
   { requiresKeyList }: AccessContext,
 ): undefined {
   if (Question === "service") requireAccess(caller, "service", Name, "read");
-  // Port 8300 accepts any text as the question, and the report treats an unknown one as that for a token.
-  if (!["service", "key", "list", "graph"].includes(Question) || Kinds?.includes("token"))
+  // Port 8300 accepts any text as the question, and the report treats an unknown one as that for a
+  // token.
+  if (!["service", "key", "list", "graph"].includes(Question) || Kinds?.includes("token")) {
     requireAccess(caller, "acl", "", "read");
+  }
   if (Question !== "key") return;
   // One row stands for all keys of a group, so its time would also tell of the other keys.
   const access = requiresKeyList ? "list" : "read";
-  if (!caller.authorizer.allowsPrefix("key", keyGroupOf(Name), access))
+  if (!caller.authorizer.allowsPrefix("key", keyGroupOf(Name), access)) {
     throw partlyDeniedError(caller, keyGroupOf(Name), access);
+  }
 }

@@ -1,6 +1,7 @@
 /**
- * Names of backups, and what follows from them: which backup is the newest, when the next one is due, and which ones are
- * deleted. Nothing else stores the schedule, so a restarted server and a new leader continue it.
+ * Names of backups, and what follows from them: which backup is the newest, when the next one is
+ * due, and which ones are deleted. Nothing else stores the schedule, so a restarted server and a
+ * new leader continue it.
  *
  *     dc1-20261222T101405Z-12345-3f2a9c1b.snap
  *     datacenter, time, Raft index, start of the ID of the server that made it
@@ -51,8 +52,9 @@ export function newestBackup(backups: readonly BackupName[]): BackupName | undef
 }
 
 /**
- * Returns the backup with the most recent state, which a restore uses. After the loss of a cluster, the new servers may
- * have made backups of their empty state already: those are newer, but have a lower index.
+ * Returns the backup with the most recent state, which a restore uses. After the loss of a cluster,
+ * the new servers may have made backups of their empty state already: those are newer, but have a
+ * lower index.
  */
 export function mostCompleteBackup(backups: readonly BackupName[]): BackupName | undefined {
   return backups.toSorted((a, b) => b.index - a.index || b.wallMs - a.wallMs)[0];

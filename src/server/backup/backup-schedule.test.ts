@@ -1,5 +1,6 @@
 /**
  * Scheduled backups in virtual time, in a directory and in a stand-in of S3.
+ *
  * @module-tag slow
  */
 import { createHash } from "node:crypto";
@@ -17,7 +18,10 @@ const MINUTE_MS = 60_000;
 const DIRECTORY = "/backups";
 const [A, B] = ["aaaaaaaa-1", "bbbbbbbb-2"];
 
-/** Archives are compressed in a thread, outside of virtual time: waits for it without letting virtual time pass. */
+/**
+ * Archives are compressed in a thread, outside of virtual time: waits for it without letting
+ * virtual time pass.
+ */
 async function eventually(
   { clock }: SimPlatform,
   read: () => unknown,
@@ -195,7 +199,9 @@ test("writes nothing to a directory that all users can access", async () => {
 
 const BUCKET = "s3://bucket/prod?endpoint=http://127.0.51.9:9000";
 
-/** Stores objects as S3 does. Refuses requests without a signature, and bodies with another digest. */
+/**
+ * Stores objects as S3 does. Refuses requests without a signature, and bodies with another digest.
+ */
 async function standInForS3(platform: SimPlatform) {
   platform.host.setEnv("AWS_ACCESS_KEY_ID", "key");
   platform.host.setEnv("AWS_SECRET_ACCESS_KEY", "secret");
@@ -226,8 +232,9 @@ async function standInForS3(platform: SimPlatform) {
           return void response.setHeader("ETag", `"${sha256}"`).end();
         }
         if (request.method === "POST") {
-          if (bucket.failsToJoin)
+          if (bucket.failsToJoin) {
             return void response.end("<Error><Code>InternalError</Code></Error>");
+          }
           const tags = body.toString().match(/"\w+"/g) ?? [];
           objects.set(pathname, Buffer.concat(tags.flatMap((tag) => parts.get(tag) ?? [])));
         }

@@ -1,9 +1,10 @@
 /**
- * Scheduled backups. The leader saves a snapshot, reads it back from the storage to verify it, and deletes its own backups beyond
- * `retain`. It holds neither the archive nor a second state in memory.
+ * Scheduled backups. The leader saves a snapshot, reads it back from the storage to verify it, and
+ * deletes its own backups beyond `retain`. It holds neither the archive nor a second state in
+ * memory.
  *
- * Only backups of the cluster's current servers count for the schedule. So a cluster makes its own backups although its
- * datacenter has the name of another one, and both use the same storage.
+ * Only backups of the cluster's current servers count for the schedule. So a cluster makes its own
+ * backups although its datacenter has the name of another one, and both use the same storage.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { parseBackupLocation } from "../../config/index.ts";
@@ -154,7 +155,11 @@ export class BackupSchedule {
     }
   }
 
-  /** Returns the size of a backup in bytes. @throws {Error} if it is unreadable or damaged */
+  /**
+   * Returns the size of a backup in bytes.
+   *
+   * @throws {Error} if it is unreadable or damaged
+   */
   async #verify(storage: BackupStorage, name: BackupName, signal: AbortSignal): Promise<number> {
     let sizeBytes = 0;
     const slices = whileLeading(storage.read(name), signal, (bytes) => (sizeBytes += bytes));
@@ -172,7 +177,8 @@ export class BackupSchedule {
     let sizeBytes: number;
     let isWritten = false;
     try {
-      // A write that fails can still have stored the backup, for example if only its reply was lost.
+      // A write that fails can still have stored the backup, for example if only its reply was
+      // lost.
       await storage.write(name, whileLeading(archive, signal));
       isWritten = true;
       sizeBytes = await this.#verify(storage, name, signal);

@@ -9,17 +9,26 @@ import {
 } from "../../platform/index.ts";
 import { parseBackupName, type BackupName } from "./backup-name.ts";
 
-/** Files that are not backups are ignored. All functions throw an Error if the storage does not respond. */
+/**
+ * Files that are not backups are ignored. All functions throw an Error if the storage does not
+ * respond.
+ */
 export interface BackupStorage {
   list(): Promise<readonly BackupName[]>;
-  /** Stores the backup completely or not at all. Holds only a few megabytes of it at a time, as does `read`. */
+  /**
+   * Stores the backup completely or not at all. Holds only a few megabytes of it at a time, as does
+   * `read`.
+   */
   write(name: BackupName, archive: AsyncIterable<Uint8Array>): Promise<void>;
   /** Also throws if there is no such backup. */
   read(name: BackupName): AsyncIterable<Uint8Array>;
   remove(name: BackupName): Promise<void>;
 }
 
-/** The directory can be on a network file system, which pauses for minutes while its server restarts. */
+/**
+ * The directory can be on a network file system, which pauses for minutes while its server
+ * restarts.
+ */
 const DEADLINE_MS = 600_000;
 const DIRECTORY_MODE = 0o700;
 /** A file that a crash left while it was written (`replaceWithSlices`). */

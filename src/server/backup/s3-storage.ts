@@ -1,6 +1,6 @@
 /**
- * Stores backups in a bucket of Amazon S3, or of a service with the same API (AWS documentation: "Amazon S3 API Reference").
- * The bucket is in the path of the URL, which all of them support.
+ * Stores backups in a bucket of Amazon S3, or of a service with the same API (AWS documentation:
+ * "Amazon S3 API Reference"). The bucket is in the path of the URL, which all of them support.
  */
 import { createHash } from "node:crypto";
 import type { BackupLocation } from "../../config/index.ts";
@@ -21,7 +21,9 @@ import { ByteSource } from "../snapshot/index.ts";
 import { parseBackupName } from "./backup-name.ts";
 import type { BackupStorage } from "./backup-storage.ts";
 
-/** Backups are written and read in parts. S3 accepts no smaller ones, and 10,000 for each object. */
+/**
+ * Backups are written and read in parts. S3 accepts no smaller ones, and 10,000 for each object.
+ */
 const PART_BYTES = 5 * 1024 * 1024;
 const LIMITS = { timeoutMs: 60_000, bodyMaxBytes: PART_BYTES };
 /** The service can take minutes to join the parts. */
@@ -80,7 +82,10 @@ export async function s3Storage(
     return requestBytes(caller, { method, url, headers: signed, body }, limits);
   };
 
-  /** Returns the root element of the response. S3 can report an error with the status 200, as another element. */
+  /**
+   * Returns the root element of the response. S3 can report an error with the status 200, as
+   * another element.
+   */
   const sendForXml = async (request: S3Request, root: string) => {
     const document = parseXml(new TextDecoder().decode((await send(request)).body));
     const [result] = elementsAt(document, root);
@@ -111,7 +116,8 @@ export async function s3Storage(
         "CompleteMultipartUploadResult",
       );
     } catch (error) {
-      // The bucket would keep the parts, unlisted. So they are also deleted after this server has lost the leadership.
+      // The bucket would keep the parts, unlisted. So they are also deleted after this server has
+      // lost the leadership.
       const { signal } = new AbortController();
       await send({ method: "DELETE", key, query, signal }).catch(() => undefined);
       throw error;

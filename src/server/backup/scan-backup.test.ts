@@ -1,5 +1,6 @@
 /**
  * The verification of backups: it loads all records, and holds only a few of them.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

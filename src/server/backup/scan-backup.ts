@@ -4,7 +4,9 @@ import { decodeArchive } from "../snapshot/index.ts";
 import { scanSnapshot, type Tables } from "../state/index.ts";
 
 /**
- * Verifies the checksums of a backup, and loads each of its records as a restore does. Returns the Raft index of its state.
+ * Verifies the checksums of a backup, and loads each of its records as a restore does. Returns the
+ * Raft index of its state.
+ *
  * @param visit see `scanSnapshot`. The checksums are verified only after its last call
  * @throws {RollcallError} `request/refused` if the backup is damaged
  */

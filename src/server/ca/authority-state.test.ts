@@ -1,4 +1,7 @@
-/** Leaders of Consul 1.8, Consul 1.16 and Rollcall share one key, and none of them replaces the root. */
+/**
+ * Leaders of Consul 1.8, Consul 1.16 and Rollcall share one key, and none of them replaces the
+ * root.
+ */
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";

@@ -1,12 +1,14 @@
 /**
- * The replicated state of the certificate authority (CA). Another leader, of Rollcall or Consul, finds in it everything that it
- * needs, in the format of Consul's provider "consul" (Consul: agent/connect/ca/provider_consul.go):
+ * The replicated state of the certificate authority (CA). Another leader, of Rollcall or Consul,
+ * finds in it everything that it needs, in the format of Consul's provider "consul" (Consul:
+ * agent/connect/ca/provider_consul.go):
  *
- *   configuration   the cluster ID, from which the trust domain is derived, and the settings
- *   provider state  the private key and its certificate, under an ID that depends on the settings
- *   roots           the certificates that services trust; one is active
+ * configuration the cluster ID, from which the trust domain is derived, and the settings provider
+ * state the private key and its certificate, under an ID that depends on the settings roots the
+ * certificates that services trust; one is active
  *
- * Vault has no provider state. The built-in key of the active root has exactly one ID: that of Consul 1.8 while a server of this version can lead, otherwise that of 1.16.
+ * Vault has no provider state. The built-in key of the active root has exactly one ID: that of
+ * Consul 1.8 while a server of this version can lead, otherwise that of 1.16.
  */
 import { readRoot, readSigner, type Signer } from "../../connect/ca/index.ts";
 import { trustDomainOf } from "../../connect/csr/index.ts";
@@ -44,7 +46,11 @@ export interface AuthorityStateOptions {
   readonly initialProvider: string;
   /** The settings in the agent's files, by their names in the API. */
   readonly initialConfig: NonNullable<CaConfiguration["Config"]>;
-  /** Returns the result of the command. @throws {RollcallError} the store's error */
+  /**
+   * Returns the result of the command.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly apply: (command: Command) => Promise<unknown>;
 }
 
@@ -80,7 +86,10 @@ export class AuthorityState {
     return this.roots.find(({ Active }) => Active);
   }
 
-  /** The key that belongs to the active root, under any ID. Undefined if there is none, or if another provider has it. */
+  /**
+   * The key that belongs to the active root, under any ID. Undefined if there is none, or if
+   * another provider has it.
+   */
   get key(): CaProviderState | undefined {
     const { activeRoot } = this;
     if (activeRoot === undefined || this.configuration.Provider !== "consul") return undefined;
@@ -136,7 +145,9 @@ export class AuthorityState {
   }
 
   /**
-   * Returns the configuration. While there is no root, stores that of the files first, so that an operator can correct them.
+   * Returns the configuration. While there is no root, stores that of the files first, so that an
+   * operator can correct them.
+   *
    * @param clusterId "": the stored one, or a new one
    */
   async createConfiguration(clusterId: string): Promise<CaConfiguration> {
@@ -163,7 +174,10 @@ export class AuthorityState {
     return this.configuration;
   }
 
-  /** Returns the names of the settings in the files that have no effect, because another value is stored. */
+  /**
+   * Returns the names of the settings in the files that have no effect, because another value is
+   * stored.
+   */
   ignoredSettings(): readonly string[] {
     const { initialProvider, initialConfig } = this.#options;
     const names = Object.keys(initialConfig);
@@ -188,7 +202,11 @@ export class AuthorityState {
     await this.#options.apply(caCommand.deleteProviderState(key));
   }
 
-  /** Stores the roots if they differ from the current ones. @param next is stored with them */
+  /**
+   * Stores the roots if they differ from the current ones.
+   *
+   * @param next is stored with them
+   */
   async setRoots(roots: readonly CaRoot[], next?: CaConfiguration): Promise<void> {
     const { store, apply, hasLegacyServers } = this.#options;
     const index = store.indexes.index(indexRow.caRoots);
@@ -240,7 +258,10 @@ function isEqual(a: readonly CaRoot[], b: readonly CaRoot[]): boolean {
 
 export const settingsOf = oncePer(({ Config }: CaConfiguration) => parseCaSettings(Config));
 
-/** Returns undefined for a state that cannot sign: Consul stores a new key before it has its certificate. */
+/**
+ * Returns undefined for a state that cannot sign: Consul stores a new key before it has its
+ * certificate.
+ */
 const signingOf = oncePer(({ IntermediateCert, RootCert, PrivateKey }: CaProviderState) => {
   const certificate = IntermediateCert || RootCert;
   try {

@@ -1,4 +1,7 @@
-/** The provider "consul": its key is part of the replicated state (Consul: agent/connect/ca/provider_consul.go). */
+/**
+ * The provider "consul": its key is part of the replicated state (Consul:
+ * agent/connect/ca/provider_consul.go).
+ */
 import { createPrivateKey } from "node:crypto";
 import {
   authorityName,
@@ -65,7 +68,8 @@ export class BuiltInProvider implements CaProvider {
   /** Stores the operator's key and root, or creates them. */
   async createRoot(): Promise<string> {
     const [state, settings] = [this.#state, this.#settings];
-    // The ID of Consul 1.8 can be that of the previous key, which must stay until the root is replaced.
+    // The ID of Consul 1.8 can be that of the previous key, which must stay until the root is
+    // replaced.
     const ID = state.activeRoot ? providerIdOf(settings, true) : state.providerId(settings);
     const PrivateKey = settings.privateKey || (await createAuthorityKey(settings.key));
     const privateKey = readPrivateKey(PrivateKey);

@@ -1,6 +1,7 @@
 /**
- * The provider of a certificate authority (CA): it has the private keys, and signs with them. The authorities above it decide
- * when: they check requests, rotate roots, and renew intermediates. All certificates are in PEM format.
+ * The provider of a certificate authority (CA): it has the private keys, and signs with them. The
+ * authorities above it decide when: they check requests, rotate roots, and renew intermediates. All
+ * certificates are in PEM format.
  */
 import type { CertificateRequest, SpiffeId } from "../../connect/csr/index.ts";
 import type { CaConfiguration, CaRoot } from "../../model/index.ts";
@@ -10,17 +11,23 @@ export interface CaProvider {
   /** The `Name` of its roots. */
   readonly rootName: string;
   /**
-   * Whether its keys are outside of the replicated state, and can change without a log command. Then an intermediate signs
-   * the certificates of the primary datacenter too.
+   * Whether its keys are outside of the replicated state, and can change without a log command.
+   * Then an intermediate signs the certificates of the primary datacenter too.
    */
   readonly isExternal: boolean;
   readonly canCrossSign: boolean;
-  /** Returns the root that it can sign with, followed by the authorities above it. Changes nothing. */
+  /**
+   * Returns the root that it can sign with, followed by the authorities above it. Changes nothing.
+   */
   findRoot(): Promise<string | undefined>;
   createRoot(): Promise<string>;
   /** Returns the intermediate that signs the certificates of this datacenter. */
   findIntermediate(): Promise<string | undefined>;
-  /** Replaces the intermediate and its key. @param sign has a request signed by the root */
+  /**
+   * Replaces the intermediate and its key.
+   *
+   * @param sign has a request signed by the root
+   */
   createIntermediate(root: CaRoot, sign: (csr: string) => Promise<string>): Promise<string>;
   signLeaf(request: CertificateRequest, id: SpiffeId): Promise<string>;
   /** Signs an authority that cannot create further ones. */
@@ -37,6 +44,10 @@ export interface DatacenterAuthority {
   update(): Promise<void>;
   /** Does what is due, and resolves when there may be more, or when the signal aborts. */
   maintain(signal: AbortSignal): Promise<void>;
-  /** Stores a valid configuration, with another key if it requires one. @throws {RollcallError} `request/refused` */
+  /**
+   * Stores a valid configuration, with another key if it requires one.
+   *
+   * @throws {RollcallError} `request/refused`
+   */
   configure(configuration: CaConfiguration): Promise<void>;
 }

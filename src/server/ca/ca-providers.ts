@@ -10,7 +10,11 @@ import { validateVaultSettings } from "./vault-settings.ts";
 
 const NEVER = new AbortController().signal;
 
-/** Checks a new configuration. @throws {RollcallError} `request/refused` */
+/**
+ * Checks a new configuration.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 export function validateProvider({
   Provider,
   Config,
@@ -24,7 +28,10 @@ export function validateProvider({
   validateCaSettings(Config);
 }
 
-/** Creates the providers of a server. That of Vault has a token, so it stays until its settings or the leader change. */
+/**
+ * Creates the providers of a server. That of Vault has a token, so it stays until its settings or
+ * the leader change.
+ */
 export class CaProviders {
   readonly #options: DatacenterOptions;
   readonly #state: AuthorityState;
@@ -37,7 +44,11 @@ export class CaProviders {
     this.#state = state;
   }
 
-  /** Returns the provider of the stored configuration. @throws {RollcallError} `request/refused` */
+  /**
+   * Returns the provider of the stored configuration.
+   *
+   * @throws {RollcallError} `request/refused`
+   */
   current(): CaProvider {
     const provider = this.#open(this.#state.configuration);
     this.#use(provider);
@@ -46,6 +57,7 @@ export class CaProviders {
 
   /**
    * Runs a change to another configuration, and then releases the previous provider.
+   *
    * @param change stores the configuration; has no previous provider if that is not supported
    */
   async change(
@@ -75,8 +87,9 @@ export class CaProviders {
 
   #open(configuration: CaConfiguration): CaProvider {
     const { Provider } = configuration;
-    if (Provider === "consul")
+    if (Provider === "consul") {
       return new BuiltInProvider(this.#options, this.#state, configuration);
+    }
     if (Provider !== "vault") {
       throw refused(
         `CA provider "${Provider}" is not supported: let a Consul server lead, or change the provider to "consul" or "vault"`,

@@ -1,4 +1,7 @@
-/** The settings of all providers and of the built-in one (`connect.ca_config`), with Consul's names, defaults and error texts. */
+/**
+ * The settings of all providers and of the built-in one (`connect.ca_config`), with Consul's names,
+ * defaults and error texts.
+ */
 import type { KeySettings } from "../../connect/ca/index.ts";
 import { refused } from "../../errors/index.ts";
 import { formatDuration, HOUR, MILLISECOND, parseBool, parseDuration } from "../../go/index.ts";
@@ -36,6 +39,7 @@ const KEY_BITS = {
 
 /**
  * Reads settings without checking their ranges: other versions have stored settings by other rules.
+ *
  * @throws {RollcallError} `request/refused` with Consul's text
  */
 export function parseCaSettings(config: Config): CaSettings {
@@ -56,7 +60,11 @@ export function parseCaSettings(config: Config): CaSettings {
   };
 }
 
-/** Checks new settings. @throws {RollcallError} `request/refused` with Consul's text */
+/**
+ * Checks new settings.
+ *
+ * @throws {RollcallError} `request/refused` with Consul's text
+ */
 export function validateCaSettings(config: Config): void {
   const { key, privateKey, rootCert } = parseCaSettings(config);
   if (privateKey === "" && rootCert !== "") {
@@ -68,7 +76,10 @@ export function validateCaSettings(config: Config): void {
   if (!allowed.some((bits) => bits === key.bits)) throw invalid(error);
 }
 
-/** Returns the settings with the type and size of the key, if Consul's defaults would give another key. Otherwise the same object. */
+/**
+ * Returns the settings with the type and size of the key, if Consul's defaults would give another
+ * key. Otherwise the same object.
+ */
 export function withExplicitKey(config: Config): Config {
   const { type, bits } = parseCaSettings(config).key;
   const isClear =

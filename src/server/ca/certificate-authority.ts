@@ -1,4 +1,7 @@
-/** The certificate authority (CA) of the service mesh: checks requests, and signs certificates. Only the leader does. */
+/**
+ * The certificate authority (CA) of the service mesh: checks requests, and signs certificates. Only
+ * the leader does.
+ */
 import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -68,7 +71,11 @@ export class CertificateAuthority {
     return this.#update(() => !this.#state.isComplete);
   }
 
-  /** Maintains the authority until the signal aborts. @throws if that fails: the caller should call it again */
+  /**
+   * Maintains the authority until the signal aborts.
+   *
+   * @throws if that fails: the caller should call it again
+   */
   async maintain(signal: AbortSignal): Promise<void> {
     if (this.#leadership !== signal) this.#warnAboutFiles();
     this.#leadership = signal;
@@ -83,6 +90,7 @@ export class CertificateAuthority {
 
   /**
    * Signs the certificate of a service, an agent or a mesh gateway.
+   *
    * @param authorize checks whether the caller may have a certificate with these names
    * @throws {RollcallError} `request/refused`, `request/rate-limited`, the error of `authorize`
    */
@@ -114,7 +122,11 @@ export class CertificateAuthority {
     });
   }
 
-  /** Signs the authority of a secondary datacenter. @returns its certificate in PEM format */
+  /**
+   * Signs the authority of a secondary datacenter.
+   *
+   * @returns its certificate in PEM format
+   */
   async signIntermediate(csr: string): Promise<string> {
     const request = readCertificateRequest(csr);
     if (this.#options.primary !== undefined) throw refused("not the primary datacenter");
@@ -128,12 +140,15 @@ export class CertificateAuthority {
   }
 
   /**
-   * Changes the settings. If they require another root, creates it, and signs it with the previous one too.
+   * Changes the settings. If they require another root, creates it, and signs it with the previous
+   * one too.
+   *
    * @throws {RollcallError} `request/refused`
    */
   async configure(given: NewConfiguration): Promise<void> {
     const { store, initialConfig } = this.#options;
-    // A new configuration can also repair an authority that cannot sign, or that could not be created.
+    // A new configuration can also repair an authority that cannot sign, or that could not be
+    // created.
     await this.initialize().catch((error: unknown) => {
       if (store.view().ca.configuration() === undefined) throw error;
     });
@@ -144,10 +159,12 @@ export class CertificateAuthority {
         next.Provider === current.Provider &&
         isDeepStrictEqual({ ...next.Config }, { ...current.Config });
       // A forced configuration replaces a root that Vault has lost.
-      if (isComplete && isSame && !(next.Provider === "vault" && next.ForceWithoutCrossSigning))
+      if (isComplete && isSame && !(next.Provider === "vault" && next.ForceWithoutCrossSigning)) {
         return;
-      if (given.ModifyIndex !== 0 && given.ModifyIndex !== current.ModifyIndex)
+      }
+      if (given.ModifyIndex !== 0 && given.ModifyIndex !== current.ModifyIndex) {
         throw refused("ModifyIndex did not match existing");
+      }
       if (next.Provider === "vault") validateVaultChange(next.Config, current, initialConfig);
       await this.#ofDatacenter.configure(next);
     });
@@ -163,7 +180,11 @@ export class CertificateAuthority {
     );
   }
 
-  /** Concurrent callers share one update. @param isNeeded is called after the earlier changes */
+  /**
+   * Concurrent callers share one update.
+   *
+   * @param isNeeded is called after the earlier changes
+   */
   #update(isNeeded: () => boolean): Promise<void> {
     this.#updating ??= this.#state
       .exclusively(async () => {
@@ -219,7 +240,10 @@ export class CertificateAuthority {
     return { ...id, trustDomain };
   }
 
-  /** Vault copies the subject of a request, and TLS clients can accept its common name. Older agents of Consul send one that no host has. */
+  /**
+   * Vault copies the subject of a request, and TLS clients can accept its common name. Older agents
+   * of Consul send one that no host has.
+   */
   #hostsInSubject(pem: string): readonly string[] {
     const ofConsul = `.svc.default.${this.#state.trustDomain.slice(0, 8)}.consul`;
     return (new X509Certificate(pem).subject || "")
@@ -263,9 +287,9 @@ function namesOf(id: SpiffeId, uri = spiffeUri(id)): Partial<IssuedCertificate> 
 }
 
 /**
- * Whether a name could match `server.<datacenter>.<domain>`, or that with the name of a node before it: agents accept the
- * certificate of a server by these names. Ingress gateways need `*.ingress.<domain>`, which only matches the servers of a
- * datacenter with the name `ingress`.
+ * Whether a name could match `server.<datacenter>.<domain>`, or that with the name of a node before
+ * it: agents accept the certificate of a server by these names. Ingress gateways need
+ * `*.ingress.<domain>`, which only matches the servers of a datacenter with the name `ingress`.
  */
 export function mayNameServer(name: string, domain: string): boolean {
   const labelsOf = (text: string): string[] => text.toLowerCase().replace(/\.$/, "").split(".");

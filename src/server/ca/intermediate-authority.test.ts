@@ -106,7 +106,8 @@ test("its certificate is renewed after half of the lifetime, and for a new root"
   expect(state.signedCount).toBe(3);
   const activeIn = ({ store }: typeof primary) => store.view().ca.publicRoots().ActiveRootID;
   expect(activeIn(secondary)).toBe(activeIn(primary));
-  // Consul takes the last intermediate for the one that signs, and refuses to sign when it has expired.
+  // Consul takes the last intermediate for the one that signs, and refuses to sign when it has
+  // expired.
   const { ca } = secondary.store.view();
   expect(
     ca

@@ -1,6 +1,6 @@
 /**
- * The authority of a secondary datacenter: has the roots and the trust domain of the primary one, which signs its certificate.
- * Services of all datacenters therefore trust each other.
+ * The authority of a secondary datacenter: has the roots and the trust domain of the primary one,
+ * which signs its certificate. Services of all datacenters therefore trust each other.
  */
 import { refused } from "../../errors/index.ts";
 import { timeAt } from "../../go/index.ts";
@@ -52,7 +52,10 @@ export class IntermediateAuthority implements DatacenterAuthority {
     });
   }
 
-  /** Waits for other roots. Blocking queries also return after some minutes, so that the certificate is renewed in time. */
+  /**
+   * Waits for other roots. Blocking queries also return after some minutes, so that the certificate
+   * is renewed in time.
+   */
   async maintain(signal: AbortSignal): Promise<void> {
     const { value, meta } = await this.#primary.roots(this.#rootsIndex, signal);
     await this.#state.exclusively(() => this.#follow(value));
@@ -82,7 +85,11 @@ export class IntermediateAuthority implements DatacenterAuthority {
     await this.#state.moveKey();
   }
 
-  /** Stores the roots of the primary datacenter, with the intermediate of this one. @param next is stored with them */
+  /**
+   * Stores the roots of the primary datacenter, with the intermediate of this one.
+   *
+   * @param next is stored with them
+   */
   async #store(
     roots: CaRoots,
     provider: CaProvider,
@@ -109,7 +116,10 @@ export class IntermediateAuthority implements DatacenterAuthority {
     );
   }
 
-  /** Keeps the intermediates of this datacenter. A Consul leader removes the root by its time of rotation. */
+  /**
+   * Keeps the intermediates of this datacenter. A Consul leader removes the root by its time of
+   * rotation.
+   */
   #rotatedOut(root: CaRoot): CaRoot {
     const known = this.#state.roots.find(({ ID }) => ID === root.ID);
     if (known?.Active === false) return known;

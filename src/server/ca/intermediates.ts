@@ -1,4 +1,7 @@
-/** The intermediates of a root's record: cross-signed roots, and at the end the certificate that signs in this datacenter. */
+/**
+ * The intermediates of a root's record: cross-signed roots, and at the end the certificate that
+ * signs in this datacenter.
+ */
 import { X509Certificate } from "node:crypto";
 import { readRoot, type KeySettings } from "../../connect/ca/index.ts";
 import type { CaRoot } from "../../model/index.ts";
@@ -12,8 +15,8 @@ interface Renewal {
 }
 
 /**
- * Returns the root with the provider's intermediate. The provider first gets a new one, unless it has one from this root, with
- * this kind of key, and with more than half of its lifetime left.
+ * Returns the root with the provider's intermediate. The provider first gets a new one, unless it
+ * has one from this root, with this kind of key, and with more than half of its lifetime left.
  */
 export async function withIntermediate(
   root: CaRoot,
@@ -35,7 +38,10 @@ export async function withIntermediate(
   return { ...root, SigningKeyID, IntermediateCerts };
 }
 
-/** Removes the intermediates of the active root that have expired, or that none of the roots has signed. */
+/**
+ * Removes the intermediates of the active root that have expired, or that none of the roots has
+ * signed.
+ */
 export function withoutUnusable(roots: readonly CaRoot[], nowMs: number): readonly CaRoot[] {
   const isUsable = (pem: string): boolean =>
     readRoot(pem).notAfterMs > nowMs && roots.some((root) => isSignedBy(pem, root));

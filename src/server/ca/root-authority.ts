@@ -1,4 +1,7 @@
-/** The authority of the primary datacenter: creates the root certificate, and rotates it when the configuration requires it. */
+/**
+ * The authority of the primary datacenter: creates the root certificate, and rotates it when the
+ * configuration requires it.
+ */
 import { readRoot } from "../../connect/ca/index.ts";
 import { readCertificateRequest } from "../../connect/csr/index.ts";
 import { messageOf, refused } from "../../errors/index.ts";
@@ -42,10 +45,11 @@ export class RootAuthority implements DatacenterAuthority {
     const root = this.#recordOf(found ?? (await provider.createRoot()), provider);
     await state.setRoots(await this.#rootsWith(root, provider, configuration));
     const fields = { provider: configuration.Provider };
-    if (activeRoot === undefined)
+    if (activeRoot === undefined) {
       logger.info("initialized primary datacenter CA with provider", fields);
-    else if (activeRoot.ID !== root.ID)
+    } else if (activeRoot.ID !== root.ID) {
       logger.warn("the CA provider has another root; activated it without cross-signing", fields);
+    }
   }
 
   async maintain(signal: AbortSignal): Promise<void> {
@@ -100,7 +104,10 @@ export class RootAuthority implements DatacenterAuthority {
     };
   }
 
-  /** Returns the active root with the intermediate that the provider needs, and the roots whose certificates can still be valid. */
+  /**
+   * Returns the active root with the intermediate that the provider needs, and the roots whose
+   * certificates can still be valid.
+   */
   async #rootsWith(
     root: CaRoot,
     provider: CaProvider,

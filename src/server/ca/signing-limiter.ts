@@ -1,6 +1,7 @@
 /**
- * Limits how many certificates a server signs (`csr_max_per_second`, `csr_max_concurrent`), because after a rotation all
- * agents send requests within seconds. A request waits for up to half a second for its turn.
+ * Limits how many certificates a server signs (`csr_max_per_second`, `csr_max_concurrent`), because
+ * after a rotation all agents send requests within seconds. A request waits for up to half a second
+ * for its turn.
  */
 import { RollcallError } from "../../errors/index.ts";
 import type { Clock } from "../../platform/index.ts";

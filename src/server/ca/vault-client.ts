@@ -91,8 +91,9 @@ export class VaultClient {
         waitMs = (1000 * (await this.#renewOnce())) / 2;
         failureCount = 0;
       } catch (error) {
-        if (!signal.aborted)
+        if (!signal.aborted) {
           logger.error("cannot renew the token of the CA", { error: messageOf(error) });
+        }
         waitMs = backoffMs((failureCount += 1));
       }
       await pause(
@@ -190,8 +191,9 @@ export class VaultClient {
     if (location === undefined || !isRedirect({ statusCode, location })) return response;
     // A standby names the active node.
     const active = new URL(location, url).href;
-    if (url.startsWith("https:") && !active.startsWith("https:"))
+    if (url.startsWith("https:") && !active.startsWith("https:")) {
       throw new Error("redirect to an address without TLS");
+    }
     return fetchText(platform, { ...sent, url: active }, LIMITS);
   }
 
@@ -217,8 +219,9 @@ export class VaultClient {
 
   #memberOf(body: string, member: string): Fields {
     const document = body === "" ? {} : parseObject(body);
-    if (document === undefined)
+    if (document === undefined) {
       throw new VaultError(this.#settings.address, "the response is not JSON");
+    }
     return (document[member] as Fields | null | undefined) ?? {};
   }
 }

@@ -1,4 +1,7 @@
-/** Derives requests for a login to Vault from the identity that a cloud gives this machine (Vault API: auth methods "aws", "azure", "gcp"). */
+/**
+ * Derives requests for a login to Vault from the identity that a cloud gives this machine (Vault
+ * API: auth methods "aws", "azure", "gcp").
+ */
 import {
   awsEndpoint,
   findAwsCredentials,
@@ -32,7 +35,10 @@ const AWS_VARIABLES: Params = {
 };
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
-/** Signs a request for the caller's identity, which Vault sends to AWS. As in Consul, `type` has no effect, and `role_arn` needs a web identity. */
+/**
+ * Signs a request for the caller's identity, which Vault sends to AWS. As in Consul, `type` has no
+ * effect, and `role_arn` needs a web identity.
+ */
 export async function awsLogin(params: Params, { platform, signal }: Cloud): Promise<object> {
   const { role, header_value } = params;
   const env = (name: string): string | undefined =>
@@ -107,8 +113,9 @@ export async function gcpLogin(params: Params, context: LoginContext): Promise<o
     const path = withQuery("instance/service-accounts/default/identity", query);
     return { role, jwt: await readGceMetadata(context, path) };
   }
-  if (type !== "iam" || sub === undefined)
+  if (type !== "iam" || sub === undefined) {
     throw new Error("use the type gce, or iam with service_account_email");
+  }
   const token = await findGoogleToken(context, "https://www.googleapis.com/auth/cloud-platform");
   const exp = Math.floor(context.platform.clock.wallMs() / 1000) + GCP_JWT_LIFETIME_S;
   const signed = await requestJson(context, {

@@ -1,6 +1,6 @@
 /**
- * Logins to Vault. The parameters of an auth method are those of its login request, or those of Vault Agent, from which the
- * request is derived (Vault docs: "Auto-auth methods").
+ * Logins to Vault. The parameters of an auth method are those of its login request, or those of
+ * Vault Agent, from which the request is derived (Vault docs: "Auto-auth methods").
  */
 import { invalid } from "./ca-settings.ts";
 import type { LoginContext, Params } from "./vault-cloud-login.ts";
@@ -86,17 +86,25 @@ const LITERAL_TYPES: ReadonlyMap<string, string> = new Map(
 const FILE_PARAMS =
   "role_id_file_path secret_id_file_path path token_path filename web_identity_token_file";
 
-/** Checks a new auth method. @throws {RollcallError} `request/refused` */
+/**
+ * Checks a new auth method.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 export function validateLogin(method: AuthMethod): void {
   const params = textsOf(method);
   const derivation = derivationOf(method);
   const required = words(derivation?.required ?? LITERAL_TYPES.get(method.type) ?? "");
   const missing = required.find((name) => params[name] === undefined);
-  if (missing !== undefined)
+  if (missing !== undefined) {
     throw invalid(`auth method ${method.type}: missing '${missing}' value`);
+  }
 }
 
-/** Returns the credentials of the server that a login would use: files, and the identity that a cloud gives its machine. */
+/**
+ * Returns the credentials of the server that a login would use: files, and the identity that a
+ * cloud gives its machine.
+ */
 export function credentialsOf(method: AuthMethod | undefined): readonly string[] {
   if (method === undefined) return [];
   const { type } = method;
@@ -110,7 +118,11 @@ export function credentialsOf(method: AuthMethod | undefined): readonly string[]
   return usesMachine ? [...files, `the ${type} identity of the machine`] : files;
 }
 
-/** Returns the path and the body of a login request. @throws if a credential cannot be read */
+/**
+ * Returns the path and the body of a login request.
+ *
+ * @throws if a credential cannot be read
+ */
 export async function loginRequest(
   method: AuthMethod,
   context: LoginContext,

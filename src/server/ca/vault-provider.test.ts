@@ -1,6 +1,7 @@
 /**
  * The provider against the API of Vault 1.11 and later, and of OpenBao, in virtual time.
  * interop/mesh/vault-ca.test.ts has a real Vault.
+ *
  * @module-tag slow
  */
 import { generateKeyPairSync, X509Certificate, type KeyObject } from "node:crypto";
@@ -32,7 +33,10 @@ const MOUNTS = { Address: "http://vault:8200", RootPKIPath: "root", Intermediate
 const newKey = (): KeyObject => generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
 const bodyOf = ({ body }: SentRequest) => JSON.parse(body) as Record<string, string>;
 
-/** A Vault with a root, a mount that has several issuers, and tokens that last for one hour, and for three with renewals. */
+/**
+ * A Vault with a root, a mount that has several issuers, and tokens that last for one hour, and for
+ * three with renewals.
+ */
 async function setUp(Config: object, machine: SimMachine = {}, others: Routes = {}) {
   const routes: Record<string, Routes[string]> = { ...others };
   const on = (method: string, path: string, content: Routes[string]): void =>
@@ -360,8 +364,9 @@ test("the API cannot make a login send any file, or change the key of a root", (
         reading("/etc/configured"),
       );
   for (const path of ["/etc/stored", "/etc/configured"]) expect(change(path)).not.toThrow();
-  for (const path of ["/etc/shadow", "/run/secrets/app/password"])
+  for (const path of ["/etc/shadow", "/run/secrets/app/password"]) {
     expect(change(path)).toThrow(`a login cannot use ${path}`);
+  }
   const changeTo = (fields: object) => () =>
     validateVaultChange({ ...Config, ...fields }, current, null);
   for (const fields of [
@@ -371,13 +376,15 @@ test("the API cannot make a login send any file, or change the key of a root", (
     login("aws", { sts_endpoint: "http://other" }),
     login("azure", { role: "r", resource: "x" }),
     login("gcp", { role: "r", type: "gce" }),
-  ])
+  ]) {
     expect(changeTo(fields)).toThrow("a login cannot use");
+  }
   for (const fields of [
     login("kubernetes", { role: "r", jwt: "given" }),
     login("aws", { access_key: "a", secret_key: "s" }),
-  ])
+  ]) {
     expect(changeTo(fields)).not.toThrow();
+  }
   expect(change("/etc/stored", 521)).toThrow(
     "cannot update the PrivateKeyBits field without changing RootPKIPath",
   );

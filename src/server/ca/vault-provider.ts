@@ -1,6 +1,7 @@
 /**
- * The provider "vault": two PKI secrets engines of Vault or OpenBao have the keys. That of the root signs intermediates, and
- * that of the datacenter signs leaves. Mounts and role are those of Consul, so that either program can lead.
+ * The provider "vault": two PKI secrets engines of Vault or OpenBao have the keys. That of the root
+ * signs intermediates, and that of the datacenter signs leaves. Mounts and role are those of
+ * Consul, so that either program can lead.
  */
 import { isDeepStrictEqual } from "node:util";
 import { authorityName } from "../../connect/ca/index.ts";
@@ -28,7 +29,10 @@ import {
 import { parseVaultSettings, type Mount, type VaultSettings } from "./vault-settings.ts";
 
 const ROLE = "leaf-cert";
-/** Before version 1.11, Vault replaces the key when it creates a request. It reports this until it has the certificate. */
+/**
+ * Before version 1.11, Vault replaces the key when it creates a request. It reports this until it
+ * has the certificate.
+ */
 const LOST_KEY = "error fetching CA certificate: stored CA information not able to be parsed";
 
 export class VaultProvider implements CaProvider {
@@ -63,8 +67,9 @@ export class VaultProvider implements CaProvider {
 
   isFor(configuration: CaConfiguration): boolean {
     if (configuration === this.#configuration) return true;
-    if (!isDeepStrictEqual({ ...configuration.Config }, { ...this.#configuration.Config }))
+    if (!isDeepStrictEqual({ ...configuration.Config }, { ...this.#configuration.Config })) {
       return false;
+    }
     this.#configuration = configuration;
     return true;
   }
@@ -101,8 +106,9 @@ export class VaultProvider implements CaProvider {
   async findIntermediate(): Promise<string | undefined> {
     const { intermediate } = this.#vault;
     const certificate = await this.#readCertificate(intermediate, "ca/pem");
-    if (certificate === undefined || !this.#isPrepared)
+    if (certificate === undefined || !this.#isPrepared) {
       await this.#prepare(certificate !== undefined);
+    }
     return this.#hasLostKey ? undefined : certificate || undefined;
   }
 
@@ -119,8 +125,9 @@ export class VaultProvider implements CaProvider {
     let certificate;
     try {
       certificate = await sign(this.#pemIn(created, "csr"));
-      if (!isSignedBy(certificate, root))
+      if (!isSignedBy(certificate, root)) {
         throw refused("the intermediate CA was not signed by the active root");
+      }
     } catch (error) {
       // Each attempt would leave a key.
       if (typeof keyId === "string") await this.#try("DELETE", intermediate, `key/${keyId}`);
@@ -166,8 +173,9 @@ export class VaultProvider implements CaProvider {
     const { configuration } = this.#state;
     const { intermediate } = this.#vault;
     const next = configuration.Provider === "vault" ? this.#parse(configuration) : undefined;
-    if (next && [next.root, next.intermediate].some(({ path }) => path === intermediate.path))
+    if (next && [next.root, next.intermediate].some(({ path }) => path === intermediate.path)) {
       return;
+    }
     await this.#client.text(ofMount("DELETE", intermediate, "")).catch((error: unknown) => {
       const fields = { path: intermediate.path, error: messageOf(error) };
       this.#options.logger.warn(
@@ -181,9 +189,9 @@ export class VaultProvider implements CaProvider {
     const { intermediate } = this.#vault;
     const config = { max_lease_ttl: secondsOf(this.#settings.intermediateLifetimeMs) };
     // The policy need not allow this, if the operator manages the mount.
-    if (isMounted)
+    if (isMounted) {
       await this.#client.text(ofMount("POST", intermediate, "/tune", config)).catch(() => {});
-    else await this.#mount(intermediate, "intermediate", config);
+    } else await this.#mount(intermediate, "intermediate", config);
     await this.#call("PUT", intermediate, `roles/${ROLE}`, {
       allow_any_name: true,
       allowed_uri_sans: "spiffe://*",
@@ -200,12 +208,17 @@ export class VaultProvider implements CaProvider {
     this.#isPrepared = true;
   }
 
-  /** Since version 1.11, a mount has several issuers, and the first one stays the default. @param keyIds by issuer */
+  /**
+   * Since version 1.11, a mount has several issuers, and the first one stays the default.
+   *
+   * @param keyIds by issuer
+   */
   async #setDefaultIssuer(keyId: string, keyIds: object): Promise<void> {
     const { intermediate: mount } = this.#vault;
     const [issuer] = Object.entries(keyIds).find(([, id]) => id === keyId) ?? [];
-    if (issuer === undefined)
+    if (issuer === undefined) {
       throw new VaultError(this.#vault.address, `${mount.path} has no issuer for its new key`);
+    }
     const config = await this.#call("GET", mount, "config/issuers");
     const previous = config["default"];
     if (previous === issuer) return;

@@ -1,4 +1,7 @@
-/** The settings of the provider "vault", with Consul's names and error texts (Consul docs: "Vault as a Service Mesh Certificate Authority"). */
+/**
+ * The settings of the provider "vault", with Consul's names and error texts (Consul docs: "Vault as
+ * a Service Mesh Certificate Authority").
+ */
 import { refused } from "../../errors/index.ts";
 import { parseUrl } from "../../http-client/index.ts";
 import { sameRecord, type CaConfiguration } from "../../model/index.ts";
@@ -36,7 +39,10 @@ export interface VaultSettings {
   readonly skipsVerify: boolean;
 }
 
-/** The environment variables that Vault's client reads in Consul, by the setting that they are the default of. */
+/**
+ * The environment variables that Vault's client reads in Consul, by the setting that they are the
+ * default of.
+ */
 const VARIABLES: Readonly<Record<string, string>> = {
   Namespace: "VAULT_NAMESPACE",
   CAFile: "VAULT_CACERT",
@@ -80,7 +86,11 @@ export function parseVaultSettings(
   };
 }
 
-/** Checks new settings. @throws {RollcallError} `request/refused` */
+/**
+ * Checks new settings.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 export function validateVaultSettings(config: Config): void {
   const { address, token, authMethod, root, intermediate, tls } = parseVaultSettings(config);
   const isUrl = /^https?:\/\/./.test(address) && parseUrl(address).kind !== "invalid";
@@ -110,6 +120,7 @@ export function validateVaultSettings(config: Config): void {
 
 /**
  * Checks settings from the API against the earlier ones.
+ *
  * @param ofFiles `connect.ca_config` of this server
  * @throws {RollcallError} `request/refused`
  */
@@ -119,8 +130,8 @@ export function validateVaultChange(next: Config, current: CaConfiguration, ofFi
   const isSameLogin =
     stored.address === given.address && sameRecord(stored.authMethod ?? {}, given.authMethod ?? {});
   const permitted = credentialsOf(authMethodIn(ofFiles));
-  // A new login may use only the credentials that the configuration files name. Without this rule, a token with `operator:write`
-  // could send any secret of the leader to any address.
+  // A new login may use only the credentials that the configuration files name. Without this rule,
+  // a token with `operator:write` could send any secret of the leader to any address.
   const secret = credentialsOf(given.authMethod).find((one) => !permitted.includes(one));
   if (secret !== undefined && !isSameLogin) {
     throw invalid(

@@ -137,7 +137,8 @@ export class Bootstrapper implements Disposable {
       }
     }
 
-    // The leader adds read replicas later: voters that know different ones must write the same entry.
+    // The leader adds read replicas later: voters that know different ones must write the same
+    // entry.
     const voters = alive.filter(({ tags }) => !tags.NonVoter);
     return voters.length < expect ? undefined : voters;
   }

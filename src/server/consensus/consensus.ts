@@ -1,6 +1,7 @@
 /**
- * The replicated log as the rest of the server uses it: commands in one order for all servers, and the leader. Raft
- * implements it (raft-consensus.ts); a development agent uses `inMemoryConsensus`.
+ * The replicated log as the rest of the server uses it: commands in one order for all servers, and
+ * the leader. Raft implements it (raft-consensus.ts); a development agent uses
+ * `inMemoryConsensus`.
  */
 import { refused, RollcallError } from "../../errors/index.ts";
 import { formatLastContact } from "../../go/index.ts";
@@ -35,41 +36,59 @@ export interface Consensus extends AsyncDisposable {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly appliedTerm: number;
-  /** Milliseconds since the last message from a leader: 0 on the leader, undefined if there never was one. */
+  /**
+   * Milliseconds since the last message from a leader: 0 on the leader, undefined if there never
+   * was one.
+   */
   readonly lastContactMs: number | undefined;
-  /** Milliseconds since the store was last known to have all committed entries; undefined if never. */
+  /**
+   * Milliseconds since the store was last known to have all committed entries; undefined if never.
+   */
   readonly stateAgeMs: number | undefined;
   readonly condition: Condition;
   readonly members: readonly RaftMember[];
   /** Index of the configuration entry that defines `members`. */
   readonly membersIndex: number;
   readonly snapshot: { readonly index: number; readonly term: number };
-  /** Returns the milliseconds since a follower's last response to this leader; Infinity if there was none. */
+  /**
+   * Returns the milliseconds since a follower's last response to this leader; Infinity if there was
+   * none.
+   */
   lastResponseMs(id: string): number;
 
   /**
    * Resolves once the command is applied to this server's store.
-   * @throws {RollcallError} with Raft's message, if this server is not the leader or loses leadership. In the second
-   *   case the command may still be applied.
+   *
+   * @throws {RollcallError} with Raft's message, if this server is not the leader or loses
+   *   leadership. In the second case the command may still be applied.
    */
   apply(command: Command, stamp?: CommandStamp): Promise<ApplyResult>;
   /** Resolves once all commands proposed earlier are applied here. */
   barrier(): Promise<void>;
   /**
-   * Resolves once this server has confirmed its leadership after the call, and its store contains all acknowledged
-   * writes.
+   * Resolves once this server has confirmed its leadership after the call, and its store contains
+   * all acknowledged writes.
+   *
    * @param safety "lease" needs no messages while the leader's lease is valid; default: "round"
    */
   confirm(safety?: ReadIndexRequest["safety"]): Promise<void>;
-  /** Like `confirm`, on a server that does not lead. Resolves to false if no leader responds, or this server is too far behind. */
+  /**
+   * Like `confirm`, on a server that does not lead. Resolves to false if no leader responds, or
+   * this server is too far behind.
+   */
   followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean>;
-  /** Returns the index that a follower must apply before it reads. @throws {RollcallError} `raft/no-leader` */
+  /**
+   * Returns the index that a follower must apply before it reads.
+   *
+   * @throws {RollcallError} `raft/no-leader`
+   */
   serveReadIndex(request: ReadIndexRequest): Promise<number>;
   /** Resolves once the configuration change is committed. */
   change(change: Change): Promise<void>;
   transferLeadership(to?: string): Promise<void>;
   /**
    * Replaces the state of the whole cluster.
+   *
    * @param slices the encoded state, known to be decodable
    * @param index the snapshot's index in its original cluster
    * @param install installs the decoded state in this server's store
@@ -81,7 +100,10 @@ export interface Consensus extends AsyncDisposable {
   subscribe(listener: () => void): Disposable;
   /** Calls the listener after each change of the condition's `kind` or `hasState`. */
   onCondition(listener: () => void): Disposable;
-  /** Reports that a majority has another state. This server gives up the lead, and repairs itself. Resolves once that is durable. */
+  /**
+   * Reports that a majority has another state. This server gives up the lead, and repairs itself.
+   * Resolves once that is durable.
+   */
   markDamaged(reason: string): Promise<void>;
 }
 
@@ -153,18 +175,22 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
 }
 
 /**
- * The longest time between two heartbeats of a leader. Each wakes all servers. Followers that run Consul have an autopilot too, which
- * reports a server as unhealthy after 200 ms without contact.
+ * The longest time between two heartbeats of a leader. Each wakes all servers. Followers that run
+ * Consul have an autopilot too, which reports a server as unhealthy after 200 ms without contact.
  */
 export const HEARTBEAT_INTERVAL_MS = 180;
 
 /**
- * The last contact to a leader that a read replica reports: a year ago. Consul ignores its tag, and would promote it once
- * it is healthy. Consul 1.16 reads "never" as 0. Our autopilot measures that contact itself.
+ * The last contact to a leader that a read replica reports: a year ago. Consul ignores its tag, and
+ * would promote it once it is healthy. Consul 1.16 reads "never" as 0. Our autopilot measures that
+ * contact itself.
  */
 export const REPLICA_CONTACT_MS = 365 * 86_400_000;
 
-/** @param excess why the state does not fit this server. Autopilot then promotes it no more than one that is behind */
+/**
+ * @param excess why the state does not fit this server. Autopilot then promotes it no more than one
+ *   that is behind
+ */
 export function raftStatsOf(
   consensus: Consensus,
   isReadReplica: boolean,

@@ -1,6 +1,7 @@
 /**
- * Log entries that no server of this cluster would write. They must have the same effect on every server, also on one that
- * restores a snapshot in between, and none may stop a server. `FUZZ_RUNS` sets the number of entries, `SEED` the seed.
+ * Log entries that no server of this cluster would write. They must have the same effect on every
+ * server, also on one that restores a snapshot in between, and none may stop a server. `FUZZ_RUNS`
+ * sets the number of entries, `SEED` the seed.
  */
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
@@ -116,7 +117,10 @@ function hostileExtensions(random: RandomBytes): Uint8Array {
   return random.below(4) === 0 ? random.noise() : Uint8Array.from(position);
 }
 
-/** Returns the result as text. Fails if the entry was skipped because of a bug instead of malformed bytes. */
+/**
+ * Returns the result as text. Fails if the entry was skipped because of a bug instead of malformed
+ * bytes.
+ */
 function outcomeOf(result: ApplyResult): string {
   if (result.kind === "done") return "done";
   const { cause } = result.error;

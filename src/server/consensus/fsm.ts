@@ -1,4 +1,7 @@
-/** Raft's finite state machine over the state store: decodes and applies commands, saves and restores snapshots. */
+/**
+ * Raft's finite state machine over the state store: decodes and applies commands, saves and
+ * restores snapshots.
+ */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Command, SkipsType } from "../../model/index.ts";
 import { noLogger, type Logger, type Random, type Scheduler } from "../../platform/index.ts";
@@ -26,7 +29,10 @@ interface FsmOptions {
   readonly rules?: Pick<ServerRules, "faultOfCommand">;
   readonly store: Store;
   readonly random: Random;
-  /** If given, decoding a snapshot yields to the event loop more often. A server that answers requests needs this. */
+  /**
+   * If given, decoding a snapshot yields to the event loop more often. A server that answers
+   * requests needs this.
+   */
   readonly scheduler?: Scheduler;
   readonly logger?: Logger;
   readonly skipsType?: SkipsType;
@@ -36,19 +42,27 @@ interface FsmOptions {
 export interface Fsm {
   readonly applyCommand: Store["apply"];
   /**
-   * No server stores an entry that it cannot decode: see `faultOf` and `entriesOf`. If decoding fails all the same, as for the chunks
-   * of a hostile writer, all servers skip the entry. Any other exception of `apply` reaches Raft, which treats this server as damaged.
+   * No server stores an entry that it cannot decode: see `faultOf` and `entriesOf`. If decoding
+   * fails all the same, as for the chunks of a hostile writer, all servers skip the entry. Any
+   * other exception of `apply` reaches Raft, which treats this server as damaged.
    */
   readonly stateMachine: StateMachine<ApplyResult>;
   /** Returns the current state; later commands do not change it. */
   readonly content: () => SnapshotContent;
   /** Replaces the store's state. */
   readonly install: (content: SnapshotContent) => void;
-  /** Encodes a command as log entries: several if it is too large for one. @throws {RollcallError} `request/too-large` */
+  /**
+   * Encodes a command as log entries: several if it is too large for one.
+   *
+   * @throws {RollcallError} `request/too-large`
+   */
   readonly entriesOf: (command: Command, stamp?: CommandStamp) => readonly CommandChunk[];
 }
 
-/** Result of an entry without an effect: a chunk of a large command, or an unknown command that may be ignored. */
+/**
+ * Result of an entry without an effect: a chunk of a large command, or an unknown command that may
+ * be ignored.
+ */
 const NOTHING_DONE: ApplyResult = {
   kind: "done",
   value: null,
@@ -91,8 +105,9 @@ export function createFsm({
     return { kind: "refused", error: new RollcallError("request/refused", text, { cause: error }) };
   };
 
-  // Consul's leaders validate a template only when they apply it. So its refusal is usually right, but an earlier version has
-  // another language, and may have stored the query. Invalid templates have their own count, so that they cannot hide other skips.
+  // Consul's leaders validate a template only when they apply it. So its refusal is usually right,
+  // but an earlier version has another language, and may have stored the query. Invalid templates
+  // have their own count, so that they cannot hide other skips.
   let templateCount = 0;
   const reportTemplate = (index: number, command: Command, result: ApplyResult): void => {
     if (command.type !== "PreparedQuery" || result.kind !== "refused") return;
@@ -166,15 +181,16 @@ export function createFsm({
 export function skipTypes(types: readonly number[], logger: Logger): SkipsType {
   const unseen = new Set(types);
   return (type) => {
-    if (unseen.delete(type))
+    if (unseen.delete(type)) {
       logger.warn("dropping records of a later version of Consul (skip_record_types)", { type });
+    }
     return types.includes(type);
   };
 }
 
 /**
- * Returns whether a command only concerns keys. Commands on keys have no maps and no free-form values, so they stay within the
- * limits of the decoder.
+ * Returns whether a command only concerns keys. Commands on keys have no maps and no free-form
+ * values, so they stay within the limits of the decoder.
  */
 const hasOnlyKeys = ({ type, body }: Command): boolean =>
   type === "KVS" || (type === "Txn" && (body.Ops ?? []).every(({ KV }) => KV !== null));

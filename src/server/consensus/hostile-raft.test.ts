@@ -1,5 +1,6 @@
 /**
  * Raft messages to port 8300 from a host that is no server, or from a hostile server of the pool.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -58,7 +59,11 @@ async function start() {
   return { platform, server, warnings };
 }
 
-/** Sends a request. @returns whether the server closed the connection */
+/**
+ * Sends a request.
+ *
+ * @returns whether the server closed the connection
+ */
 async function send(
   { clock, network: ownNetwork }: SimPlatform,
   request: RaftRequest,

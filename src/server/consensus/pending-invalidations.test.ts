@@ -11,7 +11,9 @@ const lockOp = (Key: string): TxnOp => ({
   KV: { Verb: "lock", DirEnt: { ...ZERO_KV_ENTRY, Key, Session: HOLDER }, HasEmptyResult: false },
 });
 
-/** A session of the node n1 holds the key "lock". Proposed commands stay in flight until `commit`. */
+/**
+ * A session of the node n1 holds the key "lock". Proposed commands stay in flight until `commit`.
+ */
 function setUp() {
   const { apply, store, platform } = endpointsUnderTest();
   apply({ type: "Register", body: registration("n1") });

@@ -1,10 +1,11 @@
 /**
- * Commands in flight that may invalidate sessions: proposed, but not applied yet. An invalidation starts a lock delay
- * when it is applied. An `acquire` whose command followed it in the log would get the lock during that delay. So the
- * leader waits for the invalidation before it checks the delay and proposes the acquire.
+ * Commands in flight that may invalidate sessions: proposed, but not applied yet. An invalidation
+ * starts a lock delay when it is applied. An `acquire` whose command followed it in the log would
+ * get the lock during that delay. So the leader waits for the invalidation before it checks the
+ * delay and proposes the acquire.
  *
- * Consul checks the delay only when a request arrives. The log commands are the same as Consul's, so mixed clusters apply
- * them equally.
+ * Consul checks the delay only when a request arrives. The log commands are the same as Consul's,
+ * so mixed clusters apply them equally.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { foldCase, isTxnWrite, type Command, type Session, type TxnOp } from "../../model/index.ts";
@@ -12,12 +13,17 @@ import type { Scheduler } from "../../platform/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { ReadView, Store } from "../state/index.ts";
 
-/** Identifies the sessions that a command may invalidate: one session, or all sessions of a node. */
+/**
+ * Identifies the sessions that a command may invalidate: one session, or all sessions of a node.
+ */
 const sessionTarget = (id: string): string => `session ${foldCase(id)}`;
 const nodeTarget = (name: string): string => `node ${foldCase(name)}`;
 const nodeIdTarget = (id: string): string => `node ID ${foldCase(id)}`;
 
-/** Acquires in flight that one call of `wait` examines. If its keys have more, it waits for one of them to be applied. */
+/**
+ * Acquires in flight that one call of `wait` examines. If its keys have more, it waits for one of
+ * them to be applied.
+ */
 const LOCKERS_MAX = 1024;
 
 interface Locker {
@@ -51,10 +57,12 @@ export class PendingInvalidations {
   }
 
   /**
-   * Waits until no command in flight may release one of these keys by an invalidation. Returns undefined if there is no
-   * such command: the caller must then propose its own command without an `await` in between.
+   * Waits until no command in flight may release one of these keys by an invalidation. Returns
+   * undefined if there is no such command: the caller must then propose its own command without an
+   * `await` in between.
    *
-   * @param ops the operations of the caller's transaction. They may invalidate a session that gets a lock from a command in flight
+   * @param ops the operations of the caller's transaction. They may invalidate a session that gets
+   *   a lock from a command in flight
    * @throws {RollcallError} `raft/no-leader` if such a command fails: it may be applied later
    */
   wait(keys: readonly string[], ops: readonly TxnOp[]): Promise<void> | undefined {

@@ -1,6 +1,7 @@
 /**
- * The replicated log of a server: Raft over the state store. Raft runs from the start, without any members in a server
- * that is not bootstrapped yet; `bootstrap` makes it a member of a new cluster.
+ * The replicated log of a server: Raft over the state store. Raft runs from the start, without any
+ * members in a server that is not bootstrapped yet; `bootstrap` makes it a member of a new
+ * cluster.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Command } from "../../model/index.ts";
@@ -29,7 +30,10 @@ const HEARTBEAT_TIMEOUT_MS = 1000;
 const ELECTION_TIMEOUT_MS = 1000;
 const LEASE_TIMEOUT_MS = 500;
 const COMMIT_TIMEOUT_MS = 50;
-/** Wakes the blocking queries of followers at once, without an additional message for each write of a series. */
+/**
+ * Wakes the blocking queries of followers at once, without an additional message for each write of
+ * a series.
+ */
 const COMMIT_PAUSE_MS = 5;
 
 const LIMITS = {
@@ -43,8 +47,9 @@ const LIMITS = {
 const STARTING: Condition = { kind: "behind", reason: "it is starting", hasState: false };
 
 /**
- * A follower that lacks processor time falls behind its leader, but a leader has nothing to fall behind. It is not `stalled`, because
- * it would then hand the lead to a server that probably has the same limit.
+ * A follower that lacks processor time falls behind its leader, but a leader has nothing to fall
+ * behind. It is not `stalled`, because it would then hand the lead to a server that probably has
+ * the same limit.
  */
 const STARVED: Condition = {
   kind: "behind",
@@ -66,7 +71,9 @@ export interface RaftConsensusOptions {
     readonly snapshotIntervalMs: number;
     readonly trailingLogs: number;
   };
-  /** Returns a server's current address, which can be newer than the one in the Raft configuration. */
+  /**
+   * Returns a server's current address, which can be newer than the one in the Raft configuration.
+   */
   readonly addressOf: (id: string, configured: string | undefined) => string | undefined;
   readonly supportsPreVote: (id: string) => boolean;
   readonly requestReadIndex: NonNullable<RaftOptions<ApplyResult>["requestReadIndex"]>;
@@ -229,6 +236,7 @@ export class RaftConsensus implements Consensus {
 
   /**
    * Bootstraps a new cluster. All its servers write the same configuration.
+   *
    * @returns false if this server already has a log; nothing is changed then
    */
   async bootstrap(servers: readonly Peer[]): Promise<boolean> {
@@ -330,7 +338,10 @@ export class RaftConsensus implements Consensus {
 /** Reasons for which Raft refuses a command before it is in the log. */
 const NEVER_PROPOSED: ReadonlySet<RaftError["reason"]> = new Set(["notLeader", "transferring"]);
 
-/** Only commands that were never proposed get `raft/no-leader`, which callers retry until there is a leader. */
+/**
+ * Only commands that were never proposed get `raft/no-leader`, which callers retry until there is a
+ * leader.
+ */
 export function errorOfRefusal(refusal: RaftError): RollcallError {
   if (!NEVER_PROPOSED.has(refusal.reason)) return requestRefused(refusal);
   return new RollcallError("raft/no-leader", undefined, { cause: refusal });

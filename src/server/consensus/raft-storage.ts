@@ -42,7 +42,9 @@ export async function openRaftStorage(
 
 /**
  * Opens the storage and recovers the cluster from an operator's `raft/peers.json`, if there is one.
- * @throws {RollcallError} `disk/failed`; `config/invalid` with Consul's text for an invalid peers.json, which is kept
+ *
+ * @throws {RollcallError} `disk/failed`; `config/invalid` with Consul's text for an invalid
+ *   peers.json, which is kept
  */
 export async function openRecoveredRaftStorage(
   platform: Platform,

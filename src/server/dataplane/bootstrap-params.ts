@@ -16,7 +16,11 @@ const KINDS = [
   "api-gateway",
 ];
 
-/** Needs `service:read` for the proxy. @throws {GrpcError} with Consul's texts */
+/**
+ * Needs `service:read` for the proxy.
+ *
+ * @throws {GrpcError} with Consul's texts
+ */
 export async function readBootstrapParams(
   context: DataplaneContext,
   { NodeID, NodeName, ServiceID, ...scope }: ProxyQuery,

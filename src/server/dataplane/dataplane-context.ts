@@ -1,4 +1,7 @@
-/** The parts of a server that the services for dataplanes use, and the checks that all their methods share. */
+/**
+ * The parts of a server that the services for dataplanes use, and the checks that all their methods
+ * share.
+ */
 import type { PermissionSource, ResolvedToken } from "../../acl/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { RollcallError, type ErrorCode } from "../../errors/index.ts";
@@ -8,7 +11,10 @@ import type { Clock } from "../../platform/index.ts";
 import { TOKEN_METADATA, type Delegate, type KnownServer } from "../../rpc/index.ts";
 import type { Store } from "../state/index.ts";
 
-/** Answers a DNS message like the DNS port; undefined if it is dropped. A reply for TCP starts with its length. */
+/**
+ * Answers a DNS message like the DNS port; undefined if it is dropped. A reply for TCP starts with
+ * its length.
+ */
 export type AnswerDns = (
   message: Uint8Array,
   transport: "udp" | "tcp",
@@ -35,6 +41,7 @@ export interface DataplaneContext {
 
 /**
  * Must precede each read of the store, without a wait between them.
+ *
  * @throws {GrpcError} with the status after which a dataplane tries the next server
  */
 export function requireOwnState({ usesOwnState }: DataplaneContext): void {
@@ -51,7 +58,11 @@ export const rethrowAs =
     throw status === undefined ? error : new GrpcError(status, (error as Error).message);
   };
 
-/** Returns the token of a call; undefined if access control is disabled. @throws {GrpcError} for an unknown token */
+/**
+ * Returns the token of a call; undefined if access control is disabled.
+ *
+ * @throws {GrpcError} for an unknown token
+ */
 export async function callerOf(
   { tokens }: DataplaneContext,
   call: Call,
@@ -63,7 +74,11 @@ export async function callerOf(
   }
 }
 
-/** Accepts a call with any token but the anonymous one, and returns it. @throws {GrpcError} with Consul's text */
+/**
+ * Accepts a call with any token but the anonymous one, and returns it.
+ *
+ * @throws {GrpcError} with Consul's text
+ */
 export async function acceptAnyToken(
   context: DataplaneContext,
   call: Call,

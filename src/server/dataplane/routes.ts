@@ -1,4 +1,7 @@
-/** The methods for dataplanes, with the statuses and texts of Consul's errors (Consul: agent/grpc-external/services). */
+/**
+ * The methods for dataplanes, with the statuses and texts of Consul's errors (Consul:
+ * agent/grpc-external/services).
+ */
 import { RollcallError } from "../../errors/index.ts";
 import {
   encode,
@@ -57,7 +60,9 @@ export function dataplaneRoutes(context: DataplaneContext): Record<"read" | "wri
 }
 
 /**
- * Returns the route of a method that sends a value, and again after each change, as long as the token exists and the store may be read.
+ * Returns the route of a method that sends a value, and again after each change, as long as the
+ * token exists and the store may be read.
+ *
  * @param open returns the function that reads the value
  */
 const watchRoute = <Request, Response>(
@@ -161,8 +166,9 @@ function caRoutes(context: DataplaneContext): readonly [watchRoots: Route, sign:
 }
 
 /**
- * The caller needs a token, because peers reach this port too. Lookups use it if it may read the whole catalog. Otherwise they use
- * the DNS token of the server, as in Consul 1.16, so that a weak token loses no answers.
+ * The caller needs a token, because peers reach this port too. Lookups use it if it may read the
+ * whole catalog. Otherwise they use the DNS token of the server, as in Consul 1.16, so that a weak
+ * token loses no answers.
  */
 const dnsRoute = (context: DataplaneContext): Route =>
   unaryRoute(proto.QUERY, async ({ Message, Protocol }, call) => {

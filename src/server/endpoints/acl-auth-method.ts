@@ -85,16 +85,17 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
   },
   "ACL.BindingRuleDelete": async (context, { BindingRuleID }) => {
     requireLookupId(BindingRuleID, "binding rule");
-    if (context.store.view().acl.bindingRule(BindingRuleID) === undefined)
+    if (context.store.view().acl.bindingRule(BindingRuleID) === undefined) {
       reportMissing(context, "binding rule");
-    else valueOf(await context.apply(aclCommand.deleteBindingRules(BindingRuleID)));
+    } else valueOf(await context.apply(aclCommand.deleteBindingRules(BindingRuleID)));
     return true;
   },
 };
 
 /**
- * Deletes tokens that were created while the auth method had another `TokenLocality`: the log command deletes only those with its
- * current one. A secondary datacenter keeps the global tokens, which belong to an auth method of the primary one.
+ * Deletes tokens that were created while the auth method had another `TokenLocality`: the log
+ * command deletes only those with its current one. A secondary datacenter keeps the global tokens,
+ * which belong to an auth method of the primary one.
  */
 async function deleteOldTokens(
   context: EndpointContext,
@@ -190,7 +191,8 @@ export function checkedBindingRule(
   }
   const fault = logins.bindingRuleFault(rule, method);
   if (fault !== undefined) throw refused(fault);
-  if (rule.BindType.endsWith("policy"))
+  if (rule.BindType.endsWith("policy")) {
     requireTemplateSupport(context, `Binding rules of the type ${rule.BindType}`);
+  }
   return rule;
 }

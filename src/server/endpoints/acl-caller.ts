@@ -1,6 +1,6 @@
 /**
- * ACL methods that depend on the permissions of the caller's own token. Agents call them to authorize requests that they
- * handle without a server.
+ * ACL methods that depend on the permissions of the caller's own token. Agents call them to
+ * authorize requests that they handle without a server.
  */
 import { parseAccess } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
@@ -37,7 +37,11 @@ export const aclCallerHandlers: Pick<
   "ACL.Record": (context, query) => aclOf(context).record(query),
 };
 
-/** Returns the token of a request from the state store. @throws {RollcallError} `request/forbidden` */
+/**
+ * Returns the token of a request from the state store.
+ *
+ * @throws {RollcallError} `request/forbidden`
+ */
 export function callerOf({ store, platform }: EndpointContext, secret: string): AclToken {
   const token = store.view().acl.tokenBySecret(secret);
   if (token !== undefined && !isExpired(token, platform.clock.wallMs())) return token;
@@ -50,7 +54,11 @@ function linkedPolicies(acl: AclView, { Policies, Roles }: AclToken): ReadonlySe
   return new Set([...(Policies ?? []), ...ofRoles].map(({ ID }) => ID));
 }
 
-/** Returns the records with these IDs. @throws {RollcallError} `request/forbidden` unless all are linked */
+/**
+ * Returns the records with these IDs.
+ *
+ * @throws {RollcallError} `request/forbidden` unless all are linked
+ */
 function requireLinked<T>(
   ids: readonly string[] | null,
   linked: ReadonlySet<string>,

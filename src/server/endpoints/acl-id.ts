@@ -23,7 +23,11 @@ export function requireLookupId(id: string, noun: string, prefix = ""): void {
   if (fault !== undefined) throw refused(`${prefix}failed acl ${noun} lookup: ${fault}`);
 }
 
-/** Consul 1.8 has no such error: its reads return no record, and its deletes succeed. @throws {RollcallError} `request/forbidden` */
+/**
+ * Consul 1.8 has no such error: its reads return no record, and its deletes succeed.
+ *
+ * @throws {RollcallError} `request/forbidden`
+ */
 export function reportMissing({ gates }: EndpointContext, noun: string): void {
   if (!gates.isOpen("ACLs of Consul 1.16")) return;
   throw new RollcallError("request/forbidden", `${noun} does not exist: ACL not found`);

@@ -1,6 +1,7 @@
 /**
- * Makes the deletion of the token `acl.tokens.initial_management` last. Each new leader creates that token if it is missing, so a leaked
- * secret would return. The deletion therefore leaves the hash of the secret in the system metadata, which snapshots contain too.
+ * Makes the deletion of the token `acl.tokens.initial_management` last. Each new leader creates
+ * that token if it is missing, so a leaked secret would return. The deletion therefore leaves the
+ * hash of the secret in the system metadata, which snapshots contain too.
  */
 import { createHash } from "node:crypto";
 import type { AclToken } from "../../model/index.ts";
@@ -17,7 +18,10 @@ export const isDescribedAsInitial = ({ Description }: AclToken): boolean =>
 export const deletedSecretKey = (secret: string): string =>
   `deleted-initial-token-${createHash("sha256").update(secret).digest("hex")}`;
 
-/** Marks the secret of an initial token. Call it before the deletion: a new leader between both writes must not create the token. */
+/**
+ * Marks the secret of an initial token. Call it before the deletion: a new leader between both
+ * writes must not create the token.
+ */
 export async function markInitialTokenDeleted(
   context: EndpointContext,
   token: AclToken,

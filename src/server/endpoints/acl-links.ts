@@ -1,4 +1,7 @@
-/** The parts that tokens and roles have in common: links to policies, identities and templated policies. */
+/**
+ * The parts that tokens and roles have in common: links to policies, identities and templated
+ * policies.
+ */
 import { templatedPolicy } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";

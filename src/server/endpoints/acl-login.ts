@@ -82,11 +82,12 @@ export const aclLoginHandlers: Pick<
   },
   "ACL.Logout": async (context, { Token = "" }) => {
     const { AccessorID, AuthMethod } = callerOf(context, Token);
-    if (AuthMethod === "")
+    if (AuthMethod === "") {
       throw new RollcallError(
         "request/forbidden",
         "Permission denied: token wasn't created via login",
       );
+    }
     valueOf(await context.apply(aclCommand.deleteTokens(AccessorID), { accessorId: AccessorID }));
     return true;
   },
@@ -127,7 +128,8 @@ async function createLoginToken(
   },
 ): Promise<AclToken> {
   const { acl } = context.store.view();
-  // The provider had time to respond. A token must not outlive its auth method, which deletes its tokens.
+  // The provider had time to respond. A token must not outlive its auth method, which deletes its
+  // tokens.
   if (acl.authMethod(method.Name)?.ModifyIndex !== method.ModifyIndex) {
     throw refused("The auth method has changed during the login");
   }
@@ -174,7 +176,10 @@ async function createLoginToken(
   return context.store.view().acl.token(token.AccessorID) ?? token;
 }
 
-/** Returns a token with all permissions. Consul 1.8 gives it a type, which makes it visible in the API of legacy tokens. */
+/**
+ * Returns a token with all permissions. Consul 1.8 gives it a type, which makes it visible in the
+ * API of legacy tokens.
+ */
 export function managementToken(
   gates: EndpointContext["gates"],
   identity: Pick<AclToken, "AccessorID" | "SecretID" | "CreateTime" | "Description">,

@@ -54,8 +54,9 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
       return "";
     }
     const name = BUILT_IN_POLICIES.get(policy.ID);
-    if (name !== undefined)
+    if (name !== undefined) {
       throw refused(`Delete operation not permitted on the builtin ${name} policy`);
+    }
     valueOf(await context.apply(aclCommand.deletePolicies(policy.ID)));
     return policy.Name;
   },

@@ -1,9 +1,11 @@
 /**
- * ACL.Restore: the write of an undo. Unlike an update, it can create a policy, role or binding rule with a given ID, and uses
- * check-and-set. A deletion leaves the links of tokens and roles in the state store, so they apply again when the ID returns.
+ * ACL.Restore: the write of an undo. Unlike an update, it can create a policy, role or binding rule
+ * with a given ID, and uses check-and-set. A deletion leaves the links of tokens and roles in the
+ * state store, so they apply again when the ID returns.
  *
- * It proposes only commands that Consul also writes, and so needs no feature gate. `acl.ts` runs the changes of one ID one after the
- * other, so no other change comes between the comparison of the index and the write.
+ * It proposes only commands that Consul also writes, and so needs no feature gate. `acl.ts` runs
+ * the changes of one ID one after the other, so no other change comes between the comparison of the
+ * index and the write.
  */
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
@@ -28,14 +30,17 @@ export const restoredIdOf = ({ Policy, Role, BindingRule }: AclRestore): string 
 
 export const restoreAclRecord: Handler<"ACL.Restore"> = async (context, { Restore: request }) => {
   const { Policy, Role, BindingRule, Index, Delete, DryRun } = request;
-  // Lookups ignore the case of an ID, but filters and the links of tokens compare its spelling, which servers create in lower case.
+  // Lookups ignore the case of an ID, but filters and the links of tokens compare its spelling,
+  // which servers create in lower case.
   const id = restoredIdOf(request).toLowerCase();
-  if ([Policy, Role, BindingRule].filter(Boolean).length !== 1 || validateUuid(id) !== undefined)
+  if ([Policy, Role, BindingRule].filter(Boolean).length !== 1 || validateUuid(id) !== undefined) {
     throw refused("Invalid restore: set one of Policy, Role and BindingRule, with its ID");
+  }
   const { acl } = context.store.view();
   const known = Policy ? acl.policy(id) : Role ? acl.role(id) : acl.bindingRule(id);
-  if (id.startsWith(RESERVED_ID_PREFIX) && (Delete || known === undefined))
+  if (id.startsWith(RESERVED_ID_PREFIX) && (Delete || known === undefined)) {
     throw refused("built-in policies can be neither created nor deleted");
+  }
   if ((known?.ModifyIndex ?? 0) !== Index) return false;
   const { deletePolicies, deleteRoles, deleteBindingRules } = aclCommand;
   const remove = Policy ? deletePolicies : Role ? deleteRoles : deleteBindingRules;
@@ -44,7 +49,11 @@ export const restoreAclRecord: Handler<"ACL.Restore"> = async (context, { Restor
   return true;
 };
 
-/** Checks the record as its update does. @throws {RollcallError} `request/refused` */
+/**
+ * Checks the record as its update does.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 async function buildWrite(
   context: EndpointContext,
   { Policy, Role, BindingRule }: AclRestore,
@@ -68,24 +77,31 @@ async function buildWrite(
 }
 
 /**
- * Returns each link of a role once. The links to deleted policies stay, so that a role and its policy can be restored in any order.
+ * Returns each link of a role once. The links to deleted policies stay, so that a role and its
+ * policy can be restored in any order.
  *
- * The state store of Consul refuses a role with a link that is not a UUID, while ours accepts it. Such a role would exist on only some
- * servers of a mixed cluster, so the leader refuses it.
+ * The state store of Consul refuses a role with a link that is not a UUID, while ours accepts it.
+ * Such a role would exist on only some servers of a mixed cluster, so the leader refuses it.
+ *
  * @throws {RollcallError} `request/refused`
  */
 function checkedLinks(links: readonly AclLink[] | null, acl: AclView): readonly AclLink[] | null {
   const byId = new Map<string, AclLink>();
   for (const link of links ?? []) {
-    if (validateUuid(link.ID) !== undefined)
+    if (validateUuid(link.ID) !== undefined) {
       throw refused(`Invalid restore: the policy ID ${goQuote(link.ID)} of the role is not a UUID`);
+    }
     const { ID, Name } = acl.policy(link.ID) ?? { ...link, ID: link.ID.toLowerCase() };
     byId.set(ID, { ID, Name });
   }
   return listOrNull([...byId.values()]);
 }
 
-/** Returns a lookup in which `record` exists. @throws {RollcallError} `request/refused` if another record has its name */
+/**
+ * Returns a lookup in which `record` exists.
+ *
+ * @throws {RollcallError} `request/refused` if another record has its name
+ */
 function lookupWith<T extends NamedRecord>(
   record: T,
   noun: "policy" | "role",

@@ -65,8 +65,9 @@ export function newTokenIds(context: EndpointContext, acl: AclView, given: Token
     const id = given[field];
     if (id === "") continue;
     const fault = (text: string): Error => refused(`Invalid Token: ${field} ${text}`);
-    if (id.startsWith(RESERVED_ID_PREFIX))
+    if (id.startsWith(RESERVED_ID_PREFIX)) {
       throw fault(`- UUIDs with the prefix ${goQuote(RESERVED_ID_PREFIX)} are reserved`);
+    }
     if (validateUuid(id) !== undefined) throw fault("- not a valid UUID");
     if (isUsed(id)) throw fault("is already in use");
   }
@@ -130,7 +131,10 @@ function updatedToken({ store, platform }: EndpointContext, given: AclToken): Ac
   };
 }
 
-/** @throws {RollcallError} `request/refused` for the anonymous token, and the token of the request itself */
+/**
+ * @throws {RollcallError} `request/refused` for the anonymous token, and the token of the request
+ *   itself
+ */
 export function requireDeletable(accessor: string, caller: string): void {
   if (accessor === ANONYMOUS_ACCESSOR_ID) {
     throw refused("Delete operation not permitted on the anonymous token");

@@ -99,10 +99,11 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
       requireAccess(await aclOf(context).tokens.resolve(args.Token), "acl", "", "read");
     if (isByAccessor) await authorize();
     // A client agent asks the leader after "not found", but applies its down policy after an error.
-    else
+    else {
       await aclOf(context)
         .tokens.waitForReplication(args.TokenID)
         ?.catch(() => {});
+    }
     const answer = await readToken(context, args, signal);
     // The caller can have lost its permission while the query waited.
     if (isByAccessor && args.MinQueryIndex > 0) await authorize();
@@ -211,7 +212,10 @@ const redacted = <T extends AclToken | AclTokenListStub>(token: T): T => ({
   SecretID: REDACTED_SECRET,
 });
 
-/** Returns a token in the form of Consul before 1.4; nothing for a token that this form cannot express. */
+/**
+ * Returns a token in the form of Consul before 1.4; nothing for a token that this form cannot
+ * express.
+ */
 function legacyOf(token: AclToken): readonly LegacyAcl[] {
   const { SecretID, Description, Type = "", Rules, CreateIndex, ModifyIndex } = token;
   if (Type === "") return [];

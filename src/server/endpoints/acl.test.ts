@@ -1,4 +1,7 @@
-/** ACL methods whose behavior the recorded HTTP requests (interop/consul-1.8/acl-fixtures.test.ts) do not show. */
+/**
+ * ACL methods whose behavior the recorded HTTP requests (interop/consul-1.8/acl-fixtures.test.ts)
+ * do not show.
+ */
 import { generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
 import { HOUR } from "../../go/index.ts";

@@ -21,8 +21,9 @@ const HANDLERS: Handlers<"ACL"> = {
 };
 
 /**
- * The ID of the record that a method changes; "" for a new one. The changes of a record run one after the other. Otherwise, an update
- * would restore a record whose deletion is in the log, but not applied yet.
+ * The ID of the record that a method changes; "" for a new one. The changes of a record run one
+ * after the other. Otherwise, an update would restore a record whose deletion is in the log, but
+ * not applied yet.
  */
 const CHANGED_IDS: {
   readonly [M in MethodName]?: (args: Methods[M]["args"], context: EndpointContext) => string;

@@ -2,7 +2,10 @@
 import type { Store } from "../state/index.ts";
 import type { EndpointContext } from "./handler.ts";
 
-/** `mesh` is for all config entries and intentions, which depend on each other. The others are for the record with an ID. */
+/**
+ * `mesh` is for all config entries and intentions, which depend on each other. The others are for
+ * the record with an ID.
+ */
 type QueueName = "mesh" | `${"acl" | "query"} ${string}`;
 
 /** The last write of each queue. */

@@ -1,6 +1,7 @@
 /**
- * The tasks of agents, on the leader; `model/agent-task.ts` describes them. They are in memory only, and for some seconds:
- * a client knows the outcome, and no forgotten task changes anything later.
+ * The tasks of agents, on the leader; `model/agent-task.ts` describes them. They are in memory
+ * only, and for some seconds: a client knows the outcome, and no forgotten task changes anything
+ * later.
  */
 import { refused, type RollcallError } from "../../errors/index.ts";
 import { createUuid, foldCase, ZERO_AGENT_TASK, type AgentTask } from "../../model/index.ts";
@@ -31,7 +32,11 @@ export class AgentTasks {
     this.#options = options;
   }
 
-  /** Resolves when the agent of the node has reported success. @throws {RollcallError} its error, or that of the timeout */
+  /**
+   * Resolves when the agent of the node has reported success.
+   *
+   * @throws {RollcallError} its error, or that of the timeout
+   */
   run(node: string, change: Omit<AgentTask, "ID">): Promise<void> {
     const { clock, random, notify } = this.#options;
     const ID = createUuid(random.bytes(16));
@@ -63,7 +68,11 @@ export class AgentTasks {
     return ZERO_AGENT_TASK;
   }
 
-  /** Ends a task of the node. @param error "" after a success */
+  /**
+   * Ends a task of the node.
+   *
+   * @param error "" after a success
+   */
   report(node: string, id: string, error: string): void {
     const pending = this.#pending.get(id);
     if (pending === undefined || foldCase(pending.node) !== foldCase(node)) return;

@@ -1,6 +1,6 @@
 /**
- * Runs the handler of a method if the caller's token allows the call, and filters the reply. A call is handled at once,
- * unless another datacenter has to resolve the token.
+ * Runs the handler of a method if the caller's token allows the call, and filters the reply. A call
+ * is handled at once, unless another datacenter has to resolve the token.
  */
 import { readerOfImports, type ResolvedToken } from "../../acl/index.ts";
 import {
@@ -64,8 +64,8 @@ function callAs<M extends MethodName>(
 }
 
 /**
- * Extends a filter so that the reply always says that it may be incomplete. Otherwise it would tell whether a record that the caller
- * may not read has the content that the arguments select.
+ * Extends a filter so that the reply always says that it may be incomplete. Otherwise it would tell
+ * whether a record that the caller may not read has the content that the arguments select.
  */
 const hidingMatches =
   <R>(caller: ResolvedToken, filter: ReplyFilter<R>): ReplyFilter<R> =>
@@ -103,8 +103,9 @@ export const accessContextOf = (
 });
 
 /**
- * A blocking query ends when its token is revoked. When it returns, the permissions are checked again, since they may have
- * changed meanwhile. If they have, the query is evaluated again: some handlers select the readable records themselves.
+ * A blocking query ends when its token is revoked. When it returns, the permissions are checked
+ * again, since they may have changed meanwhile. If they have, the query is evaluated again: some
+ * handlers select the readable records themselves.
  */
 async function waitAuthorized<M extends MethodName>(
   first: ResolvedToken,

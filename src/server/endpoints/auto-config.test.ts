@@ -1,4 +1,5 @@
-// Requests for the configuration of a client agent: valid ones, and those that a hostile client could send.
+// Requests for the configuration of a client agent: valid ones, and those that a hostile client
+// could send.
 import { expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
 import { AutoConfigRequest, type AutoConfigResponse } from "../../model/index.ts";

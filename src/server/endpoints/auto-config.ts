@@ -1,6 +1,7 @@
 /**
- * AutoConfig: a client agent without certificate proves its identity with a JSON Web Token, and gets its configuration with a
- * certificate and a token (Consul: agent/consul/auto_config_endpoint.go).
+ * AutoConfig: a client agent without certificate proves its identity with a JSON Web Token, and
+ * gets its configuration with a certificate and a token (Consul:
+ * agent/consul/auto_config_endpoint.go).
  */
 import type { SpiffeId } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
@@ -30,8 +31,9 @@ export const autoConfigHandlers: Handlers<"AutoConfig"> = {
     if (Segment !== "") {
       throw refused("Network segments are not supported in this version of Consul");
     }
-    if (Partition !== "" && Partition !== "default")
+    if (Partition !== "" && Partition !== "default") {
       throw refused("Partitions are a Consul Enterprise feature");
+    }
     // First, since it is rate limited, and so limits the number of tokens.
     const certificate = await signFor(context, Node, CSR);
     const settings = autoConfig.settings();

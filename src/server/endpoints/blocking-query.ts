@@ -1,6 +1,7 @@
 /**
- * Queries: evaluated once for all equal requests, and cached until a dependency changes. A blocking query is evaluated
- * again until its index passes the caller's (Consul HTTP API, "Blocking Queries").
+ * Queries: evaluated once for all equal requests, and cached until a dependency changes. A blocking
+ * query is evaluated again until its index passes the caller's (Consul HTTP API, "Blocking
+ * Queries").
  */
 import { clientOfToken, type Job } from "../../platform/index.ts";
 import type { Authorizer, ResolvedToken } from "../../acl/index.ts";
@@ -16,7 +17,9 @@ import { metaOf, type EndpointContext, type HandlerContext } from "./handler.ts"
 import type { Expiring, TimerBucket } from "./timer-buckets.ts";
 
 export interface Query<T extends object> {
-  /** Identifies the method and all its arguments: equal keys share one evaluation. See `cacheKeyOf`. */
+  /**
+   * Identifies the method and all its arguments: equal keys share one evaluation. See `cacheKeyOf`.
+   */
   readonly cacheKey: string;
   /** Returns everything that the reply contains. The index may increase without a new value. */
   readonly evaluate: (view: ReadView) => T;
@@ -34,11 +37,12 @@ export const cacheKeyOf = (...parts: readonly string[]): string =>
   parts.map(escapeKeyPart).join("\0");
 
 /**
- * Returns the handler of a query, which may block. Callers that repeat a request can freeze its arguments: the query is
- * then compiled once.
+ * Returns the handler of a query, which may block. Callers that repeat a request can freeze its
+ * arguments: the query is then compiled once.
  *
- * @param queryOf gets the caller for queries that select records by their content: the selection must not depend on records that the
- *   caller may not read, or its result would tell what they contain
+ * @param queryOf gets the caller for queries that select records by their content: the selection
+ *   must not depend on records that the caller may not read, or its result would tell what they
+ *   contain
  */
 export function queryHandler<A extends QueryOptions, T extends object>(
   queryOf: (args: A, caller: ResolvedToken | undefined) => Query<T>,
@@ -62,7 +66,10 @@ export function queryHandler<A extends QueryOptions, T extends object>(
   ): Answer<T> | Promise<Answer<T>> => run(context, compile(args, caller), args, signal);
 }
 
-/** Like `queryHandler`, for a query of nodes, services or checks. With `PeerName`, it can read nothing but the catalog of that peer. */
+/**
+ * Like `queryHandler`, for a query of nodes, services or checks. With `PeerName`, it can read
+ * nothing but the catalog of that peer.
+ */
 export const catalogQueryHandler = <A extends PeerQuery, T extends object>(
   queryOf: (args: A, caller: ResolvedToken | undefined) => Query<T>,
 ) =>
@@ -140,9 +147,10 @@ interface BlockingRequest<T extends object> {
 }
 
 /**
- * Ends when the index passes the caller's, at the timeout, or when the caller aborts. An agent has thousands of these: to save
- * memory, one object waits for all three events. One write may end them all, so each continues in a job: `run` is called some
- * time after `wake` or `expire`, and later changes are included in its answer.
+ * Ends when the index passes the caller's, at the timeout, or when the caller aborts. An agent has
+ * thousands of these: to save memory, one object waits for all three events. One write may end them
+ * all, so each continues in a job: `run` is called some time after `wake` or `expire`, and later
+ * changes are included in its answer.
  */
 class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   readonly kind = "blocking queries";

@@ -39,7 +39,8 @@ test.each([
   expect(reply).toMatchObject({ Index: 3, ServiceNodes });
 });
 
-// Used by Consul's `/v1/health/ingress/:service`. `Ingress` is ignored if one of the other two is set.
+// Used by Consul's `/v1/health/ingress/:service`. `Ingress` is ignored if one of the other two is
+// set.
 test.each([
   [{ Ingress: true }, 0],
   [{ Ingress: true, TagFilter: true, ServiceTags: ["v1"] }, 1],

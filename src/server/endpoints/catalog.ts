@@ -58,7 +58,10 @@ const nodeFilters = new FilterCache(NodeSchema);
 const instanceFilters = new FilterCache(ServiceNodeSchema);
 const serviceFilters = new FilterCache(NodeServiceSchema);
 
-/** Proposes a command that deletes instances, and before it those that Consul needs. There is no pause, in which permissions could change. */
+/**
+ * Proposes a command that deletes instances, and before it those that Consul needs. There is no
+ * pause, in which permissions could change.
+ */
 export function applyDeletion(
   context: EndpointContext,
   command: Command,
@@ -217,7 +220,10 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       ),
     };
   }),
-  /** Ignores tags, like Consul. The index covers all services, since any of them can be a proxy for this one. */
+  /**
+   * Ignores tags, like Consul. The index covers all services, since any of them can be a proxy for
+   * this one.
+   */
   "Catalog.ConnectNodes": catalogQueryHandler((args, caller) => ({
     ...instancesQuery("Catalog.ConnectNodes", { ...args, ServiceTags: [] }, caller, (view) =>
       connectInstances(view, args.ServiceName),
@@ -266,7 +272,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         const found = servicesOfNode(view, Node, nodes, matches, (records) =>
           withCentralConfig(view, args, caller, records),
         );
-        // As in Consul, a node without services has no list, but what a filter leaves is always one.
+        // As in Consul, a node without services has no list, but what a filter leaves is always
+        // one.
         const hasList = found !== undefined && (Filter !== "" || found.services.length > 0);
         return {
           NodeServices: { Node: found?.node ?? null, Services: hasList ? found.services : null },
@@ -432,8 +439,9 @@ const nodeIndex = (indexes: IndexView, isKnown: boolean): number =>
   isKnown ? indexes.index(indexRow.nodes, indexRow.services) : 1;
 
 /**
- * The state machine copies the name and the tags of a service to each of its checks, and snapshots contain the copies. So they count as
- * part of the command that writes these services and checks.
+ * The state machine copies the name and the tags of a service to each of its checks, and snapshots
+ * contain the copies. So they count as part of the command that writes these services and checks.
+ *
  * @throws {LimitError}
  */
 export function requireFewRepeatedTags(

@@ -25,8 +25,11 @@ export function centralConfigKeyOf(
 }
 
 /**
- * Merges the settings of the services that the caller may read. The proxies of others stay as they were registered.
- * @throws {LimitError} if the settings of all instances together are too large: each repeats those of the entries
+ * Merges the settings of the services that the caller may read. The proxies of others stay as they
+ * were registered.
+ *
+ * @throws {LimitError} if the settings of all instances together are too large: each repeats those
+ *   of the entries
  */
 export function withCentralConfig(
   view: ReadView,

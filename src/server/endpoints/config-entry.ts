@@ -1,4 +1,7 @@
-/** ConfigEntry and DiscoveryChain: config entries, and the settings of proxies that follow from them. */
+/**
+ * ConfigEntry and DiscoveryChain: config entries, and the settings of proxies that follow from
+ * them.
+ */
 import {
   extensionsOfEntry,
   KINDS_OF_CONSUL_1_8,
@@ -48,8 +51,9 @@ type Op = Methods["ConfigEntry.Apply" | "ConfigEntry.Delete"]["args"]["Op"];
 type WriteContext = Pick<EndpointContext, "apply" | "gates" | "platform" | "store">;
 
 /**
- * Validates and writes an entry, after all earlier writes: otherwise, two changes that are valid by themselves could contradict each
- * other.
+ * Validates and writes an entry, after all earlier writes: otherwise, two changes that are valid by
+ * themselves could contradict each other.
+ *
  * @returns false if the entry has another index than the caller expects
  */
 const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boolean> =>
@@ -75,16 +79,23 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
       await writeLegacyEntry(context, isDeleted ? { ...intentions, Sources: null } : intentions);
       return true;
     }
-    // Consul's servers would disagree on its virtual IPs: their snapshots lose the earlier spelling.
+    // Consul's servers would disagree on its virtual IPs: their snapshots lose the earlier
+    // spelling.
     if (!isDeleted && known?.Kind === "terminating-gateway" && known.Name !== entry.Name) {
       throw refused(
         `The terminating gateway exists as "${known.Name}". Use that spelling, or delete it first`,
       );
     }
     const next = isDeleted ? undefined : asStored(context, entry);
-    // As in Consul, a write that changes nothing keeps the index, and succeeds with any expected index.
-    if (known !== undefined && next?.Hash && sameRecord(known, entryOfRecord(recordOfEntry(next))))
+    // As in Consul, a write that changes nothing keeps the index, and succeeds with any expected
+    // index.
+    if (
+      known !== undefined &&
+      next?.Hash &&
+      sameRecord(known, entryOfRecord(recordOfEntry(next)))
+    ) {
       return true;
+    }
     await requireValidChange(context, {
       kind: entry.Kind as ConfigEntryKind,
       name: entry.Name,
@@ -95,9 +106,10 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
   });
 
 /**
- * Creates the entries of `config_entries.bootstrap` that do not exist, in an order in which each is valid. Logs those that contradict
- * other entries. In that case Consul gives up its leadership, which stops the whole datacenter. Also logs those that differ from
- * the stored ones.
+ * Creates the entries of `config_entries.bootstrap` that do not exist, in an order in which each is
+ * valid. Logs those that contradict other entries. In that case Consul gives up its leadership,
+ * which stops the whole datacenter. Also logs those that differ from the stored ones.
+ *
  * @throws {RollcallError} if the log does not accept a command
  */
 export async function createBootstrapEntries(
@@ -122,8 +134,9 @@ export async function createBootstrapEntries(
     refusals.clear();
     for (const entry of pending) {
       try {
-        if (storedOf(entry) === undefined)
+        if (storedOf(entry) === undefined) {
           await write(context, "upsert-cas", { ...entry, ModifyIndex: 0 });
+        }
       } catch (error) {
         if (!(error instanceof RollcallError)) throw error;
         if (error.code !== "request/refused" && error.code !== "request/too-large") throw error;
@@ -137,7 +150,10 @@ export async function createBootstrapEntries(
   }
 }
 
-/** Validates the change before it is proposed, since the state machine can neither pause nor apply limits. */
+/**
+ * Validates the change before it is proposed, since the state machine can neither pause nor apply
+ * limits.
+ */
 async function requireValidChange(
   { store, platform }: WriteContext,
   change: ConfigEntryChange,
@@ -149,7 +165,9 @@ async function requireValidChange(
 
 /**
  * Returns the entry with its hash, unless a server would drop that.
- * @throws {RollcallError} `request/refused` if a server of Consul would stop, or drop a part of the entry
+ *
+ * @throws {RollcallError} `request/refused` if a server of Consul would stop, or drop a part of the
+ *   entry
  */
 function asStored({ gates }: WriteContext, entry: ConfigEntry): ConfigEntry {
   const fault = faultBesideConsul(gates, entry);
@@ -227,8 +245,9 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
   }),
   "ConfigEntry.List": queryHandler(({ Kind, Filter }, caller) => {
     const kind = Kind === "" ? undefined : requireKind(Kind);
-    if (Filter !== "" && kind !== "service-defaults")
+    if (Filter !== "" && kind !== "service-defaults") {
       throw refused(`filtering not supported for config entry kind=${Kind}`);
+    }
     const { matches, filterKey } = readableFilter(filters, Filter, caller, canReadEntry);
     return {
       cacheKey: cacheKeyOf("ConfigEntry.List", Kind, filterKey),

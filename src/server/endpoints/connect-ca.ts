@@ -1,4 +1,6 @@
-/** ConnectCA: the certificate authority of the service mesh. Its code is loaded at the first use. */
+/**
+ * ConnectCA: the certificate authority of the service mesh. Its code is loaded at the first use.
+ */
 import { MANAGE_ALL, requireAccess, requireChoices, type ResolvedToken } from "../../acl/index.ts";
 import type { AlternativeNames, SpiffeId } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
@@ -10,12 +12,17 @@ import { caOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 /** The caller of every request without access control. */
 const ANYONE: ResolvedToken = { accessor: "", authorizer: MANAGE_ALL };
-/** Only gateways send longer requests. Reading one can take 60 ms, and precedes the check of its names. */
+/**
+ * Only gateways send longer requests. Reading one can take 60 ms, and precedes the check of its
+ * names.
+ */
 const SHORT_REQUEST_CHARS = 16_384;
 
 /**
  * Returns a function that checks whether a caller may have a certificate with these names.
- * @throws {RollcallError} `request/forbidden` for an unknown token, and for a long request of a caller that may write no service
+ *
+ * @throws {RollcallError} `request/forbidden` for an unknown token, and for a long request of a
+ *   caller that may write no service
  */
 async function nameAuthorizer(
   { acl, ca, store }: EndpointContext,
@@ -23,8 +30,9 @@ async function nameAuthorizer(
   csr: string,
 ): Promise<(id: SpiffeId, names: AlternativeNames) => void> {
   const caller = acl === undefined ? ANYONE : await acl.tokens.resolve(token);
-  if (csr.length > SHORT_REQUEST_CHARS && !caller.authorizer.allowsAny("service", "write"))
+  if (csr.length > SHORT_REQUEST_CHARS && !caller.authorizer.allowsAny("service", "write")) {
     requireAccess(caller, "service", "any service", "write");
+  }
   return (id, { dnsNames, ipAddresses }) => {
     const { find } = store.view().configEntries;
     // Entries are found in any case, but permissions distinguish the cases.
@@ -36,7 +44,8 @@ async function nameAuthorizer(
     requireChoices(caller, {
       certificate: { id, hosts: [...dnsNames, ...ipAddresses], isGateway },
     });
-    // The certificate of an agent can have any host names, and the token of each machine may request one.
+    // The certificate of an agent can have any host names, and the token of each machine may
+    // request one.
     if (id.kind === "agent" && ca?.signsAgents !== true) {
       throw refused(
         "certificates of agents need auto_encrypt.allow_tls or auto_config.authorization on the servers",

@@ -1,4 +1,7 @@
-/** The services that the entry `exported-services` exports to peers (Consul: agent/consul/state/peering.go). */
+/**
+ * The services that the entry `exported-services` exports to peers (Consul:
+ * agent/consul/state/peering.go).
+ */
 import { compileDiscoveryChain, relatedServices } from "../../connect/discovery-chain/index.ts";
 import { compareKeys } from "../../go/index.ts";
 import {
@@ -17,7 +20,10 @@ const ALL = "*";
 export interface Exports {
   /** The services whose instances the peer gets, sorted. */
   readonly services: readonly string[];
-  /** The services that the peer reaches through mesh gateways, sorted by name. A wildcard also covers those with only config entries. */
+  /**
+   * The services that the peer reaches through mesh gateways, sorted by name. A wildcard also
+   * covers those with only config entries.
+   */
   readonly chains: readonly DiscoveryChain[];
 }
 
@@ -88,7 +94,10 @@ export function consumersByService(view: ReadView): readonly (readonly [string, 
   return [...peers].toSorted(([a], [b]) => compareKeys(a, b));
 }
 
-/** Returns the active peerings whose requests can reach a service, also through the chain of another one. */
+/**
+ * Returns the active peerings whose requests can reach a service, also through the chain of another
+ * one.
+ */
 export function peeringsOf(view: ReadView, service: string, datacenter: string): Peering[] {
   const exported = namesByPeer(view);
   if (exported.size === 0) return [];

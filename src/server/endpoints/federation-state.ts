@@ -1,4 +1,7 @@
-/** FederationState: the mesh gateways of all datacenters, which the leader of each one reports to the primary one. */
+/**
+ * FederationState: the mesh gateways of all datacenters, which the leader of each one reports to
+ * the primary one.
+ */
 import { refused } from "../../errors/index.ts";
 import { foldCase, type CheckServiceNode } from "../../model/index.ts";
 import { federationStateCommand, indexRow, type IndexView, type ReadView } from "../state/index.ts";

@@ -1,4 +1,6 @@
-/** The DNS server repeats its calls with the same frozen arguments, whose query is compiled once. */
+/**
+ * The DNS server repeats its calls with the same frozen arguments, whose query is compiled once.
+ */
 import { expect, test } from "vitest";
 import { MINUTE } from "../../go/index.ts";
 import { ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../model/index.ts";

@@ -1,4 +1,7 @@
-/** The services of ingress and terminating gateways. Consul keeps them in a table; here they follow from config entries and the catalog. */
+/**
+ * The services of ingress and terminating gateways. Consul keeps them in a table; here they follow
+ * from config entries and the catalog.
+ */
 import { protocolOf } from "../../connect/discovery-chain/index.ts";
 import { compareKeys } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
@@ -53,8 +56,9 @@ export const destinationNames = (view: ReadView): readonly string[] =>
     .flatMap(({ Name, Destination }) => (Destination === null ? [] : [Name]));
 
 /**
- * The wildcard of an ingress gateway covers the services in the mesh that have the listener's protocol. That of a terminating gateway covers
- * destinations, and services with an instance that is not native.
+ * The wildcard of an ingress gateway covers the services in the mesh that have the listener's
+ * protocol. That of a terminating gateway covers destinations, and services with an instance that
+ * is not native.
  */
 function isCovered(view: ReadView, wildcard: GatewayService, name: string): boolean {
   if (name === CONSUL_SERVICE) return false;
@@ -72,7 +76,10 @@ function isCovered(view: ReadView, wildcard: GatewayService, name: string): bool
   return typical.some(({ Service }) => !Service.Connect.Native) || isDestination(view, name);
 }
 
-/** Consul also sets `service` for other gateways and for wildcards, but only if the service registers after the entry was written. */
+/**
+ * Consul also sets `service` for other gateways and for wildcards, but only if the service
+ * registers after the entry was written.
+ */
 function withServiceKind(
   view: ReadView,
   one: GatewayService,
@@ -80,12 +87,16 @@ function withServiceKind(
 ): GatewayService {
   if (one.GatewayKind !== "terminating-gateway") return one;
   const { Name } = one.Service;
-  if (registered.has(foldCase(Name)))
+  if (registered.has(foldCase(Name))) {
     return one.FromWildcard ? one : { ...one, ServiceKind: "service" };
+  }
   return isDestination(view, Name) ? { ...one, ServiceKind: "destination" } : one;
 }
 
-/** Calls `compute` once for each kind and protocol of wildcards, since thousands of listeners can have one. */
+/**
+ * Calls `compute` once for each kind and protocol of wildcards, since thousands of listeners can
+ * have one.
+ */
 function oncePerProtocol<T>(compute: (wildcard: GatewayService) => T): typeof compute {
   const results = new Map<string, T>();
   return (wildcard) => {
@@ -148,13 +159,19 @@ export function gatewaysOf(view: ReadView, kind: GatewayKind, service: string): 
     .flatMap(({ Name }) => view.instances(Name).filter(({ Service }) => Service.Kind === kind));
 }
 
-/** Returns everything through which the mesh reaches a service: its proxies, native instances and terminating gateways. */
+/**
+ * Returns everything through which the mesh reaches a service: its proxies, native instances and
+ * terminating gateways.
+ */
 export const connectInstances = (view: ReadView, service: string): ServiceRecord[] => [
   ...view.meshInstances(service),
   ...gatewaysOf(view, "terminating-gateway", service),
 ];
 
-/** Returns the index of a result that follows from config entries and these rows. It is empty until the first entry of a gateway. */
+/**
+ * Returns the index of a result that follows from config entries and these rows. It is empty until
+ * the first entry of a gateway.
+ */
 export const gatewayIndex = (indexes: IndexView, ...rows: readonly string[]): number =>
   indexes.index(indexRow.gatewayServices) === 0
     ? 0

@@ -1,7 +1,8 @@
 /**
- * The operation `get-or-empty` of transactions, which Consul has since version 1.13. Servers with Consul 1.8 reject it when they
- * apply the log, so it is replaced by operations that they know: `get` if the key exists, otherwise `check-not-exists`. Both
- * fail if another write changes that before the transaction is applied.
+ * The operation `get-or-empty` of transactions, which Consul has since version 1.13. Servers with
+ * Consul 1.8 reject it when they apply the log, so it is replaced by operations that they know:
+ * `get` if the key exists, otherwise `check-not-exists`. Both fail if another write changes that
+ * before the transaction is applied.
  */
 import { startsWith } from "../../go/index.ts";
 import type { TxnOp } from "../../model/index.ts";
@@ -10,8 +11,9 @@ import type { ReadView } from "../state/index.ts";
 export const GET_OR_EMPTY = "get-or-empty";
 
 /**
- * Returns for each operation whether the key of its `get-or-empty` exists when it is applied, as far as this can be known: a check
- * of the same transaction can end a session, and with it delete the session's keys.
+ * Returns for each operation whether the key of its `get-or-empty` exists when it is applied, as
+ * far as this can be known: a check of the same transaction can end a session, and with it delete
+ * the session's keys.
  */
 export const expectedKeys = (view: ReadView, ops: readonly TxnOp[]): boolean[] =>
   ops.map(({ KV }, index) => {
@@ -34,7 +36,9 @@ export const withoutGetOrEmpty = (
       : { ...op, KV: { Verb: "check-not-exists", DirEnt, HasEmptyResult: true } };
   });
 
-/** Returns whether a key exists after these operations; undefined if they do not decide about it. */
+/**
+ * Returns whether a key exists after these operations; undefined if they do not decide about it.
+ */
 function existsAfter(ops: readonly TxnOp[], key: string): boolean | undefined {
   let exists: boolean | undefined;
   for (const { KV } of ops) {

@@ -48,6 +48,7 @@ import type { TimerBuckets } from "./timer-buckets.ts";
 
 /**
  * The datacenter of the arguments is this server's.
+ *
  * @param caller undefined if access control is disabled, or the method needs no token
  */
 export type Handler<M extends MethodName> = (
@@ -57,7 +58,10 @@ export type Handler<M extends MethodName> = (
   caller?: ResolvedToken,
 ) => Promise<Methods[M]["reply"]> | Methods[M]["reply"];
 
-/** The handlers of all methods of a resource, such as "KVS", or of those with a common prefix, such as "ACL.Token". */
+/**
+ * The handlers of all methods of a resource, such as "KVS", or of those with a common prefix, such
+ * as "ACL.Token".
+ */
 export type Handlers<Prefix extends string> = {
   readonly [
     M in Extract<MethodName, `${Prefix}.${string}` | `${Prefix & `${string}.${string}`}${string}`>
@@ -123,8 +127,9 @@ export interface EndpointContext {
   /** Milliseconds until the key may be locked; 0 if it may be locked now. */
   readonly lockDelayMs: (key: string) => number;
   /**
-   * Waits for commands in flight that may start a lock delay of these keys; returns undefined if there are none. A lock
-   * command must be proposed in the same turn of the event loop as that answer.
+   * Waits for commands in flight that may start a lock delay of these keys; returns undefined if
+   * there are none. A lock command must be proposed in the same turn of the event loop as that
+   * answer.
    *
    * @param ops the operations, if the command is a transaction
    */
@@ -181,14 +186,20 @@ export interface AclContext {
   readonly initialSecret: string;
   /** The file that allows another bootstrap. */
   readonly bootstrapReset: BootstrapReset;
-  /** Records what a token uses, on this server and unless `Forwarded` on all others of the datacenter. */
+  /**
+   * Records what a token uses, on this server and unless `Forwarded` on all others of the
+   * datacenter.
+   */
   readonly record: (query: AclRecordQuery) => Promise<AclRecording>;
   /** Loads the code for auth methods at the first call. */
   readonly logins: () => Promise<Logins>;
 }
 /** The settings that a server sends to client agents with `auto_config`. */
 export interface AutoConfigContext {
-  /** @throws {RollcallError} `request/forbidden` if the JWT does not prove that the caller is the node */
+  /**
+   * @throws {RollcallError} `request/forbidden` if the JWT does not prove that the caller is the
+   *   node
+   */
   authorize(node: string, jwt: string): Promise<void>;
   /** Returns the settings that all client agents get. */
   settings(): Pick<ReceivedConfig, "PrimaryDatacenter" | "Gossip" | "TLS"> & {
@@ -220,7 +231,10 @@ export interface Leadership {
   servers(): readonly ServerState[];
   /** Index of the log entry with that configuration. */
   serversIndex(): number;
-  /** Transfers leadership to a server, or to the one with the most complete log. Resolves after stepping down. */
+  /**
+   * Transfers leadership to a server, or to the one with the most complete log. Resolves after
+   * stepping down.
+   */
   transferTo(id: string | undefined): Promise<void>;
   /** Removes a server from the Raft configuration. */
   removePeer(id: string): Promise<void>;
@@ -228,7 +242,10 @@ export interface Leadership {
 export interface Datacenters {
   /** All known datacenters: this one first, then the nearest. */
   names(): readonly string[];
-  /** @throws {RollcallError} if no server of that datacenter responds, or the error of the one that does */
+  /**
+   * @throws {RollcallError} if no server of that datacenter responds, or the error of the one that
+   *   does
+   */
   execute(args: PreparedQueryRemoteExecution): Promise<Answer<PreparedQueryResult>>;
 }
 export interface SessionTimers {
@@ -236,7 +253,10 @@ export interface SessionTimers {
   renew(sessionId: string): void;
 }
 
-/** Returns a context whose commands name an author. Handlers get one for their caller, unless they resolve the token themselves. */
+/**
+ * Returns a context whose commands name an author. Handlers get one for their caller, unless they
+ * resolve the token themselves.
+ */
 export const withAuthor = <C extends EndpointContext>(context: C, author: Author): C => ({
   ...context,
   apply: (command, origin) => context.apply(command, { ...author, ...origin }),
@@ -257,7 +277,11 @@ export function caOf({ ca }: EndpointContext): CaContext {
 /** Consul's prefix for refused commands of keys and prepared queries. */
 export const APPLY_FAILED = "raft apply failed: ";
 
-/** Returns the result of a command. @throws {RollcallError} with the prefix, if the store refused it */
+/**
+ * Returns the result of a command.
+ *
+ * @throws {RollcallError} with the prefix, if the store refused it
+ */
 export function valueOf(
   result: ApplyResult,
   prefix = "",

@@ -46,12 +46,16 @@ export function serviceNodesQuery(
   const instances = (view: ReadView) => view.instances(args.ServiceName);
   return {
     ...instancesQuery("Health.ServiceNodes", args, caller, instances, join),
-    // Each DNS query needs the index. A result with an instance proves that the service exists, which saves a search.
+    // Each DNS query needs the index. A result with an instance proves that the service exists,
+    // which saves a search.
     index: (indexes, { Nodes }) => (Nodes.length > 0 ? indexOfExisting : indexOfAny)(indexes),
   };
 }
 
-/** Applies tags, as Consul does for blocking and cached queries. The index covers all services, since any of them can be a proxy for this one. */
+/**
+ * Applies tags, as Consul does for blocking and cached queries. The index covers all services,
+ * since any of them can be a proxy for this one.
+ */
 export function connectNodesQuery(
   args: HealthServiceQuery,
   caller: ResolvedToken | undefined,

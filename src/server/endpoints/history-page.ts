@@ -1,4 +1,7 @@
-/** Reads one page of the history: merges the journals from the newest index, and selects what the caller asks for and may see. */
+/**
+ * Reads one page of the history: merges the journals from the newest index, and selects what the
+ * caller asks for and may see.
+ */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { timeAt } from "../../go/index.ts";
@@ -147,12 +150,14 @@ class PageReader {
     const indexOf = ({ entries }: Source): number =>
       Math.min(throughIndex, entries.at(-1)?.index ?? 0);
     for (let isFirst = true; ; isFirst = false) {
-      for (const source of sources)
+      for (const source of sources) {
         if (source.entries.length === 0 && !source.isDone) await this.#fill(source);
+      }
       const index = Math.max(0, ...sources.map(indexOf));
       if (index === 0) return "";
-      if (!isFirst && (this.#scannedBytes >= SCAN_BYTES_MAX || this.#gaps.length >= GAPS_MAX))
+      if (!isFirst && (this.#scannedBytes >= SCAN_BYTES_MAX || this.#gaps.length >= GAPS_MAX)) {
         return `${index}.0`;
+      }
       const visible: (readonly [JournalEntry, RecordedChange])[] = [];
       for (const source of sources) {
         const entry = indexOf(source) === index ? this.#take(source) : undefined;
@@ -168,8 +173,9 @@ class PageReader {
         (row = visible[at]);
         at += 1
       ) {
-        if (this.#changes.length >= filter.Limit || this.#pageBytes >= PAGE_BYTES_MAX)
+        if (this.#changes.length >= filter.Limit || this.#pageBytes >= PAGE_BYTES_MAX) {
           return `${index}.${at}`;
+        }
         this.#add(...row, (row[1].Kind === "key" && count) || (row[1].count ?? 0));
       }
     }
@@ -197,10 +203,11 @@ class PageReader {
       source.gap = undefined;
       const To = Reason === "" ? null : timeOrNull(wallMs || source.lastMs);
       const Kinds = source.journal.kinds;
-      if (Reason !== "")
+      if (Reason !== "") {
         this.#gaps.push(
           (source.gap = { FromIndex: afterIndex + 1, ToIndex, From: null, To, Kinds, Reason }),
         );
+      }
     }
     source.lastMs = wallMs;
     if (wallMs > 0 && wallMs < this.#request.filter.SinceMs - CLOCK_SKEW_MS) {
@@ -210,17 +217,22 @@ class PageReader {
     return entry;
   }
 
-  /** Whether a summary can stand for changes that this page would have. Its prefix tells nothing about keys that the caller may not read. */
+  /**
+   * Whether a summary can stand for changes that this page would have. Its prefix tells nothing
+   * about keys that the caller may not read.
+   */
   #canHide({ Kind, Name }: RecordedChange): boolean {
     const { context, caller, filter } = this.#request;
     if (filter.Kinds?.includes(Kind) === false) return false;
     if (Kind !== "key") return true;
-    // A caller that may read keys but not list them could otherwise find a name by trying one prefix after another.
+    // A caller that may read keys but not list them could otherwise find a name by trying one
+    // prefix after another.
     if (
       context.acl?.requiresKeyList &&
       caller?.authorizer.allowsPrefix("key", filter.Prefix, "list") === false
-    )
+    ) {
       return true;
+    }
     const [shorter, longer] =
       Name.length < filter.Prefix.length ? [Name, filter.Prefix] : [filter.Prefix, Name];
     return longer.startsWith(shorter) && caller?.authorizer.readableKeysUnder(longer).length !== 0;
@@ -281,13 +293,15 @@ class PageReader {
     previous,
   }: RecordedChange): NonNullable<StateChange["Previous"]> | StateChange["Withheld"] {
     const { context, caller } = this.#request;
-    if (Kind === "key" && caller?.authorizer.allows("key", Name, "write") === false)
+    if (Kind === "key" && caller?.authorizer.allows("key", Name, "write") === false) {
       return "permission";
+    }
     if (previous === undefined || !context.history.keepsValues) return "not-kept";
     const { ModifyIndex: Index, Flags, Value } = previous;
     // A view would keep its whole segment in memory.
-    if (Kind === "key" || Value === null)
+    if (Kind === "key" || Value === null) {
       return { Index, Flags, Value: Value && Uint8Array.from(Value) };
+    }
     if (Kind === "acl") {
       const schema = ACL_SCHEMAS[Name.slice(0, Name.indexOf("/"))] as TSchema;
       const record = decodeRecordBytes(schema, Value);
@@ -326,7 +340,10 @@ function concernsService({ Kind, details: { Service } }: RecordedChange, name: s
   return foldCase(Service) === foldCase(name) || (Kind === "intention" && Service === "*");
 }
 
-/** Replaces many keys of a request by one change with their common prefix. Returns their number, or else 0. */
+/**
+ * Replaces many keys of a request by one change with their common prefix. Returns their number, or
+ * else 0.
+ */
 function groupKeys(rows: (readonly [JournalEntry, RecordedChange])[]): number {
   if (rows.length <= KEYS_MAX) return 0;
   const keys = rows.filter(([, { Kind }]) => Kind === "key");
@@ -336,7 +353,8 @@ function groupKeys(rows: (readonly [JournalEntry, RecordedChange])[]): number {
   for (const [, key] of keys) {
     Name = Name.slice(0, commonLengthOf(Name, key.Name));
     if (key.Action !== Action) Action = "changed";
-    // `kv restore -recurse` finds its request by this mark, also if the request has written other keys.
+    // `kv restore -recurse` finds its request by this mark, also if the request has written other
+    // keys.
     IsRecursive ||= key.IsRecursive;
   }
   const others = rows.filter(([, { Kind }]) => Kind !== "key");

@@ -213,14 +213,16 @@ async function writeEntry({ delegate }: EndpointsUnderTest, entry: object): Prom
 test("records config entries and intentions with their previous JSON", async () => {
   const server = endpointsUnderTest();
   server.apply(finishMigrationCommand());
-  for (const Protocol of ["tcp", "http"])
+  for (const Protocol of ["tcp", "http"]) {
     await writeEntry(server, { Kind: "service-defaults", Name: "db", Protocol });
-  for (const Action of ["allow", "deny"])
+  }
+  for (const Action of ["allow", "deny"]) {
     await writeEntry(server, {
       Kind: "service-intentions",
       Name: "db",
       Sources: [{ Name: "web", Action }],
     });
+  }
   await server.platform.clock.run(1000);
   const changes = await changesOf(server, { HasValues: true, Service: "db" });
   expect(

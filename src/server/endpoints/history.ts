@@ -1,4 +1,7 @@
-/** The views of the history: pages of changes, and the versions of a key. Both read the journals, and are never cached. */
+/**
+ * The views of the history: pages of changes, and the versions of a key. Both read the journals,
+ * and are never cached.
+ */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { oncePer, type DirEntry, type HistoryPage, type KeyVersion } from "../../model/index.ts";
@@ -97,7 +100,10 @@ async function readVersions(
 /** The last scan of each token. */
 const scansOf = oncePer(() => new Map<string, Promise<unknown>>());
 
-/** Runs one scan of each token at a time, which bounds the memory, and gives the tokens equal time. Repeats a scan after a purge. */
+/**
+ * Runs one scan of each token at a time, which bounds the memory, and gives the tokens equal time.
+ * Repeats a scan after a purge.
+ */
 async function inTurn<T>(
   { history, platform }: HandlerContext,
   caller: ResolvedToken | undefined,

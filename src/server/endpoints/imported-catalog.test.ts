@@ -1,4 +1,7 @@
-/** Reads of the records that were imported from peers. The local catalog and both peers use the same names. */
+/**
+ * Reads of the records that were imported from peers. The local catalog and both peers use the same
+ * names.
+ */
 import { beforeAll, expect, test } from "vitest";
 import { createHandler } from "../../dns/handler.ts";
 import { query as dnsQuery, showMessage, testConfig, testRecursors } from "../../dns/testkit.ts";

@@ -1,6 +1,6 @@
 /**
- * Joins instances with their nodes and checks. All instances on a node share one list of the node's checks, unless they
- * have checks of their own.
+ * Joins instances with their nodes and checks. All instances on a node share one list of the node's
+ * checks, unless they have checks of their own.
  */
 import { requireReplyFits } from "../../limits/index.ts";
 import { foldCase, type CheckServiceNode, type HealthCheck, type Node } from "../../model/index.ts";
@@ -17,7 +17,10 @@ export class InstanceJoin {
     this.#view = view;
   }
 
-  /** Returns an instance with the checks of its node and its own, each sorted by ID; undefined without a node. */
+  /**
+   * Returns an instance with the checks of its node and its own, each sorted by ID; undefined
+   * without a node.
+   */
   get(record: ServiceRecord): (CheckServiceNode & { Checks: readonly HealthCheck[] }) | undefined {
     const Node = this.#view.nodeOf(record);
     if (Node === undefined) return undefined;
@@ -47,9 +50,15 @@ export function joinInstances(
   return records.map((record) => join.get(record)).filter((one) => one !== undefined);
 }
 
-/** Records which nodes have changed, so that a change of one instance does not join a whole service again. */
+/**
+ * Records which nodes have changed, so that a change of one instance does not join a whole service
+ * again.
+ */
 export class NodeChanges {
-  /** The value of `#count` at the last change of a node or its checks. A changed instance is another record anyway. */
+  /**
+   * The value of `#count` at the last change of a node or its checks. A changed instance is another
+   * record anyway.
+   */
   readonly #changedAt = new WeakMap<Node, number>();
   #count = 0;
 
@@ -64,7 +73,9 @@ export class NodeChanges {
 
   /**
    * Returns a `joinInstances` that reuses the unchanged instances of its previous call.
-   * @param signal must abort as soon as the store has a change that `add` does not get, such as a restore
+   *
+   * @param signal must abort as soon as the store has a change that `add` does not get, such as a
+   *   restore
    */
   newJoin(signal: AbortSignal): typeof joinInstances {
     let joined = new Map<ServiceRecord, CheckServiceNode>();

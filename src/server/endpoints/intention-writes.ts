@@ -1,4 +1,7 @@
-/** Intention.Apply: turns the write of one intention into a change of its `service-intentions` entry. */
+/**
+ * Intention.Apply: turns the write of one intention into a change of its `service-intentions`
+ * entry.
+ */
 import {
   mutateIntentions,
   normalizeIntention,
@@ -193,8 +196,9 @@ async function mutate(
 ): Promise<void> {
   // Keeps invalid sources out of the log.
   const next = mutateIntentions(context.store.view().intentions, op, mutation);
-  if (next !== undefined && mutation.Value !== null)
+  if (next !== undefined && mutation.Value !== null) {
     requireWithinLimits(context, next, mutation.Value);
+  }
   valueOf(await context.apply(intentionCommand(op, mutation)));
 }
 

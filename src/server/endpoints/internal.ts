@@ -69,7 +69,8 @@ export const internalHandlers: Handlers<"Internal"> = {
     }
     const invalid = ManualVIPs?.find((ip) => parseIp(ip)?.length !== 4);
     if (invalid !== undefined) throw refused(`${goQuote(invalid)} is not a valid IPv4 address`);
-    // No service has one while a server of Consul 1.8, which does not know the command, is a member.
+    // No service has one while a server of Consul 1.8, which does not know the command, is a
+    // member.
     if (store.view().virtualIp(Name) === undefined) return { Found: false, UnassignedFrom: null };
     const Service = { Peer: "", ServiceName: { Name } };
     const body = { Service, IP: null, ManualIPs: ManualVIPs, CreateIndex: 0, ModifyIndex: 0 };
@@ -131,7 +132,10 @@ export const internalHandlers: Handlers<"Internal"> = {
   },
 };
 
-/** Stands for the state of the catalog until its next change, so that writes do not wait for a new summary. */
+/**
+ * Stands for the state of the catalog until its next change, so that writes do not wait for a new
+ * summary.
+ */
 const catalogState = queryHandler(() => ({
   cacheKey: cacheKeyOf("Internal.CatalogSummary"),
   evaluate: (view) => {
@@ -141,12 +145,16 @@ const catalogState = queryHandler(() => ({
   index,
 }));
 const summaries = new WeakMap<object, Promise<CatalogSummary>>();
-/** Returns the queue of a store. An incomplete summary can need 100 MB, so all changes during one summary share the next one. */
+/**
+ * Returns the queue of a store. An incomplete summary can need 100 MB, so all changes during one
+ * summary share the next one.
+ */
 const queueOf = oncePer(() => new KeyedQueue<CatalogSummary>());
 
 /**
- * Summarizes a state of the catalog once for all callers. The summary can contain some later changes: its index is lower than
- * theirs, so that the caller's next blocking query returns at once.
+ * Summarizes a state of the catalog once for all callers. The summary can contain some later
+ * changes: its index is lower than theirs, so that the caller's next blocking query returns at
+ * once.
  */
 async function summaryHandler(
   context: HandlerContext,

@@ -28,7 +28,10 @@ import { cacheKeyOf, permissionKeyOf, queryHandler } from "./blocking-query.ts";
 import { APPLY_FAILED, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { listVersions } from "./history.ts";
 
-/** Each is an entry in the log. Without a limit, one write of the lock's key would repeat all waiting writes. */
+/**
+ * Each is an entry in the log. Without a limit, one write of the lock's key would repeat all
+ * waiting writes.
+ */
 const FENCED_ATTEMPTS_MAX = 5;
 
 const FENCED_OPERATIONS: ReadonlySet<KvsOp> = new Set([
@@ -173,7 +176,10 @@ function readerOf(caller: ResolvedToken | undefined, prefix: string): KeyReader 
   };
 }
 
-/** The state machine increments it, and snapshots contain only safe integers. No lock is acquired that often. */
+/**
+ * The state machine increments it, and snapshots contain only safe integers. No lock is acquired
+ * that often.
+ */
 const LOCK_INDEX_MAX = 2 ** 48;
 
 /**
@@ -209,8 +215,9 @@ async function acquireLock(
 ): Promise<boolean> {
   const { Key, Session } = DirEnt;
   if (Session === "") throw refused(`${APPLY_FAILED}missing session`);
-  if (validateUuidPrefix(Session) !== undefined)
+  if (validateUuidPrefix(Session) !== undefined) {
     throw refused(`${APPLY_FAILED}invalid session ${goQuote(Session)}`);
+  }
   // A lock must not overtake a command in flight that starts a lock delay.
   for (let wait; (wait = context.pendingLockDelay([Key])) !== undefined;) await wait;
   // The state machine cannot check this, because only the leader measures lock delays.
@@ -229,8 +236,9 @@ const txnOp = (Verb: string, DirEnt: DirEntry): TxnOp => ({
 const NO_ENTRIES: readonly DirEntry[] = [];
 
 /**
- * `highestIndex` is read together with the entries, so that it matches them. Keys that the caller may not read have no effect on it:
- * otherwise it would tell their names, character by character. The exception is a deleted key that is a prefix of readable ones.
+ * `highestIndex` is read together with the entries, so that it matches them. Keys that the caller
+ * may not read have no effect on it: otherwise it would tell their names, character by character.
+ * The exception is a deleted key that is a prefix of readable ones.
  */
 function entriesUnder(
   view: ReadView,

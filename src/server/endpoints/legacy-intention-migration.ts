@@ -1,6 +1,7 @@
 /**
- * The migration of a primary datacenter from the intentions table of Consul 1.8 to `service-intentions` entries (Consul:
- * agent/consul/leader_intentions.go). Intentions are read from the table until the last command. Writes wait in the meantime.
+ * The migration of a primary datacenter from the intentions table of Consul 1.8 to
+ * `service-intentions` entries (Consul: agent/consul/leader_intentions.go). Intentions are read
+ * from the table until the last command. Writes wait in the meantime.
  */
 import { migratedEntriesOf } from "../../connect/intentions/index.ts";
 import type { Logger } from "../../platform/index.ts";
@@ -15,6 +16,7 @@ type Context = Pick<EndpointContext, "apply" | "gates" | "platform" | "store"> &
 
 /**
  * Does nothing if the migration is complete, or if a server cannot store the entries.
+ *
  * @throws {RollcallError} if the log does not accept a command; the next attempt starts again
  */
 export async function migrateIntentions(context: Context): Promise<void> {

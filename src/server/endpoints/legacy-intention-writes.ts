@@ -1,6 +1,6 @@
 /**
- * Writes the intentions table of Consul 1.8, until all servers can store `service-intentions` entries. One write runs after the
- * other, since each replaces what the leader has read before.
+ * Writes the intentions table of Consul 1.8, until all servers can store `service-intentions`
+ * entries. One write runs after the other, since each replaces what the leader has read before.
  */
 import { newestFieldOf, validateLikeConsul } from "../../connect/config-entries/index.ts";
 import {
@@ -54,7 +54,11 @@ export async function writeLegacyIntention(context: Context, args: Args): Promis
   return "";
 }
 
-/** Replaces the intentions of the entry's destination. @param entry normalized; without sources to delete them */
+/**
+ * Replaces the intentions of the entry's destination.
+ *
+ * @param entry normalized; without sources to delete them
+ */
 export async function writeLegacyEntry(context: Context, entry: ServiceIntentions): Promise<void> {
   await deleteMigratedEntries(context);
   const { intentions } = context.store.view();
@@ -66,15 +70,19 @@ export async function writeLegacyEntry(context: Context, entry: ServiceIntention
   await applyAll(context, current.map(toRecord), removed);
 }
 
-/** Deletes the entries of a migration that did not finish. Consul's next migration would keep those without intentions in the table. */
+/**
+ * Deletes the entries of a migration that did not finish. Consul's next migration would keep those
+ * without intentions in the table.
+ */
 export async function deleteMigratedEntries({
   store,
   apply,
 }: Pick<Context, "store"> & {
   readonly apply: (command: Command) => Promise<unknown>;
 }): Promise<void> {
-  for (const entry of store.view().intentions.entries())
+  for (const entry of store.view().intentions.entries()) {
     await apply(configEntryCommand("delete", entry));
+  }
 }
 
 async function writeById(context: Context, { Op, Intention: given }: Args): Promise<string> {
@@ -115,7 +123,10 @@ function requireKnown({ store }: Context, op: string, id: string): Intention {
   throw refused(`Cannot ${op === "delete" ? "delete" : "modify"} non-existent intention: '${id}'`);
 }
 
-/** Unlike Consul's, this table has intentions with permissions. They follow the rules of config entries. */
+/**
+ * Unlike Consul's, this table has intentions with permissions. They follow the rules of config
+ * entries.
+ */
 function normalize(context: Context, given: Intention): Intention {
   if (!given.Permissions?.length) return normalizeIntention(given);
   const intention = normalizeIntention({ ...given, Action: "deny", Permissions: null });
@@ -144,13 +155,18 @@ const notMigrated = (field: string): Error =>
     `Intentions can have ${field} only after their migration to config entries: upgrade all servers`,
   );
 
-/** Adds the action for servers that do not know permissions, and the hash for secondary datacenters. */
+/**
+ * Adds the action for servers that do not know permissions, and the hash for secondary datacenters.
+ */
 function toRecord(one: Intention): Intention {
   const Precedence = precedenceOf(one.SourceName, one.DestinationName);
   return withIntentionHash({ ...one, Action: one.Action || "deny", Precedence });
 }
 
-/** Returns up to one other record with the same destination. Writing it again raises the index of their config entry. */
+/**
+ * Returns up to one other record with the same destination. Writing it again raises the index of
+ * their config entry.
+ */
 function oneSiblingOf({ store }: Context, intention: Intention): readonly Intention[] {
   const { destination } = foldedNamesOf(intention);
   const sibling = store

@@ -1,4 +1,7 @@
-/** The options of lists: a filter expression, node metadata, tags, and sorting by distance (Consul HTTP API, `?near=`). */
+/**
+ * The options of lists: a filter expression, node metadata, tags, and sorting by distance (Consul
+ * HTTP API, `?near=`).
+ */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { canReadCatalog, canReadNode, canReadService } from "../access/index.ts";
 import { getOrCreate } from "../../collections/index.ts";
@@ -35,8 +38,10 @@ export class FilterCache {
     this.#schema = schema;
   }
   /**
-   * The result does not keep the compiled expression in memory: thousands of blocking queries can each have their own.
-   * Callers with different permissions do not share it: its remaining budget would tell one what the records of the other contain.
+   * The result does not keep the compiled expression in memory: thousands of blocking queries can
+   * each have their own. Callers with different permissions do not share it: its remaining budget
+   * would tell one what the records of the other contain.
+   *
    * @throws {RollcallError} with Consul's text for an invalid expression
    */
   get(expression: string, caller: ResolvedToken | undefined): Predicate {
@@ -67,10 +72,11 @@ export const partialReader = (caller: ResolvedToken | undefined): ResolvedToken 
   caller === undefined || canReadCatalog(caller.authorizer) ? undefined : caller;
 
 /**
- * Returns a filter that tests only the records that the caller may read. Others never match, and take no time: anyone can send long
- * expressions.
+ * Returns a filter that tests only the records that the caller may read. Others never match, and
+ * take no time: anyone can send long expressions.
  *
- * @param partOf returns the part of a record that the expression refers to; default: the whole record
+ * @param partOf returns the part of a record that the expression refers to; default: the whole
+ *   record
  * @returns also the part of the cache key that identifies the filter
  */
 export function readableFilter<R extends object>(
@@ -106,7 +112,8 @@ interface Selection {
 }
 
 /**
- * Returns the nodes on which a request may compare tags and metadata. Otherwise its duration would confirm a guess about hidden ones.
+ * Returns the nodes on which a request may compare tags and metadata. Otherwise its duration would
+ * confirm a guess about hidden ones.
  */
 export function selectComparableNodes(
   { NodeMetaFilters, ServiceTags = [], ServiceName = "" }: Selection,
@@ -115,8 +122,9 @@ export function selectComparableNodes(
   if (caller === undefined) return ALL_NODES;
   const hasTags = ServiceTags.length > 0;
   if (!hasTags && entriesOf(NodeMetaFilters).length === 0) return ALL_NODES;
-  if (hasTags && !canReadService(caller, ServiceName))
+  if (hasTags && !canReadService(caller, ServiceName)) {
     return { has: () => false, cacheKey: "none" };
+  }
   return selectReadableNodes(caller);
 }
 
@@ -125,8 +133,9 @@ export function selectReadableNodes(
   caller: ResolvedToken | undefined,
   requested?: string,
 ): NodeSet {
-  if (caller === undefined || caller.authorizer.allowsAll("node", "read", requested))
+  if (caller === undefined || caller.authorizer.allowsAll("node", "read", requested)) {
     return ALL_NODES;
+  }
   return { has: (node) => canReadNode(caller, node), cacheKey: permissionKeyOf(caller) };
 }
 
@@ -143,8 +152,9 @@ export const withNonNullServiceTags = (check: HealthCheck): HealthCheck =>
 export const nearNodeOf = ({ Near = "" }: QueryOptions): string => foldCase(Near);
 
 /**
- * Returns the items sorted by the estimated round-trip time from the node `near`. The sort is stable; items without a
- * coordinate are last. If `near` has no coordinate, the order does not change.
+ * Returns the items sorted by the estimated round-trip time from the node `near`. The sort is
+ * stable; items without a coordinate are last. If `near` has no coordinate, the order does not
+ * change.
  */
 export function sortByDistance<T>(
   view: ReadView,
@@ -164,7 +174,11 @@ export function sortByDistance<T>(
 /** The difference of two infinities is NaN. */
 const compare = (a: number, b: number): number => (a === b ? 0 : a - b);
 
-/** Coordinates are comparable within one segment only. @param from by segment: a node can have any number of them */
+/**
+ * Coordinates are comparable within one segment only.
+ *
+ * @param from by segment: a node can have any number of them
+ */
 function distanceBetween(
   from: ReadonlyMap<string, NodeCoordinate>,
   to: readonly NodeCoordinate[],

@@ -42,7 +42,10 @@ const HANDLERS: { readonly [M in MethodName]: Handler<M> } = {
   ...autoConfigHandlers,
 };
 
-/** Returns a delegate that handles every call with this server's own state, also if it does not lead. */
+/**
+ * Returns a delegate that handles every call with this server's own state, also if it does not
+ * lead.
+ */
 export function localDelegate(
   endpointContext: EndpointContext,
   timeouts = new TimerBuckets(endpointContext.platform.clock),
@@ -66,8 +69,9 @@ export function localDelegate(
           signal: AbortSignal | undefined,
           caller?: ResolvedToken,
         ) => {
-          if (routingOf(method) !== "leader")
+          if (routingOf(method) !== "leader") {
             return HANDLERS[method](context, given, signal, caller);
+          }
           const source = options?.origin ?? context.address ?? "";
           const author = { accessorId: caller?.accessor ?? "", source };
           return HANDLERS[method](withAuthor(context, author), given, signal, caller);

@@ -1,19 +1,24 @@
 /**
- * Fencing numbers of locks. A client that acquires a lock gets the ModifyIndex of its key, and sends this number with its writes.
- * They are refused once another session has acquired the lock, or the key was deleted.
+ * Fencing numbers of locks. A client that acquires a lock gets the ModifyIndex of its key, and
+ * sends this number with its writes. They are refused once another session has acquired the lock,
+ * or the key was deleted.
  *
- * Why not LockIndex: it starts again at 1 after the key was deleted, and at 0 after each write without a lock. Indexes of the Raft
- * log only grow, and servers of Consul have the same ones.
+ * Why not LockIndex: it starts again at 1 after the key was deleted, and at 0 after each write
+ * without a lock. Indexes of the Raft log only grow, and servers of Consul have the same ones.
  *
- * Each server notes at which index the current holder acquired its lock. A server that starts from a snapshot does not know
- * this. Until the key changes, it accepts only its ModifyIndex, and then only numbers from that change on. A holder whose number
- * is refused for this reason acquires its lock again and gets a new one. Thus a restored backup, which can contain an earlier
- * holder, never makes two numbers valid.
+ * Each server notes at which index the current holder acquired its lock. A server that starts from
+ * a snapshot does not know this. Until the key changes, it accepts only its ModifyIndex, and then
+ * only numbers from that change on. A holder whose number is refused for this reason acquires its
+ * lock again and gets a new one. Thus a restored backup, which can contain an earlier holder, never
+ * makes two numbers valid.
  */
 import type { DirEntry } from "../../model/index.ts";
 import type { RecordChange, StoreObserver, Tables } from "../state/index.ts";
 
-/** Whether a fencing number belongs to the current holder of a lock, whose numbers are between `lowest` and `highest`. */
+/**
+ * Whether a fencing number belongs to the current holder of a lock, whose numbers are between
+ * `lowest` and `highest`.
+ */
 export type AcceptsFence = (fence: number, lowest: number, highest: number) => boolean;
 
 export class LockFences implements StoreObserver {

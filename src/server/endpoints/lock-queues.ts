@@ -1,14 +1,19 @@
 /**
- * Sessions that wait for locks, on the leader. A free lock is offered to the session that has waited longest, and only to
- * this one. Clients that acquire a lock without waiting can still get it first.
+ * Sessions that wait for locks, on the leader. A free lock is offered to the session that has
+ * waited longest, and only to this one. Clients that acquire a lock without waiting can still get
+ * it first.
  *
- * A new leader starts with empty queues: the waiting requests of the previous one end without the lock.
+ * A new leader starts with empty queues: the waiting requests of the previous one end without the
+ * lock.
  */
 import { pause, type Clock } from "../../platform/index.ts";
 import type { LockReply } from "../../rpc/index.ts";
 import { escapeKeyPart, type ResultWaiter, type Store } from "../state/index.ts";
 
-/** A session keeps its place for this time after its request has ended, so that the client can send the next one. */
+/**
+ * A session keeps its place for this time after its request has ended, so that the client can send
+ * the next one.
+ */
 const KEPT_MS = 10_000;
 
 export interface LockRequest {
@@ -170,7 +175,8 @@ class LockQueue {
     const place = this.#places.get(session);
     const request = place?.request;
     if (place === undefined || request === undefined) return;
-    // The request does not time out meanwhile: its session could get the lock, and the client would not know.
+    // The request does not time out meanwhile: its session could get the lock, and the client would
+    // not know.
     place.timer[Symbol.dispose]();
     const acquiring = request.acquire();
     const isDecided = await acquiring.then(

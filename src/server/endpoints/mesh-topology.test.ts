@@ -1,4 +1,7 @@
-/** Replays the calls with which agents of Consul 1.16.4 configure their proxies, and compares the replies with those of its server. */
+/**
+ * Replays the calls with which agents of Consul 1.16.4 configure their proxies, and compares the
+ * replies with those of its server.
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
@@ -45,13 +48,19 @@ function server(): RpcHandlers {
   return delegate as RpcHandlers;
 }
 
-/** These depend on the cluster. Consul has no `Kind` and `Name` in the entry `mesh`, and skips them. */
+/**
+ * These depend on the cluster. Consul has no `Kind` and `Name` in the entry `mesh`, and skips them.
+ */
 const IGNORED = /Index$|^(KnownLeader|Datacenter|Kind)$/;
 
-/** Returns a value without the fields that are zero, which Go decodes like missing ones. Consul has no order in some lists. */
+/**
+ * Returns a value without the fields that are zero, which Go decodes like missing ones. Consul has
+ * no order in some lists.
+ */
 function comparable(value: unknown): unknown {
-  if (typeof value === "string")
+  if (typeof value === "string") {
     return value.replace(/[0-9a-f-]{36}\.consul$/, "").replace(/^mesh$/, "") || undefined;
+  }
   if (typeof value === "bigint" || typeof value === "number") return Number(value) || undefined;
   if (typeof value !== "object" || value === null) return value || undefined;
   if (Array.isArray(value)) {

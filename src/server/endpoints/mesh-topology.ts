@@ -1,4 +1,6 @@
-/** Internal: the upstreams and gateways of a service (Consul: agent/consul/internal_endpoint.go). */
+/**
+ * Internal: the upstreams and gateways of a service (Consul: agent/consul/internal_endpoint.go).
+ */
 import { refused } from "../../errors/index.ts";
 import { CONSUL_SERVICE, foldCase } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
@@ -16,7 +18,10 @@ import { InstanceJoin } from "./instance-join.ts";
 
 type Upstreams = Methods["Internal.IntentionUpstreams"];
 
-/** Returns the handler of a query for the candidates that a service may reach, with at least some requests. */
+/**
+ * Returns the handler of a query for the candidates that a service may reach, with at least some
+ * requests.
+ */
 const upstreamsHandler =
   (method: string, candidatesOf: (view: ReadView) => readonly string[]) =>
   (context: HandlerContext, args: Upstreams["args"], signal: AbortSignal | undefined) => {

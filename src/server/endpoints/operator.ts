@@ -1,4 +1,7 @@
-/** Operator, Status and Coordinate: the Raft servers, autopilot, and the network coordinates of nodes. */
+/**
+ * Operator, Status and Coordinate: the Raft servers, autopilot, and the network coordinates of
+ * nodes.
+ */
 import { refused } from "../../errors/index.ts";
 import { DEFAULT_AUTOPILOT, usageOf, validateCoordinate } from "../../model/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
@@ -29,7 +32,8 @@ export const operatorHandlers: Handlers<"Operator"> = {
   "Operator.Top": (context, ...call) => context.recordServers(...call),
   "Operator.Reports": async (context, request, _signal, caller) => ({
     Servers: await context.reportServers(request),
-    // Lists do not tell an anonymous caller that ACLs have hidden a part, and `rollcall status` must not call such a list healthy.
+    // Lists do not tell an anonymous caller that ACLs have hidden a part, and `rollcall status`
+    // must not call such a list healthy.
     MayReadAllNodes: caller?.authorizer.allowsAll("node", "read") ?? true,
     MayReadAllServices: caller?.authorizer.allowsAll("service", "read") ?? true,
   }),

@@ -1,4 +1,6 @@
-/** Peering: the peerings with other clusters. The code that changes them is loaded at its first use. */
+/**
+ * Peering: the peerings with other clusters. The code that changes them is loaded at its first use.
+ */
 import { refused } from "../../errors/index.ts";
 import { foldCase, SIDECAR_SUFFIX, type Peering } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
@@ -31,7 +33,9 @@ const bundlesIndex = (indexes: IndexView): number =>
   indexes.index(indexRow.trustBundles) &&
   indexes.index(indexRow.trustBundles, indexRow.peerings, indexRow.configEntries);
 
-/** Sidecars wait for their trust bundles. With peering disabled they get none, instead of an error. */
+/**
+ * Sidecars wait for their trust bundles. With peering disabled they get none, instead of an error.
+ */
 export const peeringHandlers: Handlers<"Peering"> = {
   "Peering.GenerateToken": async (context, args) =>
     (await peeringOf(context).load()).generateToken(args),

@@ -7,8 +7,8 @@ import { endpointsUnderTest, query, registration, type EndpointsUnderTest } from
 type ServiceQuery = PreparedQuery["Service"];
 
 /**
- * Registers `web` on node-1 to node-5. node-4 has a warning, node-5 is critical. node-2, node-3 and node-1 have the
- * coordinates 10, 20 and 30 ms.
+ * Registers `web` on node-1 to node-5. node-4 has a warning, node-5 is critical. node-2, node-3 and
+ * node-1 have the coordinates 10, 20 and 30 ms.
  */
 function cluster(seed = 1): EndpointsUnderTest {
   const server = endpointsUnderTest(seed);

@@ -1,6 +1,6 @@
 /**
- * PreparedQuery: stores and runs service queries. The result is in random order, or nearest first (Consul HTTP API,
- * "Execute Prepared Query").
+ * PreparedQuery: stores and runs service queries. The result is in random order, or nearest first
+ * (Consul HTTP API, "Execute Prepared Query").
  */
 import { readerOfImports, requireAccessToStored } from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
@@ -139,7 +139,10 @@ async function write(
   return ID;
 }
 
-/** A query without a name needs no permission, so it must not fill the log before the store refuses it. */
+/**
+ * A query without a name needs no permission, so it must not fill the log before the store refuses
+ * it.
+ */
 function checkLikeStore({ store }: EndpointContext, query: PreparedQuery): void {
   try {
     requireQuerySession(query, (id) => store.view().session(id) !== undefined);
@@ -204,7 +207,10 @@ function resolve({ store }: EndpointContext, idOrName: string): PreparedQuery {
   throw new RollcallError("request/not-found", "Query not found");
 }
 
-/** Returns the result of the first other datacenter or peer that has an instance, in the order that the query defines. */
+/**
+ * Returns the result of the first other datacenter or peer that has an instance, in the order that
+ * the query defines.
+ */
 async function failOver(
   context: EndpointContext,
   query: PreparedQuery,
@@ -273,7 +279,8 @@ async function execute(
 }
 
 function instances(view: ReadView, wanted: ServiceQuery, connect: boolean): CheckServiceNode[] {
-  // A query that a Consul server has stored must not return local instances in place of those of a sameness group.
+  // A query that a Consul server has stored must not return local instances in place of those of a
+  // sameness group.
   requireLocalScope({ SamenessGroup: wanted.SamenessGroup });
   const isMesh = wanted.Connect || connect;
   const records = isMesh ? connectInstances(view, wanted.Service) : view.instances(wanted.Service);
@@ -286,8 +293,8 @@ function instances(view: ReadView, wanted: ServiceQuery, connect: boolean): Chec
 }
 
 /**
- * Returns whether an instance matches the query. The time does not depend on the length of the query, which other
- * datacenters send.
+ * Returns whether an instance matches the query. The time does not depend on the length of the
+ * query, which other datacenters send.
  */
 function instanceRule(wanted: ServiceQuery): (instance: CheckServiceNode) => boolean {
   const { OnlyPassing } = wanted;
@@ -324,7 +331,9 @@ function tagRule(tags: readonly string[]): (of: readonly string[]) => boolean {
   };
 }
 
-/** Returns the items in random order (Fisher and Yates), to distribute clients over the instances. */
+/**
+ * Returns the items in random order (Fisher and Yates), to distribute clients over the instances.
+ */
 function shuffle(items: readonly CheckServiceNode[], random: Random): CheckServiceNode[] {
   const shuffled = [...items];
   for (let left = shuffled.length; left > 1; left--) {
@@ -340,7 +349,10 @@ function swap(items: CheckServiceNode[], i: number, j: number): void {
   items[j] = a;
 }
 
-/** Returns the node to sort by distance from, of the request or else of the query; empty if there is none. */
+/**
+ * Returns the node to sort by distance from, of the request or else of the query; empty if there is
+ * none.
+ */
 function nearNode(
   view: ReadView,
   { Near }: ServiceQuery,

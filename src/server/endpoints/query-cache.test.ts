@@ -1,6 +1,6 @@
 /**
- * Compares cached results and cached response bodies with those of a store without a cache, after random histories of
- * commands.
+ * Compares cached results and cached response bodies with those of a store without a cache, after
+ * random histories of commands.
  */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
@@ -24,7 +24,10 @@ import { endpointsUnderTest, query, registration, uncachedDelegate } from "./tes
 type ReadName = {
   [M in MethodName]: Methods[M]["reply"] extends Answer<object> ? M : never;
 }[MethodName];
-/** The queries of the state store. acl.test.ts, config-entry.test.ts, history.test.ts, intention.test.ts and connect-ca.test.ts test the others. */
+/**
+ * The queries of the state store. acl.test.ts, config-entry.test.ts, history.test.ts,
+ * intention.test.ts and connect-ca.test.ts test the others.
+ */
 type CachedQuery = Exclude<
   ReadName,
   | "PreparedQuery.Execute"
@@ -114,7 +117,10 @@ interface Read {
   readonly args: object;
 }
 const METHODS = Object.keys(ROWS) as CachedQuery[];
-/** Frozen like the arguments of callers that repeat a request. The store without a cache gets copies. */
+/**
+ * Frozen like the arguments of callers that repeat a request. The store without a cache gets
+ * copies.
+ */
 const READS: readonly Read[] = METHODS.flatMap((method) =>
   ROWS[method].map((args) => ({
     method,
@@ -123,8 +129,8 @@ const READS: readonly Read[] = METHODS.flatMap((method) =>
 );
 
 /**
- * The index of a prefix is cached with its entries. Reaping tombstones may decrease it, but does not invalidate the
- * result.
+ * The index of a prefix is cached with its entries. Reaping tombstones may decrease it, but does
+ * not invalidate the result.
  */
 const isPrefixRead = ({ method }: Read): boolean =>
   method === "KVS.List" || method === "KVS.ListKeys";

@@ -1,4 +1,7 @@
-/** Checks the indexes of all queries against random histories of commands (Consul HTTP API, "Blocking Queries"). */
+/**
+ * Checks the indexes of all queries against random histories of commands (Consul HTTP API,
+ * "Blocking Queries").
+ */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command } from "../../model/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Random log commands for property tests. They use few names, so that commands affect the same records; names differ
- * in case, and some are prefixes of others.
+ * Random log commands for property tests. They use few names, so that commands affect the same
+ * records; names differ in case, and some are prefixes of others.
  */
 import * as fc from "fast-check";
 import {

@@ -448,7 +448,8 @@ test("a subscriber that does not read costs one unsent event, and then gets the 
     await run(50);
     usedBytes.push(serverMemory.usedBytes("replies"));
   }
-  // The check repeats the tag. The feed counts the instance twice, and the stream has one event with it.
+  // The check repeats the tag. The feed counts the instance twice, and the stream has one event
+  // with it.
   expect(Math.max(...usedBytes)).toBeLessThan(3.5 * 200_000);
   connections[0]?.resume();
   await run(5000);

@@ -1,9 +1,10 @@
 /**
- * The feeds of a server: one blocking query for each service, whose result all subscribers share, whatever their tokens. A feed is a
- * stale read of this server's store, and so exists only while the server is current.
+ * The feeds of a server: one blocking query for each service, whose result all subscribers share,
+ * whatever their tokens. A feed is a stale read of this server's store, and so exists only while
+ * the server is current.
  *
- * A feed never filters. It serves only tokens that may read all its instances, and checks that again before each event. A caller
- * without this permission creates no feed.
+ * A feed never filters. It serves only tokens that may read all its instances, and checks that
+ * again before each event. A caller without this permission creates no feed.
  */
 import type { MemoryBudget } from "../../limits/index.ts";
 import { foldCase } from "../../model/index.ts";
@@ -24,8 +25,9 @@ import { NodeChanges } from "./instance-join.ts";
 import { TimerBuckets } from "./timer-buckets.ts";
 
 /**
- * After an event, a feed pauses for this long for each subscriber. The changes during the pause become one event. A delivery takes
- * less than a tenth of this time, so a service that changes all the time gets only a small part of a core.
+ * After an event, a feed pauses for this long for each subscriber. The changes during the pause
+ * become one event. A delivery takes less than a tenth of this time, so a service that changes all
+ * the time gets only a small part of a core.
  */
 const PAUSE_MS_PER_SUBSCRIBER = 1.25;
 const PAUSE_MAX_MS = 250;
@@ -35,16 +37,24 @@ const FEED_BYTES = 4096;
 const ACCESS_CHECK_MS = 5000;
 
 /**
- * - `refused`: the subscription has not begun, because the server is not current or the token lacks permissions.
- * - `reset`: the subscriber must not continue with its instances, because its permissions or the history of the service have changed.
+ * - `refused`: the subscription has not begun, because the server is not current or the token lacks
+ *   permissions.
+ * - `reset`: the subscriber must not continue with its instances, because its permissions or the
+ *   history of the service have changed.
  * - `unavailable`: this server no longer has the feed. Blocking queries can continue from its index.
  */
 type FeedEnd = "refused" | "reset" | "unavailable";
 
 interface FeedReceiver {
-  /** Returns false if the previous event is still unsent. It then calls `retry` later. Default: true. */
+  /**
+   * Returns false if the previous event is still unsent. It then calls `retry` later. Default:
+   * true.
+   */
   readonly hasRoom?: (retry: () => void) => boolean;
-  /** Gets each state at most once, and skips those that it had no room for. An exception ends the subscription. */
+  /**
+   * Gets each state at most once, and skips those that it had no room for. An exception ends the
+   * subscription.
+   */
   readonly send: (state: ServiceState, encoder: FeedEncoder, access: FeedAccess) => void;
 }
 
@@ -64,9 +74,15 @@ interface Feed {
   /** Ends the feed and all its subscriptions. */
   readonly end: (end: FeedEnd) => void;
   state: ServiceState | undefined;
-  /** The names in the instances of `state`. They can have another spelling than the feed, or be those of proxies. */
+  /**
+   * The names in the instances of `state`. They can have another spelling than the feed, or be
+   * those of proxies.
+   */
   names: readonly string[];
-  /** Whether `state` may lack changes. A new subscriber can have them from another server already, so it waits. */
+  /**
+   * Whether `state` may lack changes. A new subscriber can have them from another server already,
+   * so it waits.
+   */
   isPaused: boolean;
 }
 
@@ -99,7 +115,10 @@ export class ServiceFeeds implements StoreObserver, Disposable {
     if (!isCurrent) this.#endAll("unavailable");
   }
 
-  /** Handles `Health.Feed`. A subscriber that does not read has one unsent event at most; its next one has all later changes. */
+  /**
+   * Handles `Health.Feed`. A subscriber that does not read has one unsent event at most; its next
+   * one has all later changes.
+   */
   async push(args: FeedArgs, stream: PushStream | undefined, signal: AbortSignal): Promise<void> {
     if (stream === undefined) return;
     let sentIndex: number | undefined;
@@ -112,7 +131,11 @@ export class ServiceFeeds implements StoreObserver, Disposable {
     await this.subscribe(args, { hasRoom: (retry) => stream.hasRoom(retry), send }, signal);
   }
 
-  /** Sends the instances of a service, and again after each change. @throws the signal's reason; an exception of the receiver */
+  /**
+   * Sends the instances of a service, and again after each change.
+   *
+   * @throws the signal's reason; an exception of the receiver
+   */
   async subscribe(subject: Subject, receiver: FeedReceiver, signal: AbortSignal): Promise<FeedEnd> {
     const { scheduler } = this.#context.platform;
     signal.throwIfAborted();
@@ -123,8 +146,9 @@ export class ServiceFeeds implements StoreObserver, Disposable {
       const remove = (): void => {
         scheduler.delete(subscriber);
         signal.removeEventListener("abort", abort);
-        if (feed.subscribers.delete(subscriber) && feed.subscribers.size === 0)
+        if (feed.subscribers.delete(subscriber) && feed.subscribers.size === 0) {
           feed.end("unavailable");
+        }
       };
       const leave = (end: FeedEnd): void => {
         remove();
@@ -168,7 +192,8 @@ export class ServiceFeeds implements StoreObserver, Disposable {
     const { aclTokens, aclPolicies, aclRoles } = tables;
     const isOfAcls = ({ table }: RecordChange): boolean =>
       table === aclTokens || table === aclPolicies || table === aclRoles;
-    // An agent answers from its instances until its subscription ends, so the check cannot wait for the next event.
+    // An agent answers from its instances until its subscription ends, so the check cannot wait for
+    // the next event.
     if (changes.some(isOfAcls)) this.#context.platform.scheduler.add(this.#accessCheck);
     return false;
   }
@@ -188,8 +213,9 @@ export class ServiceFeeds implements StoreObserver, Disposable {
 
   #checkAccess(): void {
     for (const { subscribers, names } of this.#feeds.values()) {
-      for (const { subject, access, leave } of subscribers)
+      for (const { subject, access, leave } of subscribers) {
         if (this.#accessOf(subject, names) !== access) leave("reset");
+      }
     }
   }
 
@@ -257,7 +283,8 @@ export class ServiceFeeds implements StoreObserver, Disposable {
       feed.names = [...new Set(instances.map(({ Service }) => Service.Service))];
       feed.isPaused = true;
       for (const subscriber of feed.subscribers) scheduler.add(subscriber);
-      // This job runs after theirs. So an overloaded server sends fewer events, and its subscribers still share each.
+      // This job runs after theirs. So an overloaded server sends fewer events, and its subscribers
+      // still share each.
       await new Promise<void>((run) => scheduler.add({ ...jobOf(subject), run }));
       const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MS_PER_SUBSCRIBER * feed.subscribers.size);
       await pause(clock, pauseMs, signal);

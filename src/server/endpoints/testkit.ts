@@ -122,8 +122,9 @@ export function endpointsUnderTest(
     datacenter: "dc1",
     limits: { defaultQueryTimeMs: 300_000, maxQueryTimeMs: 600_000, sessionTtlMinMs: 10_000 },
     apply: async (command, { accessorId = "", source = "" } = {}) => {
-      if (others.commitMs > 0)
+      if (others.commitMs > 0) {
         await pause(platform.clock, others.commitMs, new AbortController().signal);
+      }
       const stamp = { wallMs: platform.clock.wallMs(), accessorId, source };
       return store.apply(store.lastIndex + 1, command, gates.isOpen() ? stamp : undefined);
     },

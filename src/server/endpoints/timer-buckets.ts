@@ -1,6 +1,7 @@
 /**
- * Timeouts of blocking queries. Thousands of them wait for minutes, and most end before their timeout. Those that time
- * out at the same instant share one timer, since a timer for each would cost more than the rest of the query.
+ * Timeouts of blocking queries. Thousands of them wait for minutes, and most end before their
+ * timeout. Those that time out at the same instant share one timer, since a timer for each would
+ * cost more than the rest of the query.
  */
 import type { Clock } from "../../platform/index.ts";
 

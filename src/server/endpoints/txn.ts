@@ -1,6 +1,6 @@
 /**
- * Txn: several operations that succeed or fail together. All operations are validated first; if one is invalid, none is
- * applied.
+ * Txn: several operations that succeed or fail together. All operations are validated first; if one
+ * is invalid, none is applied.
  */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
@@ -48,7 +48,8 @@ export const txnHandlers: Handlers<"Txn"> = {
     const Errors = validate(context, Ops, caller);
     if (Errors !== undefined) return { Results: null, Errors };
     if (!Ops.some(isTxnWrite)) {
-      // Reads need no permission, so they must not fill the log. An empty command shows that this server is still the leader.
+      // Reads need no permission, so they must not fill the log. An empty command shows that this
+      // server is still the leader.
       valueOf(
         await context.apply({ type: "Txn", body: { Datacenter: context.datacenter, Ops: [] } }),
       );
@@ -96,7 +97,8 @@ export const txnHandlers: Handlers<"Txn"> = {
       return { value: { Results: null, Errors }, meta: metaOf(context, index) };
     }
     const resolved = context.acl?.tokens.resolve(Token);
-    // Without a pause if possible, so that the scheduler measures this request before it starts the next one.
+    // Without a pause if possible, so that the scheduler measures this request before it starts the
+    // next one.
     const caller = resolved instanceof Promise ? await resolved : resolved;
     return { value: read(context, Ops, caller), meta: metaOf(context, index) };
   },
@@ -118,7 +120,10 @@ function requireFewOps(ops: readonly TxnOp[]): void {
   if (ops.length > LIMITS.txn_trees.value) requireDistinctTrees(ops);
 }
 
-/** Reads need no permission, and each `get-tree` has a result for each key. The check uses no state, so it tells nothing about hidden keys. */
+/**
+ * Reads need no permission, and each `get-tree` has a result for each key. The check uses no state,
+ * so it tells nothing about hidden keys.
+ */
 function requireDistinctTrees(ops: readonly TxnOp[]): void {
   const prefixes = ops
     .filter(({ KV }) => KV?.Verb === "get-tree")
@@ -139,7 +144,10 @@ type Caller = ResolvedToken | undefined;
 const withoutIgnored = (caller: Caller, ops: readonly TxnOp[]): readonly TxnOp[] =>
   caller === undefined ? ops : ops.filter((op) => !isIgnored(caller, op));
 
-/** Removes results that the caller may not read. The errors have the indexes of the given operations. */
+/**
+ * Removes results that the caller may not read. The errors have the indexes of the given
+ * operations.
+ */
 function readable(
   caller: Caller,
   { Results, Errors }: TxnResponse,
@@ -205,8 +213,9 @@ function kvFault(
 }
 
 /**
- * Returns an error for a key in its lock delay, which only the leader measures. An earlier operation can also invalidate the
- * holder's session: the delay would begin after the lock was acquired.
+ * Returns an error for a key in its lock delay, which only the leader measures. An earlier
+ * operation can also invalidate the holder's session: the delay would begin after the lock was
+ * acquired.
  */
 function lockFault(
   context: EndpointContext,
@@ -231,7 +240,9 @@ function nodeFault({ Verb, Node }: NonNullable<TxnOp["Node"]>): string | undefin
   return fault === undefined ? undefined : `Bad node ID: ${fault}`;
 }
 
-/** A snapshot of Consul can contain records that cannot be written here. They can still be deleted. */
+/**
+ * A snapshot of Consul can contain records that cannot be written here. They can still be deleted.
+ */
 const isDeletion = (verb: string): boolean => verb === "delete" || verb === "delete-cas";
 
 function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string | undefined {
@@ -239,9 +250,11 @@ function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string 
   const fault = validateMeshFields(Service) ?? validatePorts(Service);
   if (fault !== undefined) return fault;
   if (Service.ID !== "" && Service.Service === "") return MISSING_SERVICE_NAME;
-  // Consul 1.8 refuses such a service when it applies the command. Later versions store it, and it cannot be deregistered.
-  if (Service.ID === "" && !isDeletion(Verb))
+  // Consul 1.8 refuses such a service when it applies the command. Later versions store it, and it
+  // cannot be deregistered.
+  if (Service.ID === "" && !isDeletion(Verb)) {
     return "failed inserting service: object missing primary index";
+  }
   return ANY_ADDRESSES.has(Service.Address) ? "Invalid service address" : undefined;
 }
 

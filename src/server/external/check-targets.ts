@@ -1,6 +1,7 @@
 /**
- * The addresses that servers call for external nodes (`external_check_targets`). Any token that may write such a node or one of its
- * services chooses the address, and reads the response. It must not get what only the server's place in the network permits.
+ * The addresses that servers call for external nodes (`external_check_targets`). Any token that may
+ * write such a node or one of its services chooses the address, and reads the response. It must not
+ * get what only the server's place in the network permits.
  */
 import {
   ipText,
@@ -12,7 +13,10 @@ import {
 } from "../../go/index.ts";
 import type { Network } from "../../platform/index.ts";
 
-/** Loopback, unspecified and link-local addresses, and the metadata services of AWS (IPv6), Google (IPv6), Alibaba and Azure outside of them. */
+/**
+ * Loopback, unspecified and link-local addresses, and the metadata services of AWS (IPv6), Google
+ * (IPv6), Alibaba and Azure outside of them.
+ */
 const LOCAL_NETWORKS = `127.0.0.0/8 0.0.0.0/8 ::/127 169.254.0.0/16 fe80::/10
   fd00:ec2::254/128 fd20:ce::254/128 100.100.100.200/32 168.63.129.16/32`
   .split(/\s+/)
@@ -23,7 +27,9 @@ export const NOT_PERMITTED =
   "not permitted by external_check_targets in the configuration of the servers";
 
 /**
- * Returns the addresses of a host that the targets permit, in canonical form, so that no other parser reads another address from them.
+ * Returns the addresses of a host that the targets permit, in canonical form, so that no other
+ * parser reads another address from them.
+ *
  * @param targets networks, addresses, names, and `*.` with a domain
  * @throws {Error} if there is none, or the name is unknown
  */
@@ -42,7 +48,8 @@ export async function permittedAddresses(
   const isPermitted = (ip: IpBytes): boolean => {
     const local = LOCAL_NETWORKS.find((one) => networkContains(one, ip));
     if (local === undefined && isNamed) return true;
-    // A local address needs a target within its own network: `0.0.0.0/0` does not permit it, and neither does a name.
+    // A local address needs a target within its own network: `0.0.0.0/0` does not permit it, and
+    // neither does a name.
     return networks.some(
       (one) => networkContains(one, ip) && one.prefixBits >= (local?.prefixBits ?? 0),
     );

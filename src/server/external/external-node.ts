@@ -1,6 +1,7 @@
 /**
- * Monitors one external node: runs the checks that the catalog has for it and writes the results to the catalog. If several
- * servers monitor the node at the same time, their writes do not conflict: each is a compare-and-set.
+ * Monitors one external node: runs the checks that the catalog has for it and writes the results to
+ * the catalog. If several servers monitor the node at the same time, their writes do not conflict:
+ * each is a compare-and-set.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
@@ -46,7 +47,10 @@ const DEFAULT_INTERVAL_MS = 30_000;
 const PROBE_INTERVAL_MS = 10_000;
 /** Number of probes in a row without a result, after which an earlier result no longer counts. */
 const INCONCLUSIVE_PROBE_LIMIT = 3;
-/** Supported check types. A registration must not run programs on a server, and each type must obey `CheckContext.permitted`. */
+/**
+ * Supported check types. A registration must not run programs on a server, and each type must obey
+ * `CheckContext.permitted`.
+ */
 const SUPPORTED_TYPES: ReadonlySet<string | undefined> = new Set(["http", "tcp", "grpc"]);
 
 export interface ExternalNodeOptions {
@@ -72,7 +76,10 @@ interface ActiveCheck {
   readonly definition: HealthCheckDefinition;
   readonly running: RunningCheck;
   isCritical: boolean;
-  /** Start of the critical state in the catalog. A partitioned server finds every check critical, but cannot write it. */
+  /**
+   * Start of the critical state in the catalog. A partitioned server finds every check critical,
+   * but cannot write it.
+   */
   knownCriticalSince: Instant | undefined;
 }
 
@@ -105,7 +112,10 @@ export class ExternalNode implements Disposable {
     this.#checks.clear();
   }
 
-  /** Deregisters services whose check has been critical for longer than `DeregisterCriticalServiceAfter`. */
+  /**
+   * Deregisters services whose check has been critical for longer than
+   * `DeregisterCriticalServiceAfter`.
+   */
   async reap(): Promise<void> {
     const { platform, logger } = this.#options;
     const checks = [...this.#checks].map(([checkId, active]) => ({
@@ -120,7 +130,8 @@ export class ExternalNode implements Disposable {
       if (Check === undefined) continue;
       const details = { node: Node, service: serviceId, check: checkId };
       logger.info("Check has been critical for too long; deregistering its service", details);
-      // The transaction fails if the check changed meanwhile, for example because another server found it passing.
+      // The transaction fails if the check changed meanwhile, for example because another server
+      // found it passing.
       const Service = { ...DEFAULT_SERVICE, ID: serviceId, Service: Check.ServiceName };
       const Ops = [
         { ...NO_OP, Check: { Verb: "delete-cas", Check } },
@@ -200,7 +211,10 @@ export class ExternalNode implements Disposable {
     void this.#write({ ...record, Status: result.status, Output: result.output });
   }
 
-  /** Delays writes of changed outputs: an output can change with every run, and each write is a Raft log entry. */
+  /**
+   * Delays writes of changed outputs: an output can change with every run, and each write is a Raft
+   * log entry.
+   */
   #isOutputDue({ CheckID, Output }: HealthCheck, { output }: CheckResult): boolean {
     const { platform, checkUpdateIntervalMs } = this.#options;
     const now = platform.clock.now();
@@ -243,8 +257,9 @@ export class ExternalNode implements Disposable {
     const output = `Cannot check whether an external node is reachable: ${result}`;
     logger.warn(output, { node: this.#node.Node });
     this.#inconclusiveProbes += 1;
-    // A node that has passed before may be dead now, and DNS would return its address forever. So its check becomes critical.
-    // A node that never had a result gets no check: its firewall may only drop the connections to the echo port.
+    // A node that has passed before may be dead now, and DNS would return its address forever. So
+    // its check becomes critical. A node that never had a result gets no check: its firewall may
+    // only drop the connections to the echo port.
     const hasOutdatedResult =
       this.#inconclusiveProbes >= INCONCLUSIVE_PROBE_LIMIT &&
       this.#records.has(NODE_HEALTH.CheckID);
@@ -259,7 +274,10 @@ export class ExternalNode implements Disposable {
     await this.#write({ ...check, Status, Output });
   }
 
-  /** Writes a check unless it changed in the catalog meanwhile. Then the next result is compared with the new record. */
+  /**
+   * Writes a check unless it changed in the catalog meanwhile. Then the next result is compared
+   * with the new record.
+   */
   #write(Check: HealthCheck): Promise<void> {
     return this.#apply([{ ...NO_OP, Check: { Verb: "cas", Check } }]);
   }
@@ -301,8 +319,8 @@ const PING_TIMEOUT_S = 3;
 const NO_REPLY = 1;
 
 /**
- * Checks whether a host is up. A host that accepts or refuses a TCP connection is up. Otherwise the result of the `ping`
- * program applies, since sending ICMP requires privileges.
+ * Checks whether a host is up. A host that accepts or refuses a TCP connection is up. Otherwise the
+ * result of the `ping` program applies, since sending ICMP requires privileges.
  *
  * @returns the reason if there is no result, because `ping` is missing or not permitted
  */
@@ -358,12 +376,19 @@ const RETRY_MS = 5000;
 export interface WatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Returns the token that servers have for themselves, or "" until a leader has created it. Undefined without ACLs. */
+  /**
+   * Returns the token that servers have for themselves, or "" until a leader has created it.
+   * Undefined without ACLs.
+   */
   readonly serverToken: (() => string) | undefined;
   readonly signal: AbortSignal;
 }
 
-/** Yields the results of a blocking query whenever they change. @param query sends it with the given options */
+/**
+ * Yields the results of a blocking query whenever they change.
+ *
+ * @param query sends it with the given options
+ */
 export async function* watchCatalog<T extends object>(
   { clock, logger, serverToken, signal }: WatchOptions,
   query: (options: QueryOptions) => Promise<Answer<T>>,

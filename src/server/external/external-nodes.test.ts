@@ -22,8 +22,9 @@ function datacenter(...names: readonly string[]) {
   const delegate: typeof catalog.delegate = {
     call: (method, args, options) => {
       if (partition.isActive) return Promise.reject(new RollcallError("raft/no-leader")) as never;
-      if (method === "Txn.Apply" && refusal.What !== "")
+      if (method === "Txn.Apply" && refusal.What !== "") {
         return Promise.resolve({ Results: null, Errors: [{ OpIndex: 0, ...refusal }] }) as never;
+      }
       return catalog.delegate.call(method, args, options);
     },
   };
@@ -311,15 +312,19 @@ test.each<[host: string, targets: readonly string[] | undefined, isCalled: boole
   const meta = { ...EXTERNAL, "external-probe": "true" };
   dc.register("probe", {}, { meta, address: host.replaceAll(/[[\]]/g, "") });
   await dc.run(11_000);
-  for (const node of ["http", "tcp", "grpc", "probe"])
+  for (const node of ["http", "tcp", "grpc", "probe"]) {
     expect(dc.statuses(node).join().includes(REFUSED), node).toBe(!isCalled);
+  }
   const called = new Set(
     connect.mock.calls.flatMap(([to, { addresses }]) => addresses ?? ("host" in to ? to.host : [])),
   );
   expect([...called]).toEqual(isCalled ? [host === "db.example.com" ? "10.9.0.1" : host] : []);
 });
 
-/** Answers each HTTP request at 10.9.0.1 with a redirect to the metadata service, and collects the first lines. */
+/**
+ * Answers each HTTP request at 10.9.0.1 with a redirect to the metadata service, and collects the
+ * first lines.
+ */
 async function startRedirector({ platform }: Datacenter, requests: Set<string>) {
   return platform.network.listen({ host: "10.9.0.1", port: 80 }, (stream) => {
     stream.on("error", () => {});
@@ -349,8 +354,13 @@ test("an HTTP proxy gets only the requests for permitted addresses", async () =>
   const requests = new Set<string>();
   await using _proxy = await startRedirector(dc, requests);
   dc.register("url", { HTTP: "http://169.254.169.254/" });
-  for (const [at, host] of ["192.0.2.1", "169.254.169.254", "169.254.169.254/@192.0.2.1"].entries())
+  for (const [at, host] of [
+    "192.0.2.1",
+    "169.254.169.254",
+    "169.254.169.254/@192.0.2.1",
+  ].entries()) {
     dc.register(`header-${at}`, { HTTP: "http://192.0.2.1/", Header: { Host: [host] } });
+  }
   await dc.run(6000);
   expect([...requests]).toEqual(["GET http://192.0.2.1/"]);
 });

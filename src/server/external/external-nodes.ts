@@ -1,7 +1,8 @@
 /**
- * Health checks of external nodes: nodes without an agent, registered in the catalog with the metadata
- * `external-node = "true"`. The servers divide these nodes among themselves. Consul needs consul-esm for this; while a
- * healthy consul-esm is registered, the servers do not monitor these nodes.
+ * Health checks of external nodes: nodes without an agent, registered in the catalog with the
+ * metadata `external-node = "true"`. The servers divide these nodes among themselves. Consul needs
+ * consul-esm for this; while a healthy consul-esm is registered, the servers do not monitor these
+ * nodes.
  */
 import { createHash } from "node:crypto";
 import { REAP_INTERVAL_MS, Timetable } from "../../checks/index.ts";
@@ -143,8 +144,9 @@ export class ExternalNodes implements Disposable {
 }
 
 /**
- * Returns the server that monitors a node: the one whose name and the node's give the highest hash (rendezvous hashing;
- * Thaler, Ravishankar, 1998). When a server joins or leaves, only its own nodes move.
+ * Returns the server that monitors a node: the one whose name and the node's give the highest hash
+ * (rendezvous hashing; Thaler, Ravishankar, 1998). When a server joins or leaves, only its own
+ * nodes move.
  *
  * @returns undefined without servers
  */

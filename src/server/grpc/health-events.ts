@@ -1,6 +1,7 @@
 /**
- * Encodes results of `Health.ServiceNodes` as events. The result cache returns the same list to all callers that may read the same
- * instances, so the identity of a list lets all its subscribers share one comparison and one encoding.
+ * Encodes results of `Health.ServiceNodes` as events. The result cache returns the same list to all
+ * callers that may read the same instances, so the identity of a list lets all its subscribers
+ * share one comparison and one encoding.
  */
 import { encode, toFrames, type Encodable, type Frames } from "../../grpc/index.ts";
 import { sameRecord, type CheckServiceNode } from "../../model/index.ts";
@@ -38,13 +39,19 @@ export function snapshotOf({ instances, index }: ServiceState): Frames {
   return frames;
 }
 
-/** By the earlier list, then by the later one. An entry lives until the last subscriber has left the earlier list. */
+/**
+ * By the earlier list, then by the later one. An entry lives until the last subscriber has left the
+ * earlier list.
+ */
 const differences = new WeakMap<
   Instances,
   WeakMap<Instances, { index: number; frames: Frames | undefined }>
 >();
 
-/** Returns the event that changes the instances of `from` to those of `to`; undefined if they are equal. */
+/**
+ * Returns the event that changes the instances of `from` to those of `to`; undefined if they are
+ * equal.
+ */
 export function differenceOf(from: ServiceState, to: ServiceState): Frames | undefined {
   if (from.instances === to.instances) return undefined;
   let byLater = differences.get(from.instances);

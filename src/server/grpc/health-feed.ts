@@ -1,6 +1,7 @@
 /**
- * One blocking query for all subscribers with the same service and token, if the feed of the service cannot serve them. Each subscriber gets the difference between the state that
- * it has and the latest one, so changes that follow each other quickly become one event.
+ * One blocking query for all subscribers with the same service and token, if the feed of the
+ * service cannot serve them. Each subscriber gets the difference between the state that it has and
+ * the latest one, so changes that follow each other quickly become one event.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { GrpcError, type Call } from "../../grpc/index.ts";
@@ -46,6 +47,7 @@ export class HealthFeed {
 
   /**
    * Sends a snapshot, and then an event for each change.
+   *
    * @param state the result of the subscriber's own query
    * @param known the state that the subscriber has. It then gets no snapshot.
    * @throws the reason of the feed's end, or that of the signal
@@ -98,7 +100,8 @@ export class HealthFeed {
       try {
         this.#update(await query(this.#state.index, signal));
       } catch (error) {
-        // The subscribers were admitted. If they had to subscribe again, they would add to the load.
+        // The subscribers were admitted. If they had to subscribe again, they would add to the
+        // load.
         if (!(error instanceof RollcallError) || error.code !== "request/rate-limited") throw error;
         await pause(clock, RATE_LIMIT_PAUSE_MS, signal);
       }
@@ -106,7 +109,8 @@ export class HealthFeed {
   }
 
   #update(state: ServiceState): void {
-    // A result of the mesh is evaluated again after each change of the catalog, and is mostly equal.
+    // A result of the mesh is evaluated again after each change of the catalog, and is mostly
+    // equal.
     if (differenceOf(this.#state, state) === undefined) {
       Object.assign(this.#state, state);
       return;
@@ -120,7 +124,11 @@ export class HealthFeed {
   }
 }
 
-/** Returns the state that the subscriber has afterwards. @throws {GrpcError} if no event can describe the change */
+/**
+ * Returns the state that the subscriber has afterwards.
+ *
+ * @throws {GrpcError} if no event can describe the change
+ */
 export function sendChanges(
   call: Sender,
   sent: ServiceState | undefined,
@@ -132,7 +140,8 @@ export function sendChanges(
   }
   const event = differenceOf(sent, to);
   if (event === undefined) return to;
-  // Without a greater index, the permissions have changed, or a server with an older state has responded.
+  // Without a greater index, the permissions have changed, or a server with an older state has
+  // responded.
   if (to.index <= sent.index || event.length > EVENT_MAX_BYTES) throw RESET;
   call.send(event);
   return to;

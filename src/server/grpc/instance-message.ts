@@ -1,4 +1,7 @@
-/** Converts an instance with its node and checks to its protobuf message. Most fields have the same name and type in both. */
+/**
+ * Converts an instance with its node and checks to its protobuf message. Most fields have the same
+ * name and type in both.
+ */
 import { mapValues } from "../../collections/index.ts";
 import type { Encodable } from "../../grpc/index.ts";
 import { SECOND } from "../../go/index.ts";

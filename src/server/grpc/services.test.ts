@@ -1,4 +1,6 @@
-/** The gRPC services, through port 8300 of a simulated agent. The recordings are from Consul 1.16.4. */
+/**
+ * The gRPC services, through port 8300 of a simulated agent. The recordings are from Consul 1.16.4.
+ */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
@@ -88,8 +90,9 @@ describe("Subscribe", () => {
       const { Node, Service, Checks = [] } = ServiceHealth?.Instance ?? {};
       const { Kind, ID, Service: name, Tags, Meta, Port, Weights } = Service ?? {};
       if (!Node) return;
-      if (ServiceHealth?.Op === 1)
+      if (ServiceHealth?.Op === 1) {
         return void (await server.put("/v1/catalog/deregister", { Node: Node.Node }));
+      }
       await server.put("/v1/catalog/register", {
         Node: Node.Node,
         Address: Node.Address,

@@ -1,5 +1,6 @@
 /**
  * Subscriptions without a network: how much work they share, and how they end.
+ *
  * @module-tag slow
  */
 import protobuf from "protobufjs/light.js";
@@ -247,8 +248,9 @@ test("sends a change while jobs of many other kinds wait", async () => {
   const { run, register, subscribe } = subscriptionsOf(server);
   const subscriber = subscribe();
   await run();
-  for (let i = 0; i < 100; i += 1)
+  for (let i = 0; i < 100; i += 1) {
     scheduler.add({ kind: String(i), run: () => scheduler.spend(1) });
+  }
   register("n1");
   await clock.settle();
   expect(subscriber.sent).toHaveLength(2);

@@ -1,7 +1,8 @@
 /**
- * Subscribe: Consul's agents use it instead of blocking queries for the instances of a service. It is a view of `Health.ServiceNodes`,
- * whose rules decide about access, stale reads and other datacenters. Those are called by RPC, so they can run any version.
- * A subscriber shares the feed of the service with Rollcall's agents, as long as this server has one for its token.
+ * Subscribe: Consul's agents use it instead of blocking queries for the instances of a service. It
+ * is a view of `Health.ServiceNodes`, whose rules decide about access, stale reads and other
+ * datacenters. Those are called by RPC, so they can run any version. A subscriber shares the feed
+ * of the service with Rollcall's agents, as long as this server has one for its token.
  */
 import { GrpcError } from "../../grpc/index.ts";
 import { ANONYMOUS_SECRET, foldCase, requireLocalScope } from "../../model/index.ts";
@@ -72,8 +73,9 @@ export class Subscriptions implements StoreObserver {
       signal.throwIfAborted();
     }
     const secret = args.Token || ANONYMOUS_SECRET;
-    // Spellings of a name that differ only in case share a feed, so that they do not each keep a copy of the instances. An empty
-    // result keeps its spelling, because a token can be denied some spellings and not others.
+    // Spellings of a name that differ only in case share a feed, so that they do not each keep a
+    // copy of the instances. An empty result keeps its spelling, because a token can be denied some
+    // spellings and not others.
     const name = state.instances.length === 0 ? args.ServiceName : foldCase(args.ServiceName);
     const key = JSON.stringify([method, args.Datacenter, args.PeerName, name]);
     const feeds = this.#feeds.get(secret) ?? new Map<string, HealthFeed>();

@@ -11,7 +11,9 @@ import { SUBSCRIBE, type Event, type Subscription } from "./subscribe-proto.ts";
 import "node:http2";
 import "./index.ts";
 
-/** Advances the clock in small steps, because Node's HTTP/2 needs real iterations of the event loop. */
+/**
+ * Advances the clock in small steps, because Node's HTTP/2 needs real iterations of the event loop.
+ */
 export const soon = (
   { clock }: SimPlatform,
   read: () => unknown,
@@ -74,7 +76,10 @@ export function eventsIn(frames: Uint8Array): Event[] {
   return events;
 }
 
-/** `+node`, `-node`, `[…]` for a batch, `.` for the end of a snapshot, and `new` for the start of another one. */
+/**
+ * `+node`, `-node`, `[…]` for a batch, `.` for the end of a snapshot, and `new` for the start of
+ * another one.
+ */
 export const summaryOf = (events: readonly Event[]): string => events.map(describe).join(" ");
 
 function describe({ EndOfSnapshot, EventBatch, ServiceHealth }: Event): string {

@@ -38,8 +38,9 @@ async function start(platform: SimPlatform = simPlatform({ seed: 1 }), minIndex 
     history,
     /** Sets the key `k` at each index. */
     apply(from: number, through = from): void {
-      for (let index = from; index <= through; index += 1)
+      for (let index = from; index <= through; index += 1) {
         store.apply(index, kvs("set", "k", { Value: Buffer.from(`value ${index}.`) }));
+      }
     },
     restore(index: number): void {
       raft.snapshotIndex = index;
@@ -220,11 +221,12 @@ test("deletes its files on a nearly full disk, and writes the recent changes aga
 test("a flood of values keeps its rows, and displaces neither smaller changes nor the catalog", async () => {
   const { store, ...server } = await start();
   store.apply(1, { type: "Register", body: registration("n1") });
-  for (let index = 2; index <= 70; index += 1)
+  for (let index = 2; index <= 70; index += 1) {
     store.apply(
       index,
       kvs("set", "large", { Value: new Uint8Array(512 * 1024), Flags: BigInt(index) }),
     );
+  }
   server.apply(71);
   expect(await server.read()).toBe(Array.from({ length: 70 }, (_, at) => at + 2).join());
   expect(await server.read(1)).toBe("1");
@@ -256,11 +258,12 @@ test.each([
 test("a burst within the limit has no gap on a slow disk", { tags: "slow" }, async () => {
   const { platform, store, ...server } = await start();
   using _hang = platform.disk.hang();
-  for (let index = 1; index <= 60; index += 1)
+  for (let index = 1; index <= 60; index += 1) {
     store.apply(
       index,
       kvs("set", "large", { Value: new Uint8Array(512 * 1024), Flags: BigInt(index) }),
     );
+  }
   await server.flush();
   server.apply(61);
   await server.flush();

@@ -1,12 +1,13 @@
 /**
- * Records the changes of each command that this server applies, with their time and author. The state machine never waits for the
- * history.
+ * Records the changes of each command that this server applies, with their time and author. The
+ * state machine never waits for the history.
  *
  * Invariants:
- *   1. Each change is either in its journal exactly once, or inside a range that the journal marks as a gap.
- *      A replay of the log adds only the changes that a journal lacks.
- *   2. An empty journal starts when the server has caught up with a leader. So it never gets a value that was replaced before this
- *      server first ran, or before a purge.
+ *
+ * 1. Each change is either in its journal exactly once, or inside a range that the journal marks as a
+ *    gap. A replay of the log adds only the changes that a journal lacks.
+ * 2. An empty journal starts when the server has caught up with a leader. So it never gets a value
+ *    that was replaced before this server first ran, or before a purge.
  */
 import { timeAt } from "../../go/index.ts";
 import type { ChangeKind, HealthCheck, Session, StateChange } from "../../model/index.ts";
@@ -28,8 +29,9 @@ import { Journal, SEGMENT_AGE_SHARE, type JournalOptions } from "./journal.ts";
 
 const MIB = 1024 * 1024;
 /**
- * The history is split into three journals (logs of changes), each with its own size limit and kinds of records. That way a KV
- * key that is written all the time cannot displace the record of a node's failure or of a changed intention.
+ * The history is split into three journals (logs of changes), each with its own size limit and
+ * kinds of records. That way a KV key that is written all the time cannot displace the record of a
+ * node's failure or of a changed intention.
  */
 const JOURNALS: readonly (readonly [name: string, maxBytes: number, readonly ChangeKind[]])[] = [
   ["keys", 128 * MIB, ["key", "session"]],
@@ -38,8 +40,8 @@ const JOURNALS: readonly (readonly [name: string, maxBytes: number, readonly Cha
 ];
 const FLUSH_DELAY_MS = 1000;
 /**
- * The longest time that the server waits for the disk when it loads the history at its start, deletes it on an operator's
- * request, or writes it at shutdown.
+ * The longest time that the server waits for the disk when it loads the history at its start,
+ * deletes it on an operator's request, or writes it at shutdown.
  */
 const DISK_WAIT_MS = 5000;
 const TRIM_INTERVAL_MAX_MS = 3_600_000;
@@ -49,7 +51,10 @@ interface AppliedLog {
   appliedIndex(): number;
   /** Returns the Raft index of this server's newest snapshot. */
   snapshotIndex(): number;
-  /** Whether the store has applied all entries that were committed a moment ago. If so, the next command is new and not a replay. */
+  /**
+   * Whether the store has applied all entries that were committed a moment ago. If so, the next
+   * command is new and not a replay.
+   */
   isLive(): boolean;
 }
 
@@ -62,10 +67,15 @@ interface HistoryOptions {
   readonly server: string;
   /** Undefined for a server that stores nothing on disk. */
   readonly dataDir: string | undefined;
-  /** How long changes are kept. With 0, the history stays in memory and is never written to disk. */
+  /**
+   * How long changes are kept. With 0, the history stays in memory and is never written to disk.
+   */
   readonly retentionMs: number;
   readonly excludePrefixes: readonly string[];
-  /** The number of versions of a key that `?versions` returns. With 0, the history keeps no previous values of any record. */
+  /**
+   * The number of versions of a key that `?versions` returns. With 0, the history keeps no previous
+   * values of any record.
+   */
   readonly maxVersions: number;
 }
 
@@ -73,25 +83,26 @@ export class History implements StoreObserver, AsyncDisposable {
   readonly journals: readonly Journal[];
   readonly options: HistoryOptions;
   /**
-   * Counts how often the history was deleted. If the count changes during a read, the reader must discard its results, because
-   * they may contain purged values.
+   * Counts how often the history was deleted. If the count changes during a read, the reader must
+   * discard its results, because they may contain purged values.
    */
   clearCount = 0;
   readonly #files: JournalFiles | undefined;
   readonly #trimTimer: Disposable | undefined;
   /**
-   * A cache of who made recent changes (token description and node name), so that these are not looked up for each command. The
-   * key is the token's accessor ID and the sender's address. It is cleared whenever the history is written to disk.
+   * A cache of who made recent changes (token description and node name), so that these are not
+   * looked up for each command. The key is the token's accessor ID and the sender's address. It is
+   * cleared whenever the history is written to disk.
    */
   readonly #authors = new Map<string, ChangeAuthor>();
   /**
-   * For each check in the status warning or critical, the time at which it got that status, in milliseconds since 1970. By node
-   * name and check ID.
+   * For each check in the status warning or critical, the time at which it got that status, in
+   * milliseconds since 1970. By node name and check ID.
    */
   readonly #failingSince = new Map<string, number>();
   /**
-   * For each session that deletes its keys when it ends, the token and address that created it, by session ID. The history names
-   * this creator as the author of those deletions.
+   * For each session that deletes its keys when it ends, the token and address that created it, by
+   * session ID. The history names this creator as the author of those deletions.
    */
   readonly #sessionStamps = new Map<string, CommandStamp>();
   #flushTimer: Disposable | undefined;
@@ -103,8 +114,9 @@ export class History implements StoreObserver, AsyncDisposable {
   #purgedIndex = 0;
   #leader: string | undefined;
   /**
-   * A change of leader that is not recorded yet. Each entry of a journal needs a Raft index of its own, but an election is not a
-   * command. So it is recorded at a later index at which no command was applied.
+   * A change of leader that is not recorded yet. Each entry of a journal needs a Raft index of its
+   * own, but an election is not a command. So it is recorded at a later index at which no command
+   * was applied.
    */
   #election: { readonly wallMs: number; readonly changes: readonly RecordedChange[] } | undefined;
 
@@ -120,26 +132,34 @@ export class History implements StoreObserver, AsyncDisposable {
     const files = { ...options, journals: this.journals, isDurable: retentionMs > 0 };
     this.#files = dataDir === undefined ? undefined : new JournalFiles({ ...files, dataDir });
     const trimMs = Math.min(TRIM_INTERVAL_MAX_MS, retentionMs * SEGMENT_AGE_SHARE);
-    if (trimMs > 0)
+    if (trimMs > 0) {
       this.#trimTimer = every(clock, Math.max(FLUSH_DELAY_MS, trimMs), () => this.flushSoon());
+    }
   }
 
-  /** The highest Raft index up to which any journal of the history has recorded; 0 if none has started. */
+  /**
+   * The highest Raft index up to which any journal of the history has recorded; 0 if none has
+   * started.
+   */
   get lastIndex(): number {
     return Math.max(...this.journals.map(({ lastIndex = 0 }) => lastIndex));
   }
 
   /**
-   * Loads the journals from their files. Call it before the first command is applied. Files that are not loaded are deleted.
-   * @param minIndex a journal that ends before this index (a Raft index) is left over from another Raft log, and is not loaded
+   * Loads the journals from their files. Call it before the first command is applied. Files that
+   * are not loaded are deleted.
+   *
+   * @param minIndex a journal that ends before this index (a Raft index) is left over from another
+   *   Raft log, and is not loaded
    */
   async open(minIndex: number): Promise<void> {
     const { platform, retentionMs } = this.options;
     let isLate = false;
     const loading = this.journals.map(async (journal) => {
       const found = retentionMs > 0 ? await this.#files?.load(journal.name) : undefined;
-      if (found !== undefined && found.lastIndex >= minIndex && !isLate)
+      if (found !== undefined && found.lastIndex >= minIndex && !isLate) {
         journal.resume(found.segments, found.lastIndex);
+      }
     });
     await waitAtMost(
       platform.clock,
@@ -169,9 +189,10 @@ export class History implements StoreObserver, AsyncDisposable {
       });
       if (described.length === 0) return isElected;
       const wallMs = stamp?.wallMs ?? (log.isLive() ? Math.floor(platform.clock.wallMs()) : 0);
-      // `#authors` caches the token description and node name that are shown with each change, and this command may have changed
-      // them. An outdated text on a later change would reveal that its author also made an earlier change, which the reader may
-      // have no permission to see. So the cache is cleared.
+      // `#authors` caches the token description and node name that are shown with each change, and
+      // this command may have changed them. An outdated text on a later change would reveal that
+      // its author also made an earlier change, which the reader may have no permission to see. So
+      // the cache is cleared.
       if (described.some(({ Kind }) => Kind === "node" || Kind === "acl")) this.#authors.clear();
       const author = stamp && this.#authorOf(stamp, tables, changes);
       const creator = this.#trackSessions(tables, changes, stamp);
@@ -184,8 +205,9 @@ export class History implements StoreObserver, AsyncDisposable {
       }
       for (const change of described) if (change.Kind === "check") this.#noteStatus(change, wallMs);
     } catch (error) {
-      for (const journal of this.journals)
+      for (const journal of this.journals) {
         journal.addGap(index - 1, index, "the server has failed to record them");
+      }
       throw error;
     }
     this.flushSoon();
@@ -214,7 +236,10 @@ export class History implements StoreObserver, AsyncDisposable {
     this.#leader = name;
   }
 
-  /** Returns whether a key is excluded from the history, so that its changes are neither recorded nor shown. */
+  /**
+   * Returns whether a key is excluded from the history, so that its changes are neither recorded
+   * nor shown.
+   */
   isExcluded(key: string): boolean {
     return this.options.excludePrefixes.some((prefix) => key.startsWith(prefix));
   }
@@ -230,8 +255,8 @@ export class History implements StoreObserver, AsyncDisposable {
   }
 
   /**
-   * Writes to disk up to which index the journals are complete. Call it when Raft takes a snapshot, because a restart replays
-   * only the commands after the snapshot.
+   * Writes to disk up to which index the journals are complete. Call it when Raft takes a snapshot,
+   * because a restart replays only the commands after the snapshot.
    */
   checkpoint(): void {
     const index = this.options.log.appliedIndex();
@@ -241,8 +266,9 @@ export class History implements StoreObserver, AsyncDisposable {
   }
 
   /**
-   * Writes the queued changes to disk after `FLUSH_DELAY_MS`, so that one write covers many changes. If the disk is nearly full
-   * at that time, the files of the history are deleted instead, to leave the space to the Raft log.
+   * Writes the queued changes to disk after `FLUSH_DELAY_MS`, so that one write covers many
+   * changes. If the disk is nearly full at that time, the files of the history are deleted instead,
+   * to leave the space to the Raft log.
    */
   flushSoon(): void {
     if (this.#isClosed) return;
@@ -252,7 +278,10 @@ export class History implements StoreObserver, AsyncDisposable {
     });
   }
 
-  /** Deletes the whole history, and records nothing until this server has caught up with the leader's log again. */
+  /**
+   * Deletes the whole history, and records nothing until this server has caught up with the
+   * leader's log again.
+   */
   reset(): void {
     this.#clear();
     this.#hasCaughtUp = false;
@@ -260,8 +289,9 @@ export class History implements StoreObserver, AsyncDisposable {
   }
 
   /**
-   * Deletes all recorded changes. Changes up to `throughIndex` are not recorded later either, even if this server has yet to
-   * apply them.
+   * Deletes all recorded changes. Changes up to `throughIndex` are not recorded later either, even
+   * if this server has yet to apply them.
+   *
    * @returns whether the files are already deleted; if not, later flushes try again
    */
   async purge(throughIndex: number): Promise<boolean> {
@@ -298,14 +328,14 @@ export class History implements StoreObserver, AsyncDisposable {
       while (journal.encodeNext()) await this.options.platform.scheduler.yield("bulk", "history");
     }
     if (this.#files === undefined) return true;
-    // `sync` deletes every file that the journals in memory do not list. Until `open` has loaded them they list none, so `sync`
-    // would delete the whole history.
+    // `sync` deletes every file that the journals in memory do not list. Until `open` has loaded
+    // them they list none, so `sync` would delete the whole history.
     return this.#isOpen && this.#files.sync();
   }
 
   /**
-   * Drops data from a journal that exceeds its limits. A flush does not await the result, because shrinking reads files, which
-   * can take long.
+   * Drops data from a journal that exceeds its limits. A flush does not await the result, because
+   * shrinking reads files, which can take long.
    */
   #shrink(journal: Journal): Promise<void> {
     const { clock, scheduler } = this.options.platform;
@@ -324,8 +354,8 @@ export class History implements StoreObserver, AsyncDisposable {
   #beginIfLive(appliedIndex: number): void {
     if (this.#hasCaughtUp || !this.options.log.isLive()) return;
     this.#hasCaughtUp = true;
-    // After a recovery that lost log entries, the journals are ahead of the log, and new commands reuse their indexes. The
-    // recorded changes no longer match the log, so they are deleted.
+    // After a recovery that lost log entries, the journals are ahead of the log, and new commands
+    // reuse their indexes. The recorded changes no longer match the log, so they are deleted.
     if (this.lastIndex > appliedIndex) this.#clear();
     for (const journal of this.journals) journal.begin(Math.max(appliedIndex, this.#purgedIndex));
     this.flushSoon();
@@ -333,8 +363,9 @@ export class History implements StoreObserver, AsyncDisposable {
 
   #recordElection(index: number): boolean {
     const election = this.#election;
-    if (election === undefined || index <= this.#appliedIndex || !this.options.log.isLive())
+    if (election === undefined || index <= this.#appliedIndex || !this.options.log.isLive()) {
       return false;
+    }
     const journal = this.journals.find(({ kinds }) => kinds.includes("leader"));
     journal?.add({ ...election, index, author: undefined });
     this.#election = undefined;
@@ -360,9 +391,12 @@ export class History implements StoreObserver, AsyncDisposable {
   }
 
   /**
-   * Remembers who creates sessions with the behavior `delete`. When such a session expires, the leader deletes its keys with a
-   * command that has no author. The history names the creator of the session instead, who chose this behavior.
-   * @returns the token and address of the creator, if all such sessions that the command ends have the same creator
+   * Remembers who creates sessions with the behavior `delete`. When such a session expires, the
+   * leader deletes its keys with a command that has no author. The history names the creator of the
+   * session instead, who chose this behavior.
+   *
+   * @returns the token and address of the creator, if all such sessions that the command ends have
+   *   the same creator
    */
   #trackSessions(
     tables: Tables,
@@ -371,8 +405,9 @@ export class History implements StoreObserver, AsyncDisposable {
   ): CommandStamp | undefined {
     const creators = new Map<string | undefined, CommandStamp | undefined>();
     for (const { table, key, previous, next } of changes) {
-      if (table !== tables.sessions || ((next ?? previous) as Session).Behavior !== "delete")
+      if (table !== tables.sessions || ((next ?? previous) as Session).Behavior !== "delete") {
         continue;
+      }
       const creator = this.#sessionStamps.get(key);
       if (next === undefined) {
         creators.set(creator && creator.accessorId + creator.source, creator);

@@ -1,4 +1,7 @@
-/** The history of changes, which each server records for itself. The history never affects the replicated state. */
+/**
+ * The history of changes, which each server records for itself. The history never affects the
+ * replicated state.
+ */
 export { History } from "./history.ts";
 export type { ChangeAuthor, JournalEntry } from "./journal-format.ts";
 export { SUMMARIZED } from "./reduce-entries.ts";

@@ -1,7 +1,8 @@
 /**
- * Keeps the files in the directory `history` equal to the segments of the journals, with one disk call at a time. After a
- * failure, the segments stay in memory until the next attempt. The code of Raft's write-ahead log is not reused here, because it
- * retries forever and must never lose an entry.
+ * Keeps the files in the directory `history` equal to the segments of the journals, with one disk
+ * call at a time. After a failure, the segments stay in memory until the next attempt. The code of
+ * Raft's write-ahead log is not reused here, because it retries forever and must never lose an
+ * entry.
  */
 import { join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
@@ -16,7 +17,10 @@ import {
 import { decodeEntries } from "./journal-format.ts";
 import type { Journal, Segment } from "./journal.ts";
 
-/** If the disk has less free space, the files of the history are deleted, because the Raft log needs the space more. */
+/**
+ * If the disk has less free space, the files of the history are deleted, because the Raft log needs
+ * the space more.
+ */
 const FREE_BYTES_MIN = 64 * 1024 * 1024;
 const FILE_NAME = /^([a-z]+)-(\d{16})-(\d+)-(\d+)\.journal$/;
 
@@ -30,8 +34,8 @@ interface JournalFilesOptions {
   readonly dataDir: string;
   readonly journals: readonly Journal[];
   /**
-   * Whether the history is stored on disk. If false (`history.retention` is 0), no files are written, and existing files are
-   * deleted.
+   * Whether the history is stored on disk. If false (`history.retention` is 0), no files are
+   * written, and existing files are deleted.
    */
   readonly isDurable: boolean;
 }
@@ -39,13 +43,15 @@ interface JournalFilesOptions {
 export class JournalFiles implements Disposable {
   readonly #options: JournalFilesOptions;
   /**
-   * A disk whose calls never time out. A write that timed out could still finish after an operator has purged (deleted) the
-   * history, and so put a deleted value back on the disk.
+   * A disk whose calls never time out. A write that timed out could still finish after an operator
+   * has purged (deleted) the history, and so put a deleted value back on the disk.
    */
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #jobs = new KeyedQueue<boolean>();
-  /** The names of all journal files that may exist. Undefined until the directory has been listed. */
+  /**
+   * The names of all journal files that may exist. Undefined until the directory has been listed.
+   */
   #names: Set<string> | undefined;
   #hasFailed = false;
   #isClosed = false;
@@ -57,8 +63,8 @@ export class JournalFiles implements Disposable {
   }
 
   /**
-   * Finds the files of a journal, and returns them as segments, with the Raft index of the last readable entry. Returns undefined
-   * if no file has a readable entry.
+   * Finds the files of a journal, and returns them as segments, with the Raft index of the last
+   * readable entry. Returns undefined if no file has a readable entry.
    */
   async load(journal: string) {
     const segments: Segment[] = [];
@@ -67,9 +73,10 @@ export class JournalFiles implements Disposable {
       const [offset = 0, afterIndex = 0, startMs = 0] = numbers.map(Number);
       if (of !== journal) continue;
       const previous = segments.at(-1);
-      // Each file name contains an offset: about the number of bytes that the journal had written before that file. So the
-      // difference of two successive offsets estimates a file's size without reading it. The estimate is too high if the file was
-      // later rewritten with less data. That is harmless, because `shrink` reads the real sizes before it deletes anything.
+      // Each file name contains an offset: about the number of bytes that the journal had written
+      // before that file. So the difference of two successive offsets estimates a file's size
+      // without reading it. The estimate is too high if the file was later rewritten with less
+      // data. That is harmless, because `shrink` reads the real sizes before it deletes anything.
       if (previous !== undefined) previous.sizeBytes = offset - previous.offset;
       segments.push({
         offset,
@@ -97,7 +104,9 @@ export class JournalFiles implements Disposable {
   }
 
   /**
-   * Deletes the files of deleted segments, and writes new data. Never rejects, but waits as long as the disk hangs.
+   * Deletes the files of deleted segments, and writes new data. Never rejects, but waits as long as
+   * the disk hangs.
+   *
    * @returns whether the files of all deleted segments are gone
    */
   sync(): Promise<boolean> {
@@ -149,7 +158,8 @@ export class JournalFiles implements Disposable {
       await this.#disk.makeDirectory(this.#directory, { mode: 0o700 });
       this.#names?.add(fileNameOf(journal.name, segment));
       await using file = await this.#disk.open(this.#pathOf(journal.name, segment));
-      // Another program may have deleted or truncated the file, so the write starts at the file's real end if that is earlier.
+      // Another program may have deleted or truncated the file, so the write starts at the file's
+      // real end if that is earlier.
       const offset = Math.min(writtenBytes, file.sizeBytes);
       await file.write(offset, bytes.subarray(offset));
       await file.sync();
@@ -164,10 +174,11 @@ export class JournalFiles implements Disposable {
   #fail(error: unknown): undefined {
     const { logger, meter } = this.#options;
     meter.count("history.disk_errors");
-    if (!this.#hasFailed)
+    if (!this.#hasFailed) {
       logger.warn("failed to use the files of the history; it can get gaps", {
         error: messageOf(error),
       });
+    }
     this.#hasFailed = true;
   }
 }

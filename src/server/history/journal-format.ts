@@ -1,5 +1,6 @@
 /**
- * The entries of a journal, and their encoding. A file is a series of blocks, of which each can be decoded alone:
+ * The entries of a journal, and their encoding. A file is a series of blocks, of which each can be
+ * decoded alone:
  *
  *     block     length (4 bytes), CRC-32 (4 bytes), entries as msgpack values
  *     entry     index, index - afterIndex, wallMs, gap, author, [change, …]
@@ -15,19 +16,23 @@ export interface ChangeAuthor {
   readonly accessorId: string;
   readonly description: string;
   readonly address: string;
-  /** The name of the node that had this address at the time of the change; "" if no node or several nodes had it. */
+  /**
+   * The name of the node that had this address at the time of the change; "" if no node or several
+   * nodes had it.
+   */
   readonly node: string;
   /**
-   * True if an agent sent the change with a token that it had stored earlier, for example to sync a service to the catalog. The
-   * token then need not belong to the client that caused the change.
+   * True if an agent sent the change with a token that it had stored earlier, for example to sync a
+   * service to the catalog. The token then need not belong to the client that caused the change.
    */
   readonly isCallerUnknown?: boolean;
 }
 
 /**
- * An entry of a journal. It covers the Raft indexes after `afterIndex`, up to and including `index`. Unless the entry is a gap
- * (it marks the changes at these indexes as missing), all its changes happened at `index`. Each entry starts where the previous
- * entry ends, so a reader detects every lost entry.
+ * An entry of a journal. It covers the Raft indexes after `afterIndex`, up to and including
+ * `index`. Unless the entry is a gap (it marks the changes at these indexes as missing), all its
+ * changes happened at `index`. Each entry starts where the previous entry ends, so a reader detects
+ * every lost entry.
  */
 export interface JournalEntry {
   readonly afterIndex: number;
@@ -40,17 +45,20 @@ export interface JournalEntry {
   readonly changes: Iterable<RecordedChange>;
 }
 
-/** The version of the format. It is the initial value of each checksum, so a block of an unknown format counts as damaged. */
+/**
+ * The version of the format. It is the initial value of each checksum, so a block of an unknown
+ * format counts as damaged.
+ */
 const FORMAT = 1;
 /**
- * The format version of a block in which an entry stores prefixes with counts, such as "500 keys under `app/`", instead of single
- * changes. Rollcall 1.1.0 would misread the count. The version seeds the checksum, so after a downgrade that release treats the
- * block as damaged instead.
+ * The format version of a block in which an entry stores prefixes with counts, such as "500 keys
+ * under `app/`", instead of single changes. Rollcall 1.1.0 would misread the count. The version
+ * seeds the checksum, so after a downgrade that release treats the block as damaged instead.
  */
 const FORMAT_WITH_COUNTS = 2;
 /**
- * Each segment (file) counts how many of its bytes each ACL token or agent has caused. Only this many of the largest counts are
- * kept, to bound the memory.
+ * Each segment (file) counts how many of its bytes each ACL token or agent has caused. Only this
+ * many of the largest counts are kept, to bound the memory.
  */
 const WRITERS_MAX = 16;
 const HEADER_BYTES = 8;
@@ -60,16 +68,17 @@ const DETAILS = ["Node", "Service", "ServiceID", "CheckID", "Before", "Status", 
 export type QueuedEntry = JournalEntry & { readonly changes: readonly RecordedChange[] };
 
 /**
- * How many bytes of a segment (file) each writer has caused, by the accessor ID of its token or the address of its agent. A full
- * journal uses this to choose whose data to drop. Only the `WRITERS_MAX` largest writers are listed, and only entries that can
- * still be made smaller count. `valueBytes` is the part of `sizeBytes` that holds the values that records had before they were
+ * How many bytes of a segment (file) each writer has caused, by the accessor ID of its token or the
+ * address of its agent. A full journal uses this to choose whose data to drop. Only the
+ * `WRITERS_MAX` largest writers are listed, and only entries that can still be made smaller count.
+ * `valueBytes` is the part of `sizeBytes` that holds the values that records had before they were
  * changed.
  */
 export type Usage = Map<string, { sizeBytes: number; valueBytes: number }>;
 
 /**
- * Returns the writer of a change, which is the name under which its size is counted: the accessor ID of the author's token, or
- * the address of the author's agent if there is no token.
+ * Returns the writer of a change, which is the name under which its size is counted: the accessor
+ * ID of the author's token, or the address of the author's agent if there is no token.
  */
 export const writerOf = (author: ChangeAuthor | undefined): string =>
   author === undefined ? "" : author.accessorId || author.address;
@@ -77,8 +86,9 @@ export const writerOf = (author: ChangeAuthor | undefined): string =>
 export const valueBytesOf = ({ previous }: RecordedChange): number => previous?.Value?.length ?? 0;
 
 /**
- * Encodes entries from the start of the list until the block has `targetBytes`, and adds the size of each entry to the total of
- * its author in `usage`. Returns the block and the number of entries in it.
+ * Encodes entries from the start of the list until the block has `targetBytes`, and adds the size
+ * of each entry to the total of its author in `usage`. Returns the block and the number of entries
+ * in it.
  */
 export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number, usage: Usage) {
   const writer = new MsgpackWriter();
@@ -86,9 +96,9 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
   const authors = new Map<ChangeAuthor | undefined, number>([[undefined, 0]]);
   let [count, format] = [0, FORMAT];
   /**
-   * Describes the closest earlier entry that has changes, to decide whether the current entry could be merged with it: its writer
-   * (token or agent), and whether it holds only name prefixes with counts. Undefined if there is none, or if changes were lost in
-   * between.
+   * Describes the closest earlier entry that has changes, to decide whether the current entry could
+   * be merged with it: its writer (token or agent), and whether it holds only name prefixes with
+   * counts. Undefined if there is none, or if changes were lost in between.
    */
   let neighbor: { readonly isSummary: boolean; readonly writer: string } | undefined;
   for (const { afterIndex, index, wallMs, gap, author, changes } of entries) {
@@ -109,12 +119,15 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
     for (const change of changes) writeChange(writer, change);
     const isSummary = changes[0]?.count !== undefined;
     if (isSummary) format = FORMAT_WITH_COUNTS;
-    if (entries[count - 1]?.index !== afterIndex || (gap !== "" && !isSummary))
+    if (entries[count - 1]?.index !== afterIndex || (gap !== "" && !isSummary)) {
       neighbor = undefined;
-    // A summary is an entry with only prefixes and counts, such as "500 keys under `app/`". It replaces the changes of a writer
-    // (token or agent) that writes too much. `usage` counts the bytes that a full journal could free from each writer. A summary
-    // can only shrink by being merged with the previous entry, so it counts only if that is possible: the previous entry is a
-    // summary too, or has the same writer. If summaries never counted, they could displace the data of all other writers.
+    }
+    // A summary is an entry with only prefixes and counts, such as "500 keys under `app/`". It
+    // replaces the changes of a writer (token or agent) that writes too much. `usage` counts the
+    // bytes that a full journal could free from each writer. A summary can only shrink by being
+    // merged with the previous entry, so it counts only if that is possible: the previous entry is
+    // a summary too, or has the same writer. If summaries never counted, they could displace the
+    // data of all other writers.
     const canMerge = isSummary && (neighbor?.isSummary || neighbor?.writer === writerOf(author));
     const hasRows = gap === "" && changes.length > 0;
     if (hasRows || isSummary) neighbor = { isSummary, writer: writerOf(author) };
@@ -157,8 +170,8 @@ function writeChange(writer: MsgpackWriter, change: RecordedChange): void {
 }
 
 /**
- * Returns the name of a record, such as a KV key, as it is encoded in files. A file that lacks these bytes has no change of that
- * name, and need not be decoded.
+ * Returns the name of a record, such as a KV key, as it is encoded in files. A file that lacks
+ * these bytes has no change of that name, and need not be decoded.
  */
 export function encodeName(name: string): Buffer {
   const writer = new MsgpackWriter();
@@ -166,7 +179,10 @@ export function encodeName(name: string): Buffer {
   return Buffer.from(writer.finish());
 }
 
-/** Returns the entries before the first damaged block. Their changes are decoded on demand, and their values are views into `file`. */
+/**
+ * Returns the entries before the first damaged block. Their changes are decoded on demand, and
+ * their values are views into `file`.
+ */
 export function decodeEntries(file: Uint8Array): JournalEntry[] {
   const entries: JournalEntry[] = [];
   const view = dataViewOf(file);

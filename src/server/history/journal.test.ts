@@ -1,5 +1,6 @@
 /**
  * A full journal: the heaviest writer loses its data first.
+ *
  * @module-tag slow
  */
 import * as fc from "fast-check";
@@ -70,12 +71,14 @@ async function start(platform = simPlatform({ seed: 1 })) {
   /** Returns the changes, oldest first. */
   const read = async (from = batches()) => {
     const rows = [];
-    for await (const { entries } of from)
+    for await (const { entries } of from) {
       for (const { gap, author, changes } of entries) {
         expect(["", SUMMARIZED]).toContain(gap);
-        for (const { Name, previous, count = 1 } of changes)
+        for (const { Name, previous, count = 1 } of changes) {
           rows.push({ writer: author?.accessorId, Name, hasValue: !!previous, count, gap });
+        }
       }
+    }
     return rows.toReversed();
   };
   const fileSizes = () => [...disk.filesBelow("/data/history").values()];
@@ -112,11 +115,12 @@ test.each([[["loud"]], [["loud", "other"]]])(
     const lab = await start();
     for (let round = 0; round < 20; round += 1) {
       lab.add("quiet", change("prod/a", 1000));
-      for (let at = 0; at < 500; at += 1)
+      for (let at = 0; at < 500; at += 1) {
         lab.add(
           writers[at % writers.length] ?? "",
           change(`${at % 3 ? "a" : "z"}/${at}`.padEnd(1000, "x")),
         );
+      }
       await lab.flush();
       lab.expectWithinLimit();
     }

@@ -1,12 +1,13 @@
 /**
- * A journal holds the changes of some kinds of records, ordered by Raft index. `JournalFiles` copies its segments to the disk;
- * adding a change never waits for that.
+ * A journal holds the changes of some kinds of records, ordered by Raft index. `JournalFiles`
+ * copies its segments to the disk; adding a change never waits for that.
  *
  *     add ─► rate limit ─► queue of entries that are not yet encoded ─► encodeNext ─► segments in memory ─► files
  *
- * A segment is a run of successive entries that is stored as one file. A writer is the ACL token that made a change, or the agent
- * if there is no token. All writers share a journal. When it is full, `shrink` rewrites its oldest segments, and drops details
- * from the changes of the writers that use the most bytes, such as the previous values of their keys.
+ * A segment is a run of successive entries that is stored as one file. A writer is the ACL token
+ * that made a change, or the agent if there is no token. All writers share a journal. When it is
+ * full, `shrink` rewrites its oldest segments, and drops details from the changes of the writers
+ * that use the most bytes, such as the previous values of their keys.
  */
 import type { ChangeKind } from "../../model/index.ts";
 import type { Clock, Logger, Meter } from "../../platform/index.ts";
@@ -23,25 +24,27 @@ import {
 import { WriteBudget } from "./write-budget.ts";
 
 /**
- * The size at which a segment (one file of the history) gets no further entries. It is small, because a reader decodes a whole
- * segment without yielding to the event loop.
+ * The size at which a segment (one file of the history) gets no further entries. It is small,
+ * because a reader decodes a whole segment without yielding to the event loop.
  */
 const SEGMENT_BYTES = 256 * 1024;
 /**
- * The limits on how fast a journal accepts data, as fractions of its maximum size. `BURST_SHARE` may arrive at once, and must fit
- * into memory until it is written. `MINUTE_SHARE` may arrive per minute. A journal of 128 MiB accepts 32 MiB at once, and 64 MiB
- * per minute.
+ * The limits on how fast a journal accepts data, as fractions of its maximum size. `BURST_SHARE`
+ * may arrive at once, and must fit into memory until it is written. `MINUTE_SHARE` may arrive per
+ * minute. A journal of 128 MiB accepts 32 MiB at once, and 64 MiB per minute.
  */
 const BURST_SHARE = 1 / 4;
 const MINUTE_SHARE = 1 / 2;
 /**
- * A segment (one file of the history) gets no further entries once its age exceeds this fraction of `history.retention`. Segments
- * are deleted as a whole, so the entries of one segment must have about the same age.
+ * A segment (one file of the history) gets no further entries once its age exceeds this fraction of
+ * `history.retention`. Segments are deleted as a whole, so the entries of one segment must have
+ * about the same age.
  */
 export const SEGMENT_AGE_SHARE = 1 / 16;
 /**
- * If changes arrive faster than `shrink` frees space, for example on a slow disk, a journal can exceed its limits of size and of
- * memory by this factor. Beyond that, `trim` deletes the oldest segments.
+ * If changes arrive faster than `shrink` frees space, for example on a slow disk, a journal can
+ * exceed its limits of size and of memory by this factor. Beyond that, `trim` deletes the oldest
+ * segments.
  */
 const OVERRUN_FACTOR = 2;
 const WARNING_INTERVAL_MS = 3_600_000;
@@ -51,20 +54,24 @@ const LOST = "a file of the history is damaged, or could not be written or read"
 /** A run of successive entries of a journal, which is stored as one file. */
 export interface Segment {
   /**
-   * A number in the name of the segment's file, by which the files sort from oldest to newest. It is about the sum of the
-   * original sizes of all earlier segments, including deleted segments.
+   * A number in the name of the segment's file, by which the files sort from oldest to newest. It
+   * is about the sum of the original sizes of all earlier segments, including deleted segments.
    */
   readonly offset: number;
   /** The Raft index after which this segment starts. */
   readonly afterIndex: number;
   readonly startMs: number;
   sizeBytes: number;
-  /** The content of this segment's file, held in memory. Undefined if it is only on disk, and must be read from there. */
+  /**
+   * The content of this segment's file, held in memory. Undefined if it is only on disk, and must
+   * be read from there.
+   */
   bytes: Uint8Array | undefined;
   writtenBytes: number;
   /**
-   * How many bytes of this segment each writer (a token, or an agent without ACLs) has caused, for the writers with the most
-   * bytes. The files do not store these numbers, so after a restart they are undefined until `shrink` has read the segment.
+   * How many bytes of this segment each writer (a token, or an agent without ACLs) has caused, for
+   * the writers with the most bytes. The files do not store these numbers, so after a restart they
+   * are undefined until `shrink` has read the segment.
    */
   usage: Usage | undefined;
 }
@@ -78,7 +85,10 @@ export interface JournalOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly meter: Meter;
-  /** Reads the file of a segment from disk. Returns an empty array if the file is missing or unreadable. */
+  /**
+   * Reads the file of a segment from disk. Returns an empty array if the file is missing or
+   * unreadable.
+   */
   readonly readFile: (segment: Segment) => Promise<Uint8Array>;
 }
 
@@ -86,9 +96,9 @@ interface ReadRange {
   readonly afterIndex: number;
   readonly throughIndex: number;
   /**
-   * The name of a record, such as a key. If it is set, segments without a change of that record are skipped. The caller must then
-   * ignore the reported gaps (ranges of Raft indexes whose changes are missing), because a skipped segment is reported as a gap
-   * too.
+   * The name of a record, such as a key. If it is set, segments without a change of that record are
+   * skipped. The caller must then ignore the reported gaps (ranges of Raft indexes whose changes
+   * are missing), because a skipped segment is reported as a gap too.
    */
   readonly name?: string;
 }
@@ -96,26 +106,31 @@ interface ReadRange {
 export class Journal {
   readonly name: string;
   readonly kinds: readonly ChangeKind[];
-  /** The parts of this journal, oldest first. Each holds a run of successive entries, and is stored as one file. */
+  /**
+   * The parts of this journal, oldest first. Each holds a run of successive entries, and is stored
+   * as one file.
+   */
   segments: Segment[] = [];
   /**
-   * The Raft index of the last entry. Undefined while the journal is not recording, that is, until `begin` or `resume`, and after
-   * `clear`.
+   * The Raft index of the last entry. Undefined while the journal is not recording, that is, until
+   * `begin` or `resume`, and after `clear`.
    */
   lastIndex: number | undefined;
   readonly #options: JournalOptions;
   #queue: QueuedEntry[] = [];
   /**
-   * New entries wait in `#queue` until they are encoded. This is the time, in milliseconds since 1970, at which that queue last
-   * went from empty to not empty. The next new segment (file) uses it as its start time.
+   * New entries wait in `#queue` until they are encoded. This is the time, in milliseconds since
+   * 1970, at which that queue last went from empty to not empty. The next new segment (file) uses
+   * it as its start time.
    */
   #queuedMs = 0;
   #offset = 0;
   readonly #budget: WriteBudget;
   #isShrinking = false;
   /**
-   * The time at which each warning about discarded history was last logged, so that it is logged at most once per
-   * `WARNING_INTERVAL_MS`. The key is the message followed by what was discarded, such as "previous values".
+   * The time at which each warning about discarded history was last logged, so that it is logged at
+   * most once per `WARNING_INTERVAL_MS`. The key is the message followed by what was discarded,
+   * such as "previous values".
    */
   readonly #warnedAt = new Map<string, number>();
 
@@ -127,15 +142,18 @@ export class Journal {
     this.#budget = new WriteBudget(clock, maxBytes * BURST_SHARE, maxBytes * MINUTE_SHARE);
   }
 
-  /** The Raft index and the wall-clock time from which on this journal has recorded changes. Undefined if it has no entries. */
+  /**
+   * The Raft index and the wall-clock time from which on this journal has recorded changes.
+   * Undefined if it has no entries.
+   */
   get start(): Pick<Segment, "afterIndex" | "startMs"> | undefined {
     const [first] = this.#queue;
     return this.segments[0] ?? (first && { afterIndex: first.afterIndex, startMs: this.#queuedMs });
   }
 
   /**
-   * Restores the journal after a restart from its files on disk (`segments`), and continues to record after the Raft index
-   * `lastIndex`.
+   * Restores the journal after a restart from its files on disk (`segments`), and continues to
+   * record after the Raft index `lastIndex`.
    */
   resume(segments: Segment[], lastIndex: number): void {
     this.segments = segments;
@@ -158,8 +176,8 @@ export class Journal {
   }
 
   /**
-   * Adds the changes that one Raft command made. Does nothing if the journal has already reached the command's index, as happens
-   * when the log is replayed after a restart.
+   * Adds the changes that one Raft command made. Does nothing if the journal has already reached
+   * the command's index, as happens when the log is replayed after a restart.
    */
   add({ index, wallMs, author, changes }: Omit<QueuedEntry, "afterIndex" | "gap">): void {
     const afterIndex = this.lastIndex ?? Infinity;
@@ -175,8 +193,8 @@ export class Journal {
   }
 
   /**
-   * Records that nothing changed between the last entry and the Raft index `index`, so that readers do not report these indexes
-   * as lost.
+   * Records that nothing changed between the last entry and the Raft index `index`, so that readers
+   * do not report these indexes as lost.
    */
   advance(index: number): void {
     if (index > (this.lastIndex ?? Infinity)) this.#push(index, "");
@@ -184,7 +202,9 @@ export class Journal {
 
   /**
    * Records that the changes after `afterIndex`, up to and including `index`, are missing.
-   * @param changes the changes at `index` that are known nevertheless, such as the event "snapshot restored"
+   *
+   * @param changes the changes at `index` that are known nevertheless, such as the event "snapshot
+   *   restored"
    */
   addGap(
     afterIndex: number,
@@ -198,16 +218,18 @@ export class Journal {
   }
 
   /**
-   * Encodes a batch of the entries that `add` has queued, and appends the bytes to the newest segment (file), or to a new
-   * segment.
+   * Encodes a batch of the entries that `add` has queued, and appends the bytes to the newest
+   * segment (file), or to a new segment.
+   *
    * @returns whether more entries wait to be encoded
    */
   encodeNext(): boolean {
     const [first] = this.#queue;
     if (first === undefined) return false;
     let segment = this.segments.at(-1);
-    // A crash can leave half a block at the end of a file, and a reader stops at such a block. Entries appended after it would be
-    // unreadable, so a segment from before the restart is never extended.
+    // A crash can leave half a block at the end of a file, and a reader stops at such a block.
+    // Entries appended after it would be unreadable, so a segment from before the restart is never
+    // extended.
     if (
       segment?.bytes === undefined ||
       segment.sizeBytes >= SEGMENT_BYTES ||
@@ -227,8 +249,9 @@ export class Journal {
   }
 
   /**
-   * Deletes the segments (files) that are older than `history.retention`. If `shrink` is running but frees space too slowly, also
-   * deletes the oldest segments, so that the journal stays within twice its limits (`OVERRUN_FACTOR`).
+   * Deletes the segments (files) that are older than `history.retention`. If `shrink` is running
+   * but frees space too slowly, also deletes the oldest segments, so that the journal stays within
+   * twice its limits (`OVERRUN_FACTOR`).
    */
   trim(): void {
     const { retentionMs, clock } = this.#options;
@@ -247,11 +270,12 @@ export class Journal {
   }
 
   /**
-   * Frees space until the journal fits its limits of size and of memory, by rewriting old segments (files) with less detail, or
-   * by deleting them.
+   * Frees space until the journal fits its limits of size and of memory, by rewriting old segments
+   * (files) with less detail, or by deleting them.
+   *
    * @param pause called between the steps, to yield to other work
-   * @param save writes the files. It is called after each step, because rewritten segments that piled up would exceed the memory,
-   * and a crash would lose all of them.
+   * @param save writes the files. It is called after each step, because rewritten segments that
+   *   piled up would exceed the memory, and a crash would lose all of them.
    */
   async shrink(
     pause: () => Promise<void> | undefined,
@@ -263,9 +287,9 @@ export class Journal {
       for (let segments; (segments = this.#findExcess()).length > 0; await pause()) {
         const unmeasured = segments.find(({ usage }) => usage === undefined);
         await (unmeasured === undefined ? this.#reduce(segments) : this.#measure(unmeasured));
-        // A segment was just rewritten or deleted. The loop waits until the files reflect that, but only if some of these
-        // segments are on disk. If all are only in memory, the disk is slow or not used at all, and waiting for it would free no
-        // memory.
+        // A segment was just rewritten or deleted. The loop waits until the files reflect that, but
+        // only if some of these segments are on disk. If all are only in memory, the disk is slow
+        // or not used at all, and waiting for it would free no memory.
         if (unmeasured === undefined && segments.some((one) => !isUnwritten(one))) {
           await save();
           this.trim();
@@ -281,17 +305,20 @@ export class Journal {
   retain(segments: Segment[]): void {
     this.segments = segments;
     const last = segments.at(-1);
-    // A journal stores how far it has recorded only in its entries, and old entries are deleted after `history.retention`. On an
-    // idle cluster no entry would be left, so the journal could not show that it was recording and that nothing changed. To
-    // prevent that, an entry without changes is added whenever the newest segment (file) is old or gone.
+    // A journal stores how far it has recorded only in its entries, and old entries are deleted
+    // after `history.retention`. On an idle cluster no entry would be left, so the journal could
+    // not show that it was recording and that nothing changed. To prevent that, an entry without
+    // changes is added whenever the newest segment (file) is old or gone.
     const needsEntry = last === undefined || this.#isOld(last, this.#options.clock.wallMs());
-    if (needsEntry && this.#queue.length === 0 && this.lastIndex !== undefined)
+    if (needsEntry && this.#queue.length === 0 && this.lastIndex !== undefined) {
       this.#push(this.lastIndex, "");
+    }
   }
 
   /**
-   * Yields the entries for a range of Raft indexes in batches, newest first. Where entries are lost, for example in a damaged
-   * file, yields a placeholder whose `gap` gives the reason. Such an entry can end after the range.
+   * Yields the entries for a range of Raft indexes in batches, newest first. Where entries are
+   * lost, for example in a damaged file, yields a placeholder whose `gap` gives the reason. Such an
+   * entry can end after the range.
    */
   async *read({ afterIndex, throughIndex, name }: ReadRange) {
     const wanted = name === undefined ? undefined : encodeName(name);
@@ -302,15 +329,17 @@ export class Journal {
       for (const entry of stored.toReversed()) {
         if (entry.afterIndex >= nextIndex || nextIndex <= lowestIndex) continue;
         if (entry.index < nextIndex) entries.push(lostEntry(entry.index, nextIndex));
-        if (entry.index > lowestIndex && (entry.index <= nextIndex || entry.gap !== ""))
+        if (entry.index > lowestIndex && (entry.index <= nextIndex || entry.gap !== "")) {
           entries.push(entry);
+        }
         nextIndex = entry.afterIndex;
       }
       return entries;
     };
     yield { entries: chain(this.#queue), sizeBytes: 0 };
-    // While this loop waits for a file, `shrink` can rewrite or delete segments to free space. So each round looks up the next
-    // older segment in the current list, instead of iterating over a copy that may be outdated.
+    // While this loop waits for a file, `shrink` can rewrite or delete segments to free space. So
+    // each round looks up the next older segment in the current list, instead of iterating over a
+    // copy that may be outdated.
     for (let belowIndex = Infinity; ;) {
       if (nextIndex <= lowestIndex) return;
       const endIndex = Math.min(belowIndex, nextIndex);
@@ -324,8 +353,9 @@ export class Journal {
         !Buffer.from(file.buffer, file.byteOffset, file.length).includes(wanted);
       yield { entries: isSkipped ? [] : chain(decodeEntries(file)), sizeBytes: file.length };
     }
-    if (nextIndex > lowestIndex)
+    if (nextIndex > lowestIndex) {
       yield { entries: [lostEntry(lowestIndex, nextIndex)], sizeBytes: 0 };
+    }
   }
 
   #push(index: number, gap: string, changes: QueuedEntry["changes"] = []): void {
@@ -352,8 +382,9 @@ export class Journal {
   }
 
   /**
-   * Returns the segments to shrink: the unwritten segments if they exceed the limit of memory, all segments if the journal
-   * exceeds its size, and otherwise none. The last segment is always left out, because it still grows.
+   * Returns the segments to shrink: the unwritten segments if they exceed the limit of memory, all
+   * segments if the journal exceeds its size, and otherwise none. The last segment is always left
+   * out, because it still grows.
    */
   #findExcess(): readonly Segment[] {
     const { maxBytes } = this.#options;
@@ -370,32 +401,36 @@ export class Journal {
   }
 
   /**
-   * Frees space in a full journal. Picks the writers (ACL tokens, or agents without a token) whose changes use the most bytes,
-   * and rewrites the oldest segment that has their data with less detail, for example without the previous values of their keys.
-   * If no writers stand out, deletes the oldest segment instead.
+   * Frees space in a full journal. Picks the writers (ACL tokens, or agents without a token) whose
+   * changes use the most bytes, and rewrites the oldest segment that has their data with less
+   * detail, for example without the previous values of their keys. If no writers stand out, deletes
+   * the oldest segment instead.
    */
   async #reduce(segments: readonly Segment[]): Promise<void> {
     const reduction = chooseReduction(segments);
     const message = "the history is full, and so is shorter than history.retention";
     this.#warn(message, reduction?.lost ?? "oldest changes", reduction?.heaviestWriter ?? "");
-    if (reduction === undefined)
+    if (reduction === undefined) {
       return this.retain(this.segments.filter((one) => one !== segments[0]));
+    }
     const target = segments.find((one) => reduction.savedBytesOf(one) > 0) as Segment;
     const at = this.segments.indexOf(target);
     const [previous, next] = [this.segments[at - 1], this.segments[at + 1] as Segment];
-    // The segment `target` is about to be rewritten with less data. It can end up nearly empty, and many such segments would make
-    // many tiny files. So its remaining entries are appended to the previous segment if they fit there.
+    // The segment `target` is about to be rewritten with less data. It can end up nearly empty, and
+    // many such segments would make many tiny files. So its remaining entries are appended to the
+    // previous segment if they fit there.
     const isJoined =
       previous !== undefined &&
       segments.includes(previous) &&
       sizeOf([previous, target]) - reduction.savedBytesOf(target) <= SEGMENT_BYTES &&
-      // A segment is deleted as a whole once its oldest entry exceeds `history.retention`. Much newer entries would be deleted
-      // too early with it, so two segments are merged only if they are close in time.
+      // A segment is deleted as a whole once its oldest entry exceeds `history.retention`. Much
+      // newer entries would be deleted too early with it, so two segments are merged only if they
+      // are close in time.
       !this.#isOld(previous, next.startMs);
     const group = isJoined ? [previous, target] : [target];
     const files = await Promise.all(group.map((one) => this.#contentOf(one)));
-    // An operator may have purged (deleted) the history while these files were read. Storing a rewritten copy would bring the
-    // purged data back, so the rewrite is abandoned.
+    // An operator may have purged (deleted) the history while these files were read. Storing a
+    // rewritten copy would bring the purged data back, so the rewrite is abandoned.
     if (!group.every((one) => this.segments.includes(one))) return;
     const usage: Usage = new Map();
     const { block: bytes } = encodeBlock(
@@ -404,8 +439,8 @@ export class Journal {
       usage,
     );
     const [first = target] = group;
-    // The offset is part of a segment's file name. Adding 1 sends the rewritten segment to a new file, so that a crash cannot
-    // leave a file with a mix of old and new bytes.
+    // The offset is part of a segment's file name. Adding 1 sends the rewritten segment to a new
+    // file, so that a crash cannot leave a file with a mix of old and new bytes.
     const changed = { offset: first.offset + 1, sizeBytes: bytes.length, writtenBytes: 0 };
     const reduced = { ...first, ...changed, bytes, usage };
     this.segments = this.segments.toSpliced(this.segments.indexOf(first), group.length, reduced);
@@ -416,16 +451,19 @@ export class Journal {
   }
 
   /**
-   * Reports that the journal has discarded data: increments the metric `history.reductions`, and logs a warning at most once an
-   * hour for each pair of `message` and `lost`.
+   * Reports that the journal has discarded data: increments the metric `history.reductions`, and
+   * logs a warning at most once an hour for each pair of `message` and `lost`.
+   *
    * @param lost what was discarded: "previous values", "names" or "oldest changes"
-   * @param writer the token's accessor ID or the agent's address whose changes were affected; "" if there is none
+   * @param writer the token's accessor ID or the agent's address whose changes were affected; "" if
+   *   there is none
    */
   #warn(message: string, lost: string, writer: string): void {
     const { clock, logger, meter } = this.#options;
     meter.count("history.reductions", 1, [["journal", this.name]]);
-    if (clock.now() - (this.#warnedAt.get(message + lost) ?? -Infinity) < WARNING_INTERVAL_MS)
+    if (clock.now() - (this.#warnedAt.get(message + lost) ?? -Infinity) < WARNING_INTERVAL_MS) {
       return;
+    }
     this.#warnedAt.set(message + lost, clock.now());
     logger.warn(message, { journal: this.name, lost, writer });
   }

@@ -1,16 +1,20 @@
-/** Makes entries smaller in two ways: by dropping their previous values, or by summarizing their names as prefixes with counts. */
+/**
+ * Makes entries smaller in two ways: by dropping their previous values, or by summarizing their
+ * names as prefixes with counts.
+ */
 import { commonLengthOf, eventOf, type RecordedChange } from "../state/index.ts";
 import { writerOf, type QueuedEntry } from "./journal-format.ts";
 
 /**
- * Marks an entry that stores only prefixes with counts, such as "500 keys under `app/`", because a token or agent wrote more than
- * the history can hold. It is stored in the field `gap`, the reason why changes are missing. Only the history of names with one
- * of these prefixes is incomplete.
+ * Marks an entry that stores only prefixes with counts, such as "500 keys under `app/`", because a
+ * token or agent wrote more than the history can hold. It is stored in the field `gap`, the reason
+ * why changes are missing. Only the history of names with one of these prefixes is incomplete.
  */
 export const SUMMARIZED = "a heavy writer's changes are known only by prefixes";
 /**
- * To save space, a list of changed names can be replaced by at most this many prefixes for each kind of record. With a single
- * prefix, changes under `a/` and `z/` would give the empty prefix, and every key would seem to be affected.
+ * To save space, a list of changed names can be replaced by at most this many prefixes for each
+ * kind of record. With a single prefix, changes under `a/` and `z/` would give the empty prefix,
+ * and every key would seem to be affected.
  */
 const PREFIXES_MAX = 8;
 const PREFIX_MAX_CHARS = 128;
@@ -19,16 +23,18 @@ export const withoutValue = (change: RecordedChange): RecordedChange =>
   change.previous === undefined ? change : { ...change, previous: undefined };
 
 /**
- * Replaces changes by a few name prefixes, each with the `count` of changes that it stands for. For example, many keys from
- * `app/1` to `app/500` can become `app/` with the count 500. Every name in `changes` starts with one of the prefixes.
+ * Replaces changes by a few name prefixes, each with the `count` of changes that it stands for. For
+ * example, many keys from `app/1` to `app/500` can become `app/` with the count 500. Every name in
+ * `changes` starts with one of the prefixes.
  */
 export function summarize(changes: readonly RecordedChange[]): RecordedChange[] {
   return [...new Set(changes.map(({ Kind }) => Kind))].flatMap((kind) => {
     const sorted = changes
       .filter(({ Kind }) => Kind === kind)
       .sort((a, b) => (a.Name < b.Name ? -1 : Number(a.Name > b.Name)));
-    // The sorted names are split into at most `PREFIXES_MAX` groups, at the places where two neighboring names have the shortest
-    // common prefix. Each group is then replaced by the prefix that its names share.
+    // The sorted names are split into at most `PREFIXES_MAX` groups, at the places where two
+    // neighboring names have the shortest common prefix. Each group is then replaced by the prefix
+    // that its names share.
     const lengths = sorted.map(({ Name }, at) =>
       Math.min(commonLengthOf(Name, sorted[at - 1]?.Name ?? ""), PREFIX_MAX_CHARS),
     );
@@ -36,15 +42,16 @@ export function summarize(changes: readonly RecordedChange[]): RecordedChange[] 
     const groups: { name: string; count: number; IsRecursive: boolean }[] = [];
     for (const [at, { Name, count = 1, IsRecursive }] of sorted.entries()) {
       const [last, length = 0] = [groups.at(-1), lengths[at]];
-      if (last === undefined || (length < minLength && Name !== sorted[at - 1]?.Name))
+      if (last === undefined || (length < minLength && Name !== sorted[at - 1]?.Name)) {
         groups.push({ name: Name.slice(0, PREFIX_MAX_CHARS), count, IsRecursive });
-      else {
+      } else {
         last.name = last.name.slice(0, length);
         last.count += count;
         last.IsRecursive ||= IsRecursive;
       }
     }
-    // A prefix can end in the middle of a surrogate pair. Half a pair cannot be stored as UTF-8, so it is removed.
+    // A prefix can end in the middle of a surrogate pair. Half a pair cannot be stored as UTF-8, so
+    // it is removed.
     return groups.map(({ name, ...rest }) => ({
       ...eventOf(kind, "changed", name.replace(/[\ud800-\udbff]$/, "")),
       ...rest,
@@ -60,9 +67,9 @@ export const dropValues = (entries: readonly QueuedEntry[], writers: ReadonlySet
   );
 
 /**
- * Saves space by replacing each run of successive entries of `writers` (accessor IDs of tokens, or addresses of agents) by one
- * entry that has only name prefixes with counts. Entries that already have that form join the run. The new entry has the time of
- * the run's last entry.
+ * Saves space by replacing each run of successive entries of `writers` (accessor IDs of tokens, or
+ * addresses of agents) by one entry that has only name prefixes with counts. Entries that already
+ * have that form join the run. The new entry has the time of the run's last entry.
  */
 export function mergeEntries(entries: readonly QueuedEntry[], writers: ReadonlySet<string>) {
   const isMerged = ({ gap, author, changes }: QueuedEntry): boolean =>
@@ -70,11 +77,11 @@ export function mergeEntries(entries: readonly QueuedEntry[], writers: ReadonlyS
   const runs: QueuedEntry[][] = [];
   for (const entry of entries) {
     const last = runs.at(-1)?.at(-1);
-    // If an entry does not start at the Raft index where the previous entry ends, entries between them were lost. Merging the two
-    // would hide that loss from readers, so a new run starts.
-    if (last?.index === entry.afterIndex && isMerged(last) && isMerged(entry))
+    // If an entry does not start at the Raft index where the previous entry ends, entries between
+    // them were lost. Merging the two would hide that loss from readers, so a new run starts.
+    if (last?.index === entry.afterIndex && isMerged(last) && isMerged(entry)) {
       runs.at(-1)?.push(entry);
-    else runs.push([entry]);
+    } else runs.push([entry]);
   }
   return runs.flatMap((run): readonly QueuedEntry[] => {
     const written = run.filter(({ changes }) => changes.length > 0);

@@ -1,9 +1,11 @@
 /**
- * Limits the rate at which bytes enter a journal. This bounds the journal's queue in memory and its writes to the disk.
+ * Limits the rate at which bytes enter a journal. This bounds the journal's queue in memory and its
+ * writes to the disk.
  *
- * The budget is a leaky bucket: the count of recent bytes decreases at a fixed rate. A writer is an ACL token, or an agent
- * without a token. Its own bytes count twice, so a writer that sends much reaches its limit while the others can still write
- * (Choudhury and Hahne, "Dynamic queue length thresholds", 1998):
+ * The budget is a leaky bucket: the count of recent bytes decreases at a fixed rate. A writer is an
+ * ACL token, or an agent without a token. Its own bytes count twice, so a writer that sends much
+ * reaches its limit while the others can still write (Choudhury and Hahne, "Dynamic queue length
+ * thresholds", 1998):
  *
  *     available = burst − (recent bytes of all writers + those of this writer) / 2
  */
@@ -15,8 +17,8 @@ import { summarize, SUMMARIZED, withoutValue } from "./reduce-entries.ts";
 /** The estimated size of one change, without its name, its check output and its previous value. */
 const CHANGE_BYTES = 64;
 /**
- * The changes of a request up to this size are recorded in full even if its sender has exceeded the rate limit of the history.
- * Replacing them by name prefixes with counts would save little.
+ * The changes of a request up to this size are recorded in full even if its sender has exceeded the
+ * rate limit of the history. Replacing them by name prefixes with counts would save little.
  */
 const SMALL_REQUEST_BYTES = 2048;
 const LEAK_INTERVAL_MS = 1000;
@@ -36,9 +38,9 @@ export class WriteBudget {
   }
 
   /**
-   * Returns the entry unchanged if its author is within the history's limit of bytes per time. If not, returns a copy without the
-   * largest previous values of the changed records. If that is still too large, the copy has only prefixes with counts, such as
-   * "500 keys under `app/`".
+   * Returns the entry unchanged if its author is within the history's limit of bytes per time. If
+   * not, returns a copy without the largest previous values of the changed records. If that is
+   * still too large, the copy has only prefixes with counts, such as "500 keys under `app/`".
    */
   admit(entry: QueuedEntry): QueuedEntry {
     this.#leak();
@@ -46,8 +48,9 @@ export class WriteBudget {
     const ownBytes = this.#recentBytes.get(writer) ?? 0;
     const availableBytes = this.#burstBytes - (this.#totalBytes + ownBytes) / 2;
     const admitted = fit(entry, Math.max(availableBytes, SMALL_REQUEST_BYTES));
-    // A request of up to 2 KiB is recorded even if its sender has used up its share of the rate limit. Counting those bytes would
-    // use up the shares of all other senders too, so no more bytes are counted than this sender had left.
+    // A request of up to 2 KiB is recorded even if its sender has used up its share of the rate
+    // limit. Counting those bytes would use up the shares of all other senders too, so no more
+    // bytes are counted than this sender had left.
     const chargedBytes = Math.min(sizeOf(admitted.changes), Math.max(availableBytes, 0));
     this.#recentBytes.set(writer, ownBytes + chargedBytes);
     this.#totalBytes += chargedBytes;
@@ -70,9 +73,10 @@ export class WriteBudget {
 
 function sizeOf(changes: readonly RecordedChange[]): number {
   let sizeBytes = 0;
-  for (const change of changes)
+  for (const change of changes) {
     sizeBytes +=
       CHANGE_BYTES + change.Name.length + change.details.Output.length + valueBytesOf(change);
+  }
   return sizeBytes;
 }
 
@@ -80,8 +84,9 @@ function fit(entry: QueuedEntry, maxBytes: number): QueuedEntry {
   const { index, changes } = entry;
   let excessBytes = sizeOf(changes) - maxBytes;
   if (excessBytes <= 0) return entry;
-  if (changes.reduce((sum, change) => sum + valueBytesOf(change), 0) < excessBytes)
+  if (changes.reduce((sum, change) => sum + valueBytesOf(change), 0) < excessBytes) {
     return { ...entry, afterIndex: index - 1, gap: SUMMARIZED, changes: summarize(changes) };
+  }
   const dropped = new Set<RecordedChange>();
   for (const change of changes.toSorted((a, b) => valueBytesOf(b) - valueBytesOf(a))) {
     if (excessBytes <= 0) break;

@@ -1,5 +1,6 @@
 /**
- * Reads a BoltDB file (boltdb/bolt and etcd-io/bbolt, format 2), one page at a time. Integers are little endian.
+ * Reads a BoltDB file (boltdb/bolt and etcd-io/bbolt, format 2), one page at a time. Integers are
+ * little endian.
  *
  *     page             id u64 | flags u16 | count u16 | overflow u32 | elements, 16 bytes each | their keys and values
  *     branch element   position u32 | key size u32 | page u64
@@ -8,8 +9,9 @@
  *     meta, on pages   magic u32 | version u32 | page size u32 | flags u32 | root bucket | freelist u64 | page count u64 |
  *       0 and 1        transaction u64 | FNV-1a of these fields u64
  *
- * `overflow` counts the further pages that a page occupies. Only the meta pages have checksums. So this reader also requires what each
- * writer does: ascending keys, no gaps in a page, and the first key of a page in its parent. It needs no freelist.
+ * `overflow` counts the further pages that a page occupies. Only the meta pages have checksums. So
+ * this reader also requires what each writer does: ascending keys, no gaps in a page, and the first
+ * key of a page in its parent. It needs no freelist.
  */
 import type { Disk, DiskFile } from "../../platform/index.ts";
 import { damaged, openExisting, readBuffer } from "./consul-log.ts";
@@ -57,7 +59,10 @@ export class BoltFile implements AsyncDisposable {
     this.#meta = meta;
   }
 
-  /** Opens the file for `use`, and closes it if `use` fails. Otherwise the result of `use` must close it. */
+  /**
+   * Opens the file for `use`, and closes it if `use` fails. Otherwise the result of `use` must
+   * close it.
+   */
   static async open<T>(disk: Disk, path: string, use: (bolt: BoltFile) => Promise<T>): Promise<T> {
     const file = await openExisting(disk, path);
     try {
@@ -142,8 +147,8 @@ export class BoltFile implements AsyncDisposable {
 }
 
 /**
- * Requires both meta pages. BoltDB uses the other one if one is invalid, and so silently loses the last transaction. A crash does not
- * cause that: a meta page fits into one sector.
+ * Requires both meta pages. BoltDB uses the other one if one is invalid, and so silently loses the
+ * last transaction. A crash does not cause that: a meta page fits into one sector.
  */
 async function readNewestMeta(path: string, file: DiskFile): Promise<Meta> {
   const read = async (page: number, offset: number): Promise<Meta> => {

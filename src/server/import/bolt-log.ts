@@ -1,6 +1,6 @@
 /**
- * Reads Consul's `raft.db` (hashicorp/raft-boltdb). Bucket `logs` has the entries in msgpack by their indexes, and bucket `conf` has term
- * and vote. Indexes and terms have 8 bytes, big endian.
+ * Reads Consul's `raft.db` (hashicorp/raft-boltdb). Bucket `logs` has the entries in msgpack by
+ * their indexes, and bucket `conf` has term and vote. Indexes and terms have 8 bytes, big endian.
  */
 import { messageOf } from "../../errors/index.ts";
 import type { Disk } from "../../platform/index.ts";

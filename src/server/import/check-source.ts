@@ -1,4 +1,7 @@
-/** Decodes all data of Consul before an import. A server would fail at an unknown record, and skip a command that it cannot decode. */
+/**
+ * Decodes all data of Consul before an import. A server would fail at an unknown record, and skip a
+ * command that it cannot decode.
+ */
 import { createHash } from "node:crypto";
 import { RollcallError } from "../../errors/index.ts";
 import type { SkipsType } from "../../model/index.ts";

@@ -7,7 +7,9 @@ import type { HardState } from "../../raft/wal/index.ts";
 import { LOG_TYPES, type LogEntry } from "../../raft/wire/index.ts";
 import { listNames } from "../consul-data-dir.ts";
 
-/** A log store of Consul. All reads throw `wire/malformed` for damaged files, and change nothing. */
+/**
+ * A log store of Consul. All reads throw `wire/malformed` for damaged files, and change nothing.
+ */
 export interface ConsulLog extends AsyncDisposable {
   /** The vote is the address of the candidate. */
   readonly hardState: HardState;
@@ -43,8 +45,8 @@ export function toEntry(path: string, { Index, Term, Type, Data, Extensions }: L
 /**
  * Decodes the keys of hashicorp/raft's `StableStore`.
  *
- * The vote stays an address, although Rollcall stores IDs: another server can have that address by now. No ID equals it, so this server
- * votes for no other candidate in that term.
+ * The vote stays an address, although Rollcall stores IDs: another server can have that address by
+ * now. No ID equals it, so this server votes for no other candidate in that term.
  */
 export function decodeHardState(
   path: string,

@@ -1,4 +1,7 @@
-/** The Raft state in the directory of a Consul server: the newest snapshot, the entries after it, term and vote. Changes nothing. */
+/**
+ * The Raft state in the directory of a Consul server: the newest snapshot, the entries after it,
+ * term and vote. Changes nothing.
+ */
 import { join } from "node:path";
 import { invalidConfig } from "../../errors/index.ts";
 import { noLogger, overlayDisk, type Logger, type Platform } from "../../platform/index.ts";
@@ -26,8 +29,9 @@ export interface ConsulSource extends AsyncDisposable {
   readonly transactionId: bigint;
   readonly snapshot: ConsulSnapshot | undefined;
   /**
-   * Yields the entries after the snapshot, without gaps. Earlier ones are left out: after Consul has received a snapshot, BoltDB keeps
-   * old entries that may never have been committed.
+   * Yields the entries after the snapshot, without gaps. Earlier ones are left out: after Consul
+   * has received a snapshot, BoltDB keeps old entries that may never have been committed.
+   *
    * @param from a later index, at which the caller knows that an entry or the end of the log is
    */
   entries(from?: number): AsyncGenerator<Entry, void>;
@@ -51,7 +55,8 @@ export async function openConsulSource(
     let hasObsolete = false;
     for await (const entry of log.entries(from)) {
       const { index, term } = entry;
-      // A snapshot from a later leader has replaced this branch of the log, and Consul has not deleted it.
+      // A snapshot from a later leader has replaced this branch of the log, and Consul has not
+      // deleted it.
       if (last.index === start.index && term < start.term) {
         if (!hasObsolete) logger.warn("ignoring entries that the snapshot has replaced", { index });
         hasObsolete = true;
@@ -75,7 +80,10 @@ export async function openConsulSource(
   return { path, hardState, transactionId, snapshot, entries, [Symbol.asyncDispose]: close };
 }
 
-/** Selects the store as Consul does: an existing `raft.db` has precedence over `raft_logstore.backend`. */
+/**
+ * Selects the store as Consul does: an existing `raft.db` has precedence over
+ * `raft_logstore.backend`.
+ */
 async function openLog(
   { disk }: Machine,
   raftDir: string,
@@ -104,7 +112,10 @@ async function openLog(
 /** `<term>-<index>-<milliseconds>`. An incomplete snapshot has the suffix `.tmp`. */
 export const isSnapshotName = (name: string): boolean => /^\d+-\d+-\d+$/.test(name);
 
-/** Consul would use an older snapshot in place of a damaged one, although its log may no longer have the entries between them. */
+/**
+ * Consul would use an older snapshot in place of a damaged one, although its log may no longer have
+ * the entries between them.
+ */
 async function findNewestSnapshot(
   { clock, disk }: Machine,
   directory: string,

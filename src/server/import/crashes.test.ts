@@ -1,6 +1,7 @@
 /**
- * The power fails before each disk operation of an import, and again before each operation of the start after it. After each crash,
- * Consul finds either all its files or none that it can open. The next start then has the complete state, and the backup is complete.
+ * The power fails before each disk operation of an import, and again before each operation of the
+ * start after it. After each crash, Consul finds either all its files or none that it can open. The
+ * next start then has the complete state, and the backup is complete.
  */
 import { describe, expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
@@ -44,11 +45,16 @@ const EXPECTED = {
   entries: entriesOf(4, 8).map(describeEntry),
 };
 
-/** Starts an import, and crashes the machine at a disk operation. @returns false if the import has ended before it */
+/**
+ * Starts an import, and crashes the machine at a disk operation.
+ *
+ * @returns false if the import has ended before it
+ */
 async function crashAt(machine: SimPlatform, operation: number): Promise<boolean> {
   const life = new ProcessLifetime();
   let count = 0;
-  // A crash before a read leaves the same files as one before the next operation, so only the full size counts reads.
+  // A crash before a read leaves the same files as one before the next operation, so only the full
+  // size counts reads.
   let isCounted = true;
   using _observer = machine.disk.hang((name) => {
     isCounted = IS_FULL_SIZE || name !== "read";
@@ -82,8 +88,9 @@ async function checkCrashes(files: Files, operations: readonly number[]): Promis
     hasCrashed = await crashAt(machine, operation);
     const found = await findConsulData(machine.disk, "/data/raft");
     expect(found, name).toBeDefined();
-    if (found === "consul")
+    if (found === "consul") {
       expect(checksumsOf(machine, "/data/raft"), name).toMatchObject(original);
+    }
     const backup = checksumsOf(machine, "/data/raft/consul-backup");
     if (Object.keys(backup).length > 0) expect(backup, name).toEqual(original);
   }

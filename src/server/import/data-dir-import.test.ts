@@ -265,8 +265,9 @@ test.each<[string, string, Files]>([
   await platform.clock.run(100);
   for (const [path, bytes] of Object.entries(later)) {
     // Only an entry changes the segment, and only a transaction changes its list.
-    if (path.endsWith(".wal") === change.includes("entry"))
+    if (path.endsWith(".wal") === change.includes("entry")) {
       await disk.replace(`/data/${path}`, bytes);
+    }
   }
   resumed[Symbol.dispose]();
   await expect(platform.clock.until(importing)).rejects.toThrow(/stop (it|Consul)/i);

@@ -1,13 +1,19 @@
 /**
- * Imports the Raft state of a Consul server, once. All paths are in `<data_dir>/raft`, which can be a file system of its own.
+ * Imports the Raft state of a Consul server, once. All paths are in `<data_dir>/raft`, which can be
+ * a file system of its own.
  *
- *   1. Read and decode the snapshot and the entries after it. This step changes nothing, and needs no lock.
- *   2. Write the entries, term and vote to `wal.tmp/`, read them back, and compare them with those of step 1.
- *   3. Link Consul's files into `consul-backup.tmp/`. The snapshots also stay in place: both programs have one format.
- *   4. Replace `raft.db` by the import record (../consul-data-dir.ts). This commits the import.
- *   5. Rename the backup, replace Consul's files in `wal/` by those of `wal.tmp/`, and mark the record as complete.
+ * 1. Read and decode the snapshot and the entries after it. This step changes nothing, and needs no
+ *    lock.
+ * 2. Write the entries, term and vote to `wal.tmp/`, read them back, and compare them with those of
+ *    step 1.
+ * 3. Link Consul's files into `consul-backup.tmp/`. The snapshots also stay in place: both programs
+ *    have one format.
+ * 4. Replace `raft.db` by the import record (../consul-data-dir.ts). This commits the import.
+ * 5. Rename the backup, replace Consul's files in `wal/` by those of `wal.tmp/`, and mark the record
+ *    as complete.
  *
- * After a crash before step 4, Consul can still start, and the import starts again. After it, Consul cannot, and step 5 is repeated.
+ * After a crash before step 4, Consul can still start, and the import starts again. After it,
+ * Consul cannot, and step 5 is repeated.
  */
 import { dirname, join } from "node:path";
 import { invalidConfig, messageOf, RollcallError } from "../../errors/index.ts";
@@ -66,7 +72,11 @@ export class DataDirImport {
     this.#progress = new ImportProgress(options.platform, this.#logger);
   }
 
-  /** Step 1. @throws {RollcallError} `config/invalid` */
+  /**
+   * Step 1.
+   *
+   * @throws {RollcallError} `config/invalid`
+   */
   async check(): Promise<CheckedSource> {
     this.#logger.info("checking the data of Consul", { directory: this.#directory });
     try {
@@ -91,6 +101,7 @@ export class DataDirImport {
 
   /**
    * Steps 2 to 5. The caller holds the lock of the data directory.
+   *
    * @param checked undefined if an earlier start has committed the import
    * @returns the last imported index
    * @throws {RollcallError} `config/invalid` before the commit, `disk/failed` from then on
@@ -148,7 +159,11 @@ export class DataDirImport {
     }
   }
 
-  /** Consul locks the BoltDB file of its log store. @returns whether the answer is certain */
+  /**
+   * Consul locks the BoltDB file of its log store.
+   *
+   * @returns whether the answer is certain
+   */
   async #requireUnlocked(): Promise<boolean> {
     let isCertain = true;
     for (const name of await this.#listConsulFiles()) {
@@ -177,8 +192,9 @@ export class DataDirImport {
     await using wal = await this.#openNewWal();
     using _deadline = closeAfterOutage(wal, clock);
     await wal.saveHardState(source.hardState);
-    if (source.snapshot !== undefined)
+    if (source.snapshot !== undefined) {
       await wal.resetTo(source.snapshot.index, source.snapshot.term);
+    }
     let batch: WalEntry[] = [];
     let batchBytes = 0;
     for await (const entry of source.entries()) {

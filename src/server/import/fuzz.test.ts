@@ -1,6 +1,7 @@
 /**
  * Damaged files of Consul: a reader returns entries or throws `wire/malformed`, and always ends.
  * `FULL_SIZE=1` and `FUZZ_RUNS=1000000` run more inputs, `SEED` selects others.
+ *
  * @module-tag fuzz
  */
 import { expect, test } from "vitest";
@@ -36,7 +37,10 @@ const WAL = walFiles(
   { pageBytes: PAGE_BYTES },
 );
 
-/** Changes a few bytes in place, where the structure of the file survives. Sometimes it changes whole parts. */
+/**
+ * Changes a few bytes in place, where the structure of the file survives. Sometimes it changes
+ * whole parts.
+ */
 function mutate(draw: RandomBytes, original: Uint8Array): Buffer {
   if (draw.below(5) === 0) return Buffer.from(draw.damaged(new Uint8Array(original)));
   const bytes = Buffer.from(original);

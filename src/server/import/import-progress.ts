@@ -3,7 +3,10 @@ import type { Logger, Platform } from "../../platform/index.ts";
 import type { WalEntry } from "../../raft/wal/index.ts";
 
 const LOG_INTERVAL_MS = 5000;
-/** V8 would keep hundreds of megabytes of used buffers. A collection is fast while the server has no state. */
+/**
+ * V8 would keep hundreds of megabytes of used buffers. A collection is fast while the server has no
+ * state.
+ */
 const COLLECTION_INTERVAL_BYTES = 32 * 1024 * 1024;
 /** More than an entry needs in the log besides its bytes. */
 const ENTRY_OVERHEAD_BYTES = 64;

@@ -1,4 +1,7 @@
-/** Test fixtures: data directories that Consul recorded, and writers of its file formats for all other cases. */
+/**
+ * Test fixtures: data directories that Consul recorded, and writers of its file formats for all
+ * other cases.
+ */
 // oxlint-disable-next-line no-restricted-imports -- reads the recordings
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -61,7 +64,11 @@ export function checksumsOf({ disk }: SimPlatform, directory = "/data"): Record<
   return Object.fromEntries(files);
 }
 
-/** Does what the start of a server does. @returns the last imported index */
+/**
+ * Does what the start of a server does.
+ *
+ * @returns the last imported index
+ */
 export async function runImport(platform: Platform, logger: Logger = noLogger): Promise<number> {
   const config = { ...testConfig, dataDir: "/data", bindAddr: "127.0.0.1" };
   return await (
@@ -109,7 +116,11 @@ export function* manyWrites(count: number, valueBytes: number): Generator<Entry>
   }
 }
 
-/** Returns a snapshot of an empty state. @param records appended to the state */
+/**
+ * Returns a snapshot of an empty state.
+ *
+ * @param records appended to the state
+ */
 export async function snapshotFiles(
   index: number,
   term = 2,
@@ -142,7 +153,11 @@ const u32 = (...values: readonly number[]): Buffer => Buffer.from(Uint32Array.fr
 const u64 = (...values: readonly (number | bigint)[]): Buffer =>
   Buffer.from(BigUint64Array.from(values.map(BigInt)).buffer);
 
-/** Writes a BoltDB file without a freelist. A small bucket is inline. @returns the size of the file */
+/**
+ * Writes a BoltDB file without a freelist. A small bucket is inline.
+ *
+ * @returns the size of the file
+ */
 function writeBolt(
   write: WriteAt,
   buckets: Readonly<Record<string, Iterable<Pair>>>,
@@ -227,7 +242,11 @@ const stablePairs = (
   [Buffer.from("LastVoteTerm"), encode(voteTerm)],
 ];
 
-/** Writes a `raft.db`. @returns its size */
+/**
+ * Writes a `raft.db`.
+ *
+ * @returns its size
+ */
 export function writeBoltLog(
   write: WriteAt,
   entries: Iterable<Entry>,

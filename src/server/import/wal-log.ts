@@ -1,13 +1,15 @@
 /**
- * Reads Consul's write-ahead log (hashicorp/raft-wal 0.3). `wal-meta.db` is a BoltDB file: bucket `stable` has term and vote, and bucket
- * `wal-meta` lists the segments as JSON. Only these segments count, and in each only the listed range of entries.
+ * Reads Consul's write-ahead log (hashicorp/raft-wal 0.3). `wal-meta.db` is a BoltDB file: bucket
+ * `stable` has term and vote, and bucket `wal-meta` lists the segments as JSON. Only these segments
+ * count, and in each only the listed range of entries.
  *
  *     segment   magic u32 | version u32 | base index u64 | ID u64 | codec u64 | frames | zeros          little endian
  *     frame     type u32 | length u32 | payload | zeros up to a multiple of 8 bytes
  *     entry     index | term | type | length | data | length | extensions | time                       numbers are varints
  *
- * A batch of frames ends with a commit frame. It has no payload, and its length is the CRC-32C of all bytes since the previous one.
- * Consul acknowledges entries after it has synced their batch. So only the last batch of the last segment may be incomplete.
+ * A batch of frames ends with a commit frame. It has no payload, and its length is the CRC-32C of
+ * all bytes since the previous one. Consul acknowledges entries after it has synced their batch. So
+ * only the last batch of the last segment may be incomplete.
  */
 import { join } from "node:path";
 import type { Disk, DiskFile, Logger } from "../../platform/index.ts";
@@ -34,7 +36,10 @@ const INDEX_FRAME = 2;
 const COMMIT_FRAME = 3;
 const SECTOR_BYTES = 512;
 const READ_BYTES = 256 * 1024;
-/** Consul writes at most 64 entries of about 512 KiB at once. Limits the memory for a damaged length. */
+/**
+ * Consul writes at most 64 entries of about 512 KiB at once. Limits the memory for a damaged
+ * length.
+ */
 const BATCH_BYTES_MAX = 128 * 1024 * 1024;
 const ZERO_TIME = "0001-01-01T00:00:00Z";
 
@@ -139,7 +144,10 @@ function isHeaderOf({ BaseIndex, ID, Codec }: SegmentInfo, header: Buffer): bool
   return fields.every((field, at) => header.readBigUInt64LE(8 * at) === BigInt(field));
 }
 
-/** "incomplete" also stands for the end of the data; `at` is the offset of the frame that was not accepted. */
+/**
+ * "incomplete" also stands for the end of the data; `at` is the offset of the frame that was not
+ * accepted.
+ */
 type Batch =
   | Readonly<{ kind: "committed"; payloads: readonly Buffer[]; end: number }>
   | Readonly<{ kind: "incomplete"; at: number }>
@@ -189,7 +197,9 @@ class SegmentReader {
   }
 
   /**
-   * Searches the file from `offset` on for a batch with a valid checksum. It proves that the bytes before it were complete once.
+   * Searches the file from `offset` on for a batch with a valid checksum. It proves that the bytes
+   * before it were complete once.
+   *
    * @param rejectedAt the offset of a frame that may have been a commit frame
    */
   async hasLaterBatch(offset: number, rejectedAt: number): Promise<boolean> {
@@ -211,7 +221,11 @@ class SegmentReader {
   }
 }
 
-/** A power loss can leave out any sector of a write, which then still has its zeros. @param offset of the bytes in the file */
+/**
+ * A power loss can leave out any sector of a write, which then still has its zeros.
+ *
+ * @param offset of the bytes in the file
+ */
 function hasEmptySector(bytes: Buffer, offset: number): boolean {
   for (let at = -(offset % SECTOR_BYTES); at + SECTOR_BYTES <= bytes.length; at += SECTOR_BYTES) {
     if (!bytes.subarray(Math.max(0, at), at + SECTOR_BYTES).some(Boolean)) return true;

@@ -1,4 +1,7 @@
-/** ACL replication from a primary datacenter with access control, over a WAN with delays, in virtual time. */
+/**
+ * ACL replication from a primary datacenter with access control, over a WAN with delays, in virtual
+ * time.
+ */
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { replyTooLarge } from "../../limits/index.ts";

@@ -1,10 +1,11 @@
 /**
  * ACL replication: the leader of a secondary datacenter keeps its policies and roles, and with
- * `acl.enable_token_replication` its global tokens, equal to those of the primary datacenter (Consul:
- * agent/consul/acl_replication.go).
+ * `acl.enable_token_replication` its global tokens, equal to those of the primary datacenter
+ * (Consul: agent/consul/acl_replication.go).
  *
- * One loop for each type waits for changes with a blocking query. The response lists all records with their hashes; only
- * the records that differ are read and written. So a new leader needs no state of the previous one.
+ * One loop for each type waits for changes with a blocking query. The response lists all records
+ * with their hashes; only the records that differ are read and written. So a new leader needs no
+ * state of the previous one.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { timeAt, wallMsOf } from "../../go/index.ts";
@@ -118,7 +119,10 @@ export class AclReplicator implements Disposable {
     void repeatRounds({ clock, random, round, onFailure, onSourceAlive }, this.#stopping.signal);
   }
 
-  /** The loops are independent. A new token without its new policy would be refused, and client agents would cache that. */
+  /**
+   * The loops are independent. A new token without its new policy would be refused, and client
+   * agents would cache that.
+   */
   async #waitForLinks<T>(
     type: RecordType<T>,
     records: readonly T[],
@@ -170,11 +174,15 @@ export class AclReplicator implements Disposable {
       }
     }
     if (failures.length > 0) throw failures[0];
-    // Records that were deleted meanwhile are missing in the next list, which must not wait for another change then.
+    // Records that were deleted meanwhile are missing in the next list, which must not wait for
+    // another change then.
     if (missingCount === 0) this.#indexes[type.name] = index;
   }
 
-  /** Copies changes and deletions without a list, so that too many records cannot prevent the withdrawal of permissions. */
+  /**
+   * Copies changes and deletions without a list, so that too many records cannot prevent the
+   * withdrawal of permissions.
+   */
   async #updateKnown<T>(
     type: RecordType<T>,
     call: CallPrimary,
@@ -222,7 +230,9 @@ export class AclReplicator implements Disposable {
   }
 }
 
-/** Returns the status of a secondary datacenter whose leader has not started the replication yet. */
+/**
+ * Returns the status of a secondary datacenter whose leader has not started the replication yet.
+ */
 export const replicationStatus = (
   SourceDatacenter: string,
   replicatesTokens: boolean,
@@ -236,7 +246,10 @@ export const replicationStatus = (
 /** A record without its content. */
 interface Summary {
   readonly id: string;
-  /** Two records with the same ID but different creation times are different. 0 if IDs are never used again. */
+  /**
+   * Two records with the same ID but different creation times are different. 0 if IDs are never
+   * used again.
+   */
   readonly createdMs: number;
   /** Unique within the type; "" for records without a name. */
   readonly name: string;
@@ -249,9 +262,11 @@ interface Summary {
 /**
  * Returns the IDs of the records to delete here, and then of those to read and write.
  *
- * A record whose name another one gets is deleted too: the store refuses two records with one name. It is written again
- * under its new name.
- * @param since the primary's index up to which the known records are up to date; 0: compare the hashes only
+ * A record whose name another one gets is deleted too: the store refuses two records with one name.
+ * It is written again under its new name.
+ *
+ * @param since the primary's index up to which the known records are up to date; 0: compare the
+ *   hashes only
  */
 function differences(
   known: readonly Summary[],
@@ -265,7 +280,8 @@ function differences(
       current === undefined ||
       !isSameRecord(current, record) ||
       !sameBytes(current.hash ?? NO_BYTES, record.hash ?? NO_BYTES) ||
-      // A record that was copied while its policy was deleted lacks that link. An undo returns the link, but changes no hash.
+      // A record that was copied while its policy was deleted lacks that link. An undo returns the
+      // link, but changes no hash.
       record.links.some((id) => !current.links.includes(id)) ||
       // Different records can have the same hash.
       (since > 0 && record.modifyIndex > since)

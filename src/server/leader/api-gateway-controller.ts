@@ -1,4 +1,7 @@
-/** Keeps the status of API gateways and routes, and the `bound-api-gateway` entries, in step with the other config entries. */
+/**
+ * Keeps the status of API gateways and routes, and the `bound-api-gateway` entries, in step with
+ * the other config entries.
+ */
 import type { BindingWrite } from "../../connect/api-gateway/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { timeAt } from "../../go/index.ts";
@@ -58,7 +61,11 @@ export function controlApiGateways(options: ControllerOptions): Disposable {
   };
 }
 
-/** A write has no effect if its entry has changed meanwhile. @throws {RollcallError} the last refusal, after all other writes */
+/**
+ * A write has no effect if its entry has changed meanwhile.
+ *
+ * @throws {RollcallError} the last refusal, after all other writes
+ */
 async function reconcile(
   { platform: { clock, scheduler }, store, apply }: ControllerOptions,
   signal: AbortSignal,

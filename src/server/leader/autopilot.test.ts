@@ -48,8 +48,9 @@ function setup(
   };
   const statsOf = async ({ id }: KnownServer, timeoutMs: number): Promise<RaftStats> => {
     const stats = statsWith(conditions.get(id) ?? "current", lastIndex());
-    if (!unresponsive.has(id))
+    if (!unresponsive.has(id)) {
       return { ...stats, LastContact: lastContacts.get(id) ?? stats.LastContact };
+    }
     await new Promise<void>((resolve) => clock.after(timeoutMs, resolve));
     throw new Error("no response");
   };

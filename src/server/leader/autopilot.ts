@@ -1,7 +1,8 @@
 /**
- * Autopilot (Consul: agent/consul/autopilot): checks the health of servers, promotes nonvoters and removes dead
- * servers. A server is healthy if it is alive in the LAN pool, its log has the current term and few missing entries,
- * it had recent contact to the leader, and its condition is `current`. A read replica is never promoted, and is demoted if it has a vote.
+ * Autopilot (Consul: agent/consul/autopilot): checks the health of servers, promotes nonvoters and
+ * removes dead servers. A server is healthy if it is alive in the LAN pool, its log has the current
+ * term and few missing entries, it had recent contact to the leader, and its condition is
+ * `current`. A read replica is never promoted, and is demoted if it has a vote.
  *
  * Every change of the voters passes through `changeVoters`, and plan-voter-change.ts decides it.
  */
@@ -47,7 +48,9 @@ export interface AutopilotOptions {
   readonly servers: () => readonly KnownServer[];
   /** @throws if the server does not respond in time */
   readonly statsOf: (server: KnownServer, timeoutMs: number) => Promise<RaftStats>;
-  /** Whether the state of a server differs from that of a majority, and it does not repair itself. */
+  /**
+   * Whether the state of a server differs from that of a majority, and it does not repair itself.
+   */
   readonly isWrong: (id: string) => boolean;
   /** Forces a failed member into the `left` state. */
   readonly forceLeave: (name: string) => Promise<void>;
@@ -147,8 +150,9 @@ export class Autopilot implements Disposable {
         lastContactMs = state.Leader ? 0 : consensus.lastResponseMs(ID);
       } else if (lastContactMs > 0 && lastContactMs < Infinity) onContact(lastContactMs);
       const { Condition, Reason } = this.#options.isWrong(ID) ? DIFFERENT : raft;
-      // A server with a quota of processor time is frozen for most of the time. When it runs again, it can read this request before a
-      // heartbeat that has waited just as long. So the time until its response does not count.
+      // A server with a quota of processor time is frozen for most of the time. When it runs again,
+      // it can read this request before a heartbeat that has waited just as long. So the time until
+      // its response does not count.
       const overdueMs = lastContactMs - HEARTBEAT_INTERVAL_MS - raft.responseMs;
       const Healthy =
         state.SerfStatus === "alive" &&
@@ -197,8 +201,9 @@ export class Autopilot implements Disposable {
   async #changeVoters(request: VoterRequest): Promise<string | undefined> {
     const { consensus, config, logger } = this.#options;
     for (;;) {
-      if (request.kind === "remove" || request.kind === "demote")
+      if (request.kind === "remove" || request.kind === "demote") {
         await this.#confirmVoters(request);
+      }
       const peers = this.#observePeers();
       const { steps, refusal } = planVoterChange(peers, config(), request);
       const step = steps?.[0];
@@ -233,8 +238,9 @@ export class Autopilot implements Disposable {
   }
 
   /**
-   * Returns the Raft peers. Responses to Raft messages decide whether a peer is live, because gossip
-   * notices a failure only after seconds, and the end of a partition only after up to a minute.
+   * Returns the Raft peers. Responses to Raft messages decide whether a peer is live, because
+   * gossip notices a failure only after seconds, and the end of a partition only after up to a
+   * minute.
    */
   #observePeers(): readonly ObservedPeer[] {
     const { consensus, servers } = this.#options;
@@ -307,7 +313,8 @@ export class Autopilot implements Disposable {
     const silent = peers.filter(({ isLive }) => !isLive);
     const leaving = selectFailedNonpeers([...byId.values()], peers);
 
-    // Stale peers come first, because they do not return, and so must not count as remaining voters.
+    // Stale peers come first, because they do not return, and so must not count as remaining
+    // voters.
     const stale = silent.filter(({ id }) => !byId.has(id));
     const failed = silent.filter(({ id }) => byId.get(id)?.status === "failed");
     for (const { id, name } of [...stale, ...failed]) {
@@ -340,13 +347,16 @@ function selectFailedNonpeers(
   return failed.length - replicas.length < voterCount / 2 ? failed : replicas;
 }
 
-/** Of several servers with one ID, selects the one that is alive: an old name can still be known. */
+/**
+ * Of several servers with one ID, selects the one that is alive: an old name can still be known.
+ */
 function indexById(servers: readonly KnownServer[]): ReadonlyMap<string, KnownServer> {
   const byId = new Map<string, KnownServer>();
   for (const server of servers) {
     const known = byId.get(server.id);
-    if (known === undefined || (known.status !== "alive" && server.status === "alive"))
+    if (known === undefined || (known.status !== "alive" && server.status === "alive")) {
       byId.set(server.id, server);
+    }
   }
   return byId;
 }

@@ -1,7 +1,8 @@
 /**
- * Batches network coordinates (Consul: agent/consul/coordinate_endpoint.go). Every agent sends its own every few
- * seconds. The latest of each node is kept and written in a few large commands per period. Coordinates beyond the limit
- * are dropped: agents send them again, and slightly old ones do no harm.
+ * Batches network coordinates (Consul: agent/consul/coordinate_endpoint.go). Every agent sends its
+ * own every few seconds. The latest of each node is kept and written in a few large commands per
+ * period. Coordinates beyond the limit are dropped: agents send them again, and slightly old ones
+ * do no harm.
  */
 import { messageOf } from "../../errors/index.ts";
 import { foldCase, type NodeCoordinate } from "../../model/index.ts";

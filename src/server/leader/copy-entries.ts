@@ -42,7 +42,9 @@ const rankOf = ({ Kind }: ConfigEntry): number => KIND_ORDER.indexOf(Kind) >>> 0
 const keyOf = ({ Kind, Name }: ConfigEntry): string => `${Kind}/${foldCase(Name)}`;
 
 /**
- * Writes all entries that this datacenter accepts: the owner of one entry must not stop the replication of the others.
+ * Writes all entries that this datacenter accepts: the owner of one entry must not stop the
+ * replication of the others.
+ *
  * @throws {RollcallError} `request/refused`, which names an entry that was refused
  */
 export async function copyEntries(
@@ -52,15 +54,17 @@ export async function copyEntries(
 ): Promise<void> {
   const { scheduler, gates, apply } = context;
   let pending: Write[] = [];
-  for await (const writes of paced(writesFor(known, listed), scheduler, "replication"))
+  for await (const writes of paced(writesFor(known, listed), scheduler, "replication")) {
     pending.push(...writes);
+  }
   const refusals = new Map<Write, string>();
   const attempt = async (write: Write): Promise<void> => {
     const [op, entry] = write;
     try {
       const fault = op === "upsert" ? faultBesideConsul(gates, entry) : undefined;
       if (fault !== undefined) throw refused(fault);
-      // Consul's servers validate each step, so all servers must. The primary datacenter has validated the result.
+      // Consul's servers validate each step, so all servers must. The primary datacenter has
+      // validated the result.
       const isValidated = gates.isOpen("unvalidated config entries");
       await apply(configEntryCommand(op, entry, { isValidated }));
     } catch (error) {
@@ -96,20 +100,27 @@ function* writesFor(
   for (const entry of listed.toSorted((a, b) => rankOf(a) - rankOf(b))) {
     const before = stored.get(keyOf(entry));
     if (before === undefined) yield [["upsert", entry]];
-    else
+    else {
       yield isCopy(before, entry)
         ? []
         : [...withoutReplacedSources(before, entry), ["upsert", entry]];
+    }
   }
 }
 
-/** Compares the content, since Consul 1.8 has no hashes. The state store sets the status, and the protocol of `proxy-defaults`. */
+/**
+ * Compares the content, since Consul 1.8 has no hashes. The state store sets the status, and the
+ * protocol of `proxy-defaults`.
+ */
 function isCopy(stored: ConfigEntry, entry: ConfigEntry): boolean {
   const own = { Status: null, ...(entry.Kind === "proxy-defaults" && { Protocol: "" }) };
   return sameRecord({ ...stored, ...own }, { ...entry, ...own });
 }
 
-/** The state store does not give a source another ID. Such a source was deleted in the primary datacenter, so it is deleted here too. */
+/**
+ * The state store does not give a source another ID. Such a source was deleted in the primary
+ * datacenter, so it is deleted here too.
+ */
 function withoutReplacedSources(stored: ConfigEntry, entry: ConfigEntry): readonly Write[] {
   if (entry.Kind !== "service-intentions") return [];
   const conflictOf = conflictingSourceOf(stored as ServiceIntentions);

@@ -1,6 +1,7 @@
 /**
- * Maintains the federation states: each leader reports the mesh gateways of its datacenter to the primary one, and the leaders of the
- * other datacenters copy all reports from there (Consul: agent/consul/leader_federation_state_ae.go).
+ * Maintains the federation states: each leader reports the mesh gateways of its datacenter to the
+ * primary one, and the leaders of the other datacenters copy all reports from there (Consul:
+ * agent/consul/leader_federation_state_ae.go).
  */
 import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
 import { messageOf } from "../../errors/index.ts";

@@ -14,7 +14,9 @@ import { endpointsUnderTest, type EndpointsUnderTest } from "../endpoints/testki
 import { aclCommand, decodeSnapshot, indexRow, Store, type ReadView } from "../state/index.ts";
 import { createInitialAcls } from "./initial-acls.ts";
 
-/** Creates the initial ACLs as a new leader does. Returns the types of the commands that it writes. */
+/**
+ * Creates the initial ACLs as a new leader does. Returns the types of the commands that it writes.
+ */
 async function initializeAgain(
   { platform, store, apply, gates }: EndpointsUnderTest,
   initialManagement = MANAGEMENT_SECRET,

@@ -1,6 +1,6 @@
 /**
- * The ACL records that a cluster needs. Every new leader creates the missing ones, and replaces the token of the servers (Consul:
- * `initializeACLs` in agent/consul/leader.go).
+ * The ACL records that a cluster needs. Every new leader creates the missing ones, and replaces the
+ * token of the servers (Consul: `initializeACLs` in agent/consul/leader.go).
  */
 import { formatPolicy, globalRules } from "../../acl/index.ts";
 import type { AclConfig } from "../../config/index.ts";
@@ -44,7 +44,10 @@ export interface InitialAclsOptions {
   readonly apply: (command: Command) => Promise<void>;
 }
 
-/** Only logs a record that conflicts with those of a restored snapshot: without a leader, nobody could restore another one. */
+/**
+ * Only logs a record that conflicts with those of a restored snapshot: without a leader, nobody
+ * could restore another one.
+ */
 export async function createInitialAcls(options: InitialAclsOptions): Promise<void> {
   const isLegacy = !options.gates.isOpen("ACLs of Consul 1.16");
   const steps = [
@@ -91,8 +94,8 @@ const LEGACY_POLICIES: readonly BuiltInPolicy[] = [
 ];
 
 /**
- * Keeps the rules that Consul 1.8 or later wrote: they allow the same, and a change would stop the replication in datacenters of that
- * version. An operator can change the name and the description.
+ * Keeps the rules that Consul 1.8 or later wrote: they allow the same, and a change would stop the
+ * replication in datacenters of that version. An operator can change the name and the description.
  */
 async function createPolicies(
   { store, logger, apply }: InitialAclsOptions,
@@ -120,7 +123,10 @@ const replaceServerToken = ({ platform, apply }: InitialAclsOptions): Promise<vo
     systemMetadataCommand(SYSTEM_METADATA.managementToken, createUuid(platform.random.bytes(16))),
   );
 
-/** The configured token also prevents a bootstrap over the API. A secret whose token was deleted gets no token again. */
+/**
+ * The configured token also prevents a bootstrap over the API. A secret whose token was deleted
+ * gets no token again.
+ */
 async function createManagementToken(
   options: InitialAclsOptions,
   isLegacy: boolean,

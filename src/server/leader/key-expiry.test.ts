@@ -1,5 +1,6 @@
 /**
  * Keys with a TTL, on a server in virtual time.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";

@@ -1,8 +1,10 @@
 /**
- * Deletes keys whose TTL has passed. Only the leader does this, with commands that cannot delete a key that is written meanwhile.
+ * Deletes keys whose TTL has passed. Only the leader does this, with commands that cannot delete a
+ * key that is written meanwhile.
  *
- * A few keys are deleted by a transaction, which servers of Consul can apply too. Many keys that expire together are deleted by ranges.
- * Consul does not have this command: one of its servers that joins the cluster later refuses a log that contains it.
+ * A few keys are deleted by a transaction, which servers of Consul can apply too. Many keys that
+ * expire together are deleted by ranges. Consul does not have this command: one of its servers that
+ * joins the cluster later refuses a log that contains it.
  */
 import { messageOf } from "../../errors/index.ts";
 import type { Command, DirEntry, TxnOp } from "../../model/index.ts";
@@ -51,8 +53,9 @@ export class KeyExpiry implements Disposable {
     try {
       await this.#deleteUntil(clock.wallMs());
     } catch (error) {
-      if (!this.#isClosed)
+      if (!this.#isClosed) {
         logger.error("failed to delete expired keys", { error: messageOf(error) });
+      }
     } finally {
       this.#isDeleting = false;
     }

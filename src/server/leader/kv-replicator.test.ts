@@ -1,5 +1,6 @@
 /**
  * KV replication between two stores, over a WAN with delays and outages, in virtual time.
+ *
  * @module-tag slow
  */
 import { expect, test } from "vitest";
@@ -59,8 +60,9 @@ function setup(source = endpointsUnderTest(1), token = "") {
       write: async (ops) => {
         if (writes.isFailing) throw new RollcallError("raft/no-leader");
         const isFull = target.store.view().keysUnder("").length >= writes.keysMax;
-        if (isFull && ops.some(({ KV }) => KV?.Verb !== "delete"))
+        if (isFull && ops.some(({ KV }) => KV?.Verb !== "delete")) {
           throw new RollcallError("storage/full");
+        }
         for (const { KV } of ops) {
           const { Key = "", Value = null } = KV?.DirEnt ?? {};
           const known = keyOf(Key);

@@ -1,10 +1,11 @@
 /**
  * KV replication: the leader keeps the keys under a prefix equal to those of another datacenter.
  *
- * It queries the source for changes since the last response, with a blocking query, and writes new and different keys
- * in transactions of bounded size. Deleted keys are found by counting: with all changes written, extra keys here mean
- * that some were deleted there. So the only state is the index up to which everything was written. A new leader starts
- * without it and compares all keys once; unchanged keys are not written.
+ * It queries the source for changes since the last response, with a blocking query, and writes new
+ * and different keys in transactions of bounded size. Deleted keys are found by counting: with all
+ * changes written, extra keys here mean that some were deleted there. So the only state is the
+ * index up to which everything was written. A new leader starts without it and compares all keys
+ * once; unchanged keys are not written.
  *
  * A Consul server cannot send changes only: it returns all keys whenever one has changed.
  */
@@ -66,7 +67,10 @@ export class KvReplicator implements Disposable {
   /** Index of the source up to which everything was written; 0 causes a full comparison. */
   #index = 0;
   #sendsChangesOnly = true;
-  /** Whether the source has answered every call since the copy was last complete. Then deletions are intended. */
+  /**
+   * Whether the source has answered every call since the copy was last complete. Then deletions are
+   * intended.
+   */
   #isFollowing = false;
   #fullSyncAt: Instant | undefined;
   /** When the copy was last complete; at first, when this object was created. */
@@ -125,10 +129,11 @@ export class KvReplicator implements Disposable {
     if (calledAt >= (this.#fullSyncAt ?? -Infinity) + FULL_SYNC_INTERVAL_MS) this.#index = 0;
     const since = this.#index;
     const MaxQueryTimeMs = this.#sendsChangesOnly ? WAIT_FOR_CHANGES_MS : WAIT_FOR_ALL_MS;
-    if (since > 0)
+    if (since > 0) {
       this.#upToDateUntil = (calledAt +
         MaxQueryTimeMs * JITTER_FACTOR_MAX +
         RESPONSE_GRACE_MS) as Instant;
+    }
     const { value, meta } = await this.#callSource(
       "KVS.List",
       {
@@ -185,9 +190,10 @@ export class KvReplicator implements Disposable {
   }
 
   /**
-   * @throws {RollcallError} if the source is empty at first contact or after an outage, and there are keys here. The
-   *   source may have lost its data, or the rule may be configured on the wrong side; this copy could be the only one
-   *   left. During normal replication, deletions apply down to the last key.
+   * @throws {RollcallError} if the source is empty at first contact or after an outage, and there
+   *   are keys here. The source may have lost its data, or the rule may be configured on the wrong
+   *   side; this copy could be the only one left. During normal replication, deletions apply down
+   *   to the last key.
    */
   #refuseEmptySource(): void {
     const { store, rule } = this.#options;
@@ -209,7 +215,9 @@ export class KvReplicator implements Disposable {
   }
 
   /**
-   * Returns the same as `#deletionsExcept`, but requests the keys of the source only if the numbers of keys differ.
+   * Returns the same as `#deletionsExcept`, but requests the keys of the source only if the numbers
+   * of keys differ.
+   *
    * @param sourceCount the source's number of keys at the last response
    */
   async #deletionsByCount(sourceCount: number, signal: AbortSignal): Promise<Iterable<TxnOp>> {
@@ -230,7 +238,9 @@ export class KvReplicator implements Disposable {
 
   /**
    * Returns operations that delete the keys which the source does not have.
-   * @throws {RollcallError} `request/forbidden` if the token may not read one of them: the source would hide it
+   *
+   * @throws {RollcallError} `request/forbidden` if the token may not read one of them: the source
+   *   would hide it
    */
   async #deletionsExcept(
     sourceKeys: ReadonlySet<string>,
@@ -280,7 +290,10 @@ function kvOp(Verb: "set" | "delete", DirEnt: DirEntry): TxnOp {
   return { KV: { Verb, DirEnt, HasEmptyResult: false }, Node: null, Service: null, Check: null };
 }
 
-/** Returns the log command for a batch. A large value is alone in its batch, and only a `KVS` command can be split into chunks. */
+/**
+ * Returns the log command for a batch. A large value is alone in its batch, and only a `KVS`
+ * command can be split into chunks.
+ */
 export function toReplicationCommand(Datacenter: string, Ops: readonly TxnOp[]): Command {
   const only = Ops.length === 1 ? Ops[0]?.KV : undefined;
   if (only?.Verb !== "set") return { type: "Txn", body: { Datacenter, Ops } };

@@ -1,8 +1,9 @@
 /**
- * The leader loop (Consul: agent/consul/leader.go): establishes leadership when this server is elected and revokes it
- * when another one is. Establishing means, in this order: apply everything committed earlier, restart the TTLs of all
- * sessions, write the ACL records and the autopilot configuration of a new cluster, create the entries of
- * `config_entries.bootstrap`, answer consistent reads, start the leader routines.
+ * The leader loop (Consul: agent/consul/leader.go): establishes leadership when this server is
+ * elected and revokes it when another one is. Establishing means, in this order: apply everything
+ * committed earlier, restart the TTLs of all sessions, write the ACL records and the autopilot
+ * configuration of a new cluster, create the entries of `config_entries.bootstrap`, answer
+ * consistent reads, start the leader routines.
  */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import {
@@ -20,7 +21,10 @@ import { TombstoneGc } from "./tombstone-gc.ts";
 
 /** Delay after leadership could not be established, as in Consul. */
 const RETRY_MS = 5000;
-/** Tombstones of one command, which is applied within a few milliseconds. A million at once would block all servers for seconds. */
+/**
+ * Tombstones of one command, which is applied within a few milliseconds. A million at once would
+ * block all servers for seconds.
+ */
 const REAPED_TOGETHER = 1024;
 
 export interface LeaderLoopOptions {
@@ -37,7 +41,10 @@ export interface LeaderLoopOptions {
   /** Enables virtual IPs, and creates the missing entries of `config_entries.bootstrap`. */
   readonly bootstrapMesh: () => Promise<void>;
   readonly apply: (command: Command) => Promise<void>;
-  /** Returns whether tombstones must be reaped before they expire, because the storage is nearly full. */
+  /**
+   * Returns whether tombstones must be reaped before they expire, because the storage is nearly
+   * full.
+   */
   readonly hasTooManyTombstones: () => boolean;
   readonly onElected: () => void;
   /** Starts the leader routines; they end with the scope. */
@@ -92,7 +99,10 @@ export class LeaderLoop implements AsyncDisposable {
     return this.#leadership?.sessionTimers.size ?? 0;
   }
 
-  /** Resolves once this server is the leader and has applied all writes acknowledged before its election. */
+  /**
+   * Resolves once this server is the leader and has applied all writes acknowledged before its
+   * election.
+   */
   waitUntilReady(signal: AbortSignal | undefined, waitMs: number): Promise<void> {
     if (this.#leadership?.isReady === true) return Promise.resolve();
     const { clock } = this.#options;
@@ -246,7 +256,10 @@ export class LeaderLoop implements AsyncDisposable {
     });
   }
 
-  /** Reaps the older half of the tombstones while there are too many. Blocking queries need the latest ones most. */
+  /**
+   * Reaps the older half of the tombstones while there are too many. Blocking queries need the
+   * latest ones most.
+   */
   async #reapEarly(): Promise<void> {
     const { store, logger, hasTooManyTombstones } = this.#options;
     if (this.#isReapingEarly || !hasTooManyTombstones()) return;

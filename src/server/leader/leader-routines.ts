@@ -1,6 +1,7 @@
 /**
- * The routines of a leader: reconciles the catalog and the Raft peers with the LAN pool, runs autopilot and KV
- * replication, replicates ACLs from the primary datacenter, maintains ACL tokens and the mesh's certificate authority.
+ * The routines of a leader: reconciles the catalog and the Raft peers with the LAN pool, runs
+ * autopilot and KV replication, replicates ACLs from the primary datacenter, maintains ACL tokens
+ * and the mesh's certificate authority.
  */
 import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
@@ -100,7 +101,10 @@ export class LeaderRoutines {
     this.#options = options;
   }
 
-  /** Starts all routines; they end with the scope. Resolves once the catalog contains the LAN members. */
+  /**
+   * Starts all routines; they end with the scope. Resolves once the catalog contains the LAN
+   * members.
+   */
   async start(scope: DisposableScope): Promise<void> {
     const autopilot = scope.use(this.#newAutopilot());
     this.#autopilot = autopilot;
@@ -118,7 +122,8 @@ export class LeaderRoutines {
     const canUseRanges = (): boolean => this.#options.gates.isOpen("key TTL");
     const { clock } = platform;
     scope.use(new KeyExpiry({ clock, logger, store, datacenter, apply, canUseRanges }));
-    // A development agent, and a server that has the CA by default, create it at its first use: they start faster.
+    // A development agent, and a server that has the CA by default, create it at its first use:
+    // they start faster.
     const isUsed = (): boolean =>
       (config.connect.isRequested && !config.devMode) ||
       ca?.isLoaded() === true ||
@@ -347,7 +352,10 @@ interface CaMaintenanceOptions {
   readonly isUsed: () => boolean;
 }
 
-/** Creates the mesh's certificate authority, if no leader has done so, and maintains it until the result is disposed. */
+/**
+ * Creates the mesh's certificate authority, if no leader has done so, and maintains it until the
+ * result is disposed.
+ */
 function maintainCa({ clock, logger, ca, isUsed }: CaMaintenanceOptions): Disposable {
   const stopped = new AbortController();
   const { signal } = stopped;

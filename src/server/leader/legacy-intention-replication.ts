@@ -1,4 +1,7 @@
-/** Makes the intentions table of Consul 1.8 in this datacenter equal to the intentions of the primary one. */
+/**
+ * Makes the intentions table of Consul 1.8 in this datacenter equal to the intentions of the
+ * primary one.
+ */
 import { refused } from "../../errors/index.ts";
 import {
   foldCase,
@@ -15,7 +18,10 @@ import { isRefusal, type CopyContext } from "./copy-entries.ts";
 
 type Write = readonly [op: "update" | "delete", intention: Intention];
 
-/** @throws {RollcallError} `request/refused` for the first intention that was refused; the others are written */
+/**
+ * @throws {RollcallError} `request/refused` for the first intention that was refused; the others
+ *   are written
+ */
 export async function copyIntentionTable(
   context: CopyContext,
   listed: readonly Intention[],
@@ -42,7 +48,10 @@ const namesOf = ({ SourceNS, SourceName, DestinationNS, DestinationName }: Inten
     [SourceNS, SourceName, DestinationNS, DestinationName].map((name) => foldCase(name)),
   );
 
-/** Yields undefined for each step without a write, so that the caller can pause: there can be hundreds of thousands of intentions. */
+/**
+ * Yields undefined for each step without a write, so that the caller can pause: there can be
+ * hundreds of thousands of intentions.
+ */
 function* writesFor(
   known: readonly Intention[],
   listed: readonly Intention[],
@@ -54,7 +63,8 @@ function* writesFor(
     yield undefined;
   }
   const changed = new Map(toLegacyIntentions(listed).map((one) => [one.ID, one]));
-  // Removals are first, since two intentions for the same services are refused: each of two can have got the services of the other.
+  // Removals are first, since two intentions for the same services are refused: each of two can
+  // have got the services of the other.
   for (const record of known) {
     const next = changed.get(record.ID);
     if (next !== undefined && sameRecord(record, next)) changed.delete(record.ID);

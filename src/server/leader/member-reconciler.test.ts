@@ -216,7 +216,8 @@ test("a failed write for one member does not affect the others", async () => {
   await change(a);
   await change(b);
   refused.add("a");
-  // Without an event, as if they failed while there was no leader. The periodic reconcile detects it.
+  // Without an event, as if they failed while there was no leader. The periodic reconcile detects
+  // it.
   setMember({ ...a, status: "failed" });
   setMember({ ...b, status: "failed" });
   await clock.run(60_000);

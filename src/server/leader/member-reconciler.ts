@@ -1,7 +1,7 @@
 /**
- * Reconciles the catalog with the members of the LAN pool (Consul: agent/consul/leader.go). Each change of a member is
- * written as it happens. All members are compared periodically, because events can be missed and a former leader may
- * not have handled them.
+ * Reconciles the catalog with the members of the LAN pool (Consul: agent/consul/leader.go). Each
+ * change of a member is written as it happens. All members are compared periodically, because
+ * events can be missed and a former leader may not have handled them.
  *
  * Writes are sequential, so that the catalog ends with a member's latest status.
  */
@@ -45,7 +45,10 @@ export interface MemberReconcilerOptions {
 const RECONCILE_INTERVAL_MS = 60_000;
 /** Periodic reconciles during which a server that is alone in its pool deregisters no nodes. */
 const ALONE_RECONCILES_MAX = 10;
-/** Members can change faster than Raft commits. Further changes are left to the periodic reconcile, as in Consul. */
+/**
+ * Members can change faster than Raft commits. Further changes are left to the periodic reconcile,
+ * as in Consul.
+ */
 const WAITING_MAX = 8192;
 
 export class MemberReconciler implements Disposable {
@@ -115,8 +118,8 @@ export class MemberReconciler implements Disposable {
       if (known.has(name) || name === this.#options.ownName) continue;
       if (view.check(name, SERF_HEALTH)?.CheckID === SERF_HEALTH) missing.add(name);
     }
-    // A server that just started knows no other members yet. Deregistering a node destroys its sessions and locks, so
-    // wait.
+    // A server that just started knows no other members yet. Deregistering a node destroys its
+    // sessions and locks, so wait.
     this.#reconcileCount += 1;
     const isAlone = members.length <= 1 && this.#reconcileCount <= ALONE_RECONCILES_MAX;
     for (const name of isAlone ? [] : missing) {
@@ -167,9 +170,10 @@ export class MemberReconciler implements Disposable {
   }
 
   /**
-   * Returns the node of another member that a change of this one would replace or delete. Members with the same name in
-   * upper and lower case, or with the same node ID, have one node in the catalog. It belongs to the member with its exact
-   * name, until that is no longer alive and another one is.
+   * Returns the node of another member that a change of this one would replace or delete. Members
+   * with the same name in upper and lower case, or with the same node ID, have one node in the
+   * catalog. It belongs to the member with its exact name, until that is no longer alive and
+   * another one is.
    */
   #otherOwnerOf({ name, status, tags }: PoolMember): Node | undefined {
     const { store, members } = this.#options;
@@ -183,7 +187,10 @@ export class MemberReconciler implements Disposable {
     });
   }
 
-  /** Whether the member is an agent of this datacenter's default segment; other programs can be in the pool. */
+  /**
+   * Whether the member is an agent of this datacenter's default segment; other programs can be in
+   * the pool.
+   */
   #isLocalAgent({ tags }: PoolMember): boolean {
     const isAgent = tags["role"] === "node" || serverOf(tags) !== undefined;
     return isAgent && tags["dc"] === this.#options.datacenter && (tags["segment"] ?? "") === "";
@@ -196,8 +203,8 @@ export class MemberReconciler implements Disposable {
     const node = view.node(name);
     const service = serviceOf(member);
     const hasNewId = node !== undefined && node.ID !== "" && !hasId(node, member);
-    // Names are unique in the pool, so the agent with the old ID no longer runs. The catalog accepts a new ID for a name
-    // only while the registered node is critical.
+    // Names are unique in the pool, so the agent with the old ID no longer runs. The catalog
+    // accepts a new ID for a name only while the registered node is critical.
     if (hasNewId) await this.#registerFailed(member);
     const isRegistered =
       !hasNewId &&
@@ -288,8 +295,9 @@ export class MemberReconciler implements Disposable {
 }
 
 /**
- * Returns the tagged addresses of a node that has this address now. DNS prefers them. The node's agent sets them too, but its write can
- * come just before this one, and its next one a minute later.
+ * Returns the tagged addresses of a node that has this address now. DNS prefers them. The node's
+ * agent sets them too, but its write can come just before this one, and its next one a minute
+ * later.
  */
 function taggedAddressesAt(
   { Address, TaggedAddresses }: Node,

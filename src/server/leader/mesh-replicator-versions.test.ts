@@ -1,4 +1,6 @@
-/** Replication between datacenters that differ in their programs, or in where they store intentions. */
+/**
+ * Replication between datacenters that differ in their programs, or in where they store intentions.
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";

@@ -27,8 +27,9 @@ test("keeps config entries and intentions equal, and deletes nothing that the to
     needsToken: true,
     delegate: primary.delegate,
     apply: async (command) => {
-      if (Buffer.from(encodeCommand(command)).includes("a-large-one"))
+      if (Buffer.from(encodeCommand(command)).includes("a-large-one")) {
         throw new RollcallError("request/too-large");
+      }
       const result = store.apply(store.lastIndex + 1, command);
       if (result.kind === "refused") throw result.error;
     },
@@ -65,7 +66,8 @@ test("keeps config entries and intentions equal, and deletes nothing that the to
   expect(content(store)).toEqual(content(primary.store));
   expect(store.view().intentions.all()).toHaveLength(2);
 
-  // Two intentions have exchanged their services. Neither can be written while the other has its old ones.
+  // Two intentions have exchanged their services. Neither can be written while the other has its
+  // old ones.
   const ends = store.view().intentions.all();
   const rename = (intention: Intention, SourceName: string) =>
     primary.call("Intention.Apply", { Op: "update", Intention: { ...intention, SourceName } });

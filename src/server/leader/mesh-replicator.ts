@@ -1,6 +1,7 @@
 /**
- * Replication of config entries and intentions: the leader of a secondary datacenter keeps them equal to those of the primary
- * one, where all of them are written (Consul: agent/consul/config_replication.go, leader_intentions.go).
+ * Replication of config entries and intentions: the leader of a secondary datacenter keeps them
+ * equal to those of the primary one, where all of them are written (Consul:
+ * agent/consul/config_replication.go, leader_intentions.go).
  */
 import { migratedEntriesOf } from "../../connect/intentions/index.ts";
 import { messageOf, refused } from "../../errors/index.ts";
@@ -25,7 +26,10 @@ import {
 } from "./replication-rounds.ts";
 
 const INTENTIONS = "service-intentions";
-/** Intentions have their own rounds. Only the primary datacenter exports services. Each leader binds routes itself. */
+/**
+ * Intentions have their own rounds. Only the primary datacenter exports services. Each leader binds
+ * routes itself.
+ */
 const KINDS = Object.keys(CONFIG_ENTRIES).filter(
   (kind) => ![INTENTIONS, "exported-services", "bound-api-gateway"].includes(kind),
 );
@@ -40,7 +44,10 @@ export interface MeshReplicatorOptions extends SourceWatch {
   readonly store: Store;
   readonly gates: Gates;
   readonly primaryDatacenter: string;
-  /** Returns the token for the primary datacenter. It needs to read all services, their intentions, and the mesh. */
+  /**
+   * Returns the token for the primary datacenter. It needs to read all services, their intentions,
+   * and the mesh.
+   */
   readonly token: () => string;
   /** Whether datacenters control access. */
   readonly needsToken: boolean;
@@ -78,8 +85,9 @@ async function replicateEntries(round: Round): Promise<number> {
 }
 
 /**
- * Each datacenter has either the table of Consul 1.8 or config entries, and all four combinations work. This one migrates after the
- * primary one.
+ * Each datacenter has either the table of Consul 1.8 or config entries, and all four combinations
+ * work. This one migrates after the primary one.
+ *
  * @returns the index of the primary datacenter
  */
 async function replicateIntentions(round: Round): Promise<number> {
@@ -96,8 +104,9 @@ async function replicateIntentions(round: Round): Promise<number> {
       await call("ConfigEntry.ListAll", { ...query, Kinds: [INTENTIONS] }),
     );
     // An older state can have its intentions in the table.
-    if (all.meta.Index < meta.Index)
+    if (all.meta.Index < meta.Index) {
       throw refused("the primary datacenter has restored a snapshot");
+    }
     await copyEntries(round, store.view().intentions.entries(), all.value.Entries);
     if (!isMigrated) await apply(finishMigrationCommand());
     return meta.Index;
@@ -128,7 +137,10 @@ export class MeshReplicator implements Disposable {
     return this.#states.map((state) => state());
   }
 
-  /** As in Consul, intentions count as config entries. Without the service mesh, their rounds are expected to fail. */
+  /**
+   * As in Consul, intentions count as config entries. Without the service mesh, their rounds are
+   * expected to fail.
+   */
   get gauges(): readonly Gauge[] {
     const states = this.states.filter(
       ({ Type }) => Type !== "intentions" || this.#options.isMeshEnabled,

@@ -6,8 +6,9 @@
  * are no majority, the cluster can neither commit it nor take it back.
  *
  * Invariants:
- *   1. After each step of a plan, the live voters are a majority of the voters.
- *   2. The requested change is the last step. Earlier steps only demote voters that are not live.
+ *
+ * 1. After each step of a plan, the live voters are a majority of the voters.
+ * 2. The requested change is the last step. Earlier steps only demote voters that are not live.
  */
 import type { AutopilotConfig } from "../../model/index.ts";
 import type { RaftMember } from "../consensus/consensus.ts";
@@ -104,7 +105,9 @@ function planPromotion(voters: Voters, policy: VoterPolicy, peer: ObservedPeer):
   return { steps: [...steps, { kind: "addVoter", id: peer.id, address: peer.address }] };
 }
 
-/** Demotes as many failed voters as needed, while the departing voter still helps to commit that. */
+/**
+ * Demotes as many failed voters as needed, while the departing voter still helps to commit that.
+ */
 function planDeparture(voters: Voters, policy: VoterPolicy, departure: Step): VoterPlan {
   const steps: Step[] = [];
   let remaining = voters;

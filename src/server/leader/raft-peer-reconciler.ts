@@ -1,7 +1,8 @@
 /**
- * Reconciles the Raft peers with the servers of the LAN pool (Consul: agent/consul/leader.go, `joinConsulServer` and
- * `removeConsulServer`). A new server is added as a nonvoter, which autopilot promotes later. A server that left or
- * became a client agent is removed. A server with a new address keeps its vote.
+ * Reconciles the Raft peers with the servers of the LAN pool (Consul: agent/consul/leader.go,
+ * `joinConsulServer` and `removeConsulServer`). A new server is added as a nonvoter, which
+ * autopilot promotes later. A server that left or became a client agent is removed. A server with a
+ * new address keeps its vote.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
@@ -10,8 +11,9 @@ import type { Consensus } from "../consensus/consensus.ts";
 import type { MissingFeature } from "../feature-gates.ts";
 
 /**
- * Time between the leave of a server and its removal, in which the server can refute a forged message. A leaving server
- * waits longer for its removal. A refused removal is repeated at the same interval.
+ * Time between the leave of a server and its removal, in which the server can refute a forged
+ * message. A leaving server waits longer for its removal. A refused removal is repeated at the same
+ * interval.
  */
 const REMOVAL_DELAY_MS = 2000;
 
@@ -43,7 +45,9 @@ export class RaftPeerReconciler implements Disposable {
     this.#warnings = new RepeatLimit(options.clock);
   }
 
-  /** Adds a server that is alive. Removes one that left after `REMOVAL_DELAY_MS`, unless it returns. */
+  /**
+   * Adds a server that is alive. Removes one that left after `REMOVAL_DELAY_MS`, unless it returns.
+   */
   async reconcile(server: KnownServer): Promise<void> {
     if (server.status === "left" || server.status === "reaped") this.removeLater(server);
     else if (server.status === "alive") await this.#enqueue(() => this.#add(server));
@@ -55,7 +59,9 @@ export class RaftPeerReconciler implements Disposable {
     this.#removals.clear();
   }
 
-  /** Removes the peer with this node ID after `REMOVAL_DELAY_MS`, unless it is a live server then. */
+  /**
+   * Removes the peer with this node ID after `REMOVAL_DELAY_MS`, unless it is a live server then.
+   */
   removeLater(server: NamedNode): void {
     const { id } = server;
     const isPeer = this.#options.consensus.members.some((member) => member.id === id);
@@ -93,7 +99,8 @@ export class RaftPeerReconciler implements Disposable {
         logger.error(text, fields);
         return;
       }
-      // A removal could cost the quorum, and versions between 1.16 and 1.22 know some of the features.
+      // A removal could cost the quorum, and versions between 1.16 and 1.22 know some of the
+      // features.
       logger.warn(
         "A Raft peer may be too old for the state of this cluster, and then loses data. Upgrade it, or remove it.",
         fields,
@@ -117,8 +124,9 @@ export class RaftPeerReconciler implements Disposable {
   }
 
   /**
-   * Frees the previous address of a peer, since no two peers can have the same one. If servers have exchanged their addresses, its
-   * new one is taken too: then it has port 0 until it is reconciled itself. Raft connects to the address in the pool meanwhile.
+   * Frees the previous address of a peer, since no two peers can have the same one. If servers have
+   * exchanged their addresses, its new one is taken too: then it has port 0 until it is reconciled
+   * itself. Raft connects to the address in the pool meanwhile.
    */
   async #move({ id, address }: KnownServer): Promise<void> {
     const { consensus } = this.#options;
@@ -141,8 +149,8 @@ export class RaftPeerReconciler implements Disposable {
   }
 
   /**
-   * Whether another server has `bootstrap` set too. Each would form its own cluster, and joining them would lose the
-   * state of one.
+   * Whether another server has `bootstrap` set too. Each would form its own cluster, and joining
+   * them would lose the state of one.
    */
   #isSecondBootstrap(id: string): boolean {
     const { servers, logger, ownId } = this.#options;

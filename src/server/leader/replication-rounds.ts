@@ -1,14 +1,23 @@
-/** Repeats the rounds of a replication: each waits for changes in another datacenter, and writes them here. */
+/**
+ * Repeats the rounds of a replication: each waits for changes in another datacenter, and writes
+ * them here.
+ */
 import { backoffMs, pause, type Clock, type Gauge, type Random } from "../../platform/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 
 /** Minimum time between two queries, so that a busy source returns many changes at once. */
 const ROUND_INTERVAL_MIN_MS = 500;
 const WAIT_MS = 300_000;
-/** A restore lowers the index, and ends only the queries that are waiting. The query after a pause must therefore end soon. */
+/**
+ * A restore lowers the index, and ends only the queries that are waiting. The query after a pause
+ * must therefore end soon.
+ */
 const WAIT_AFTER_PAUSE_MS = 2000;
 
-/** A default query can be answered by a new leader that has not applied its log yet, and miss records. */
+/**
+ * A default query can be answered by a new leader that has not applied its log yet, and miss
+ * records.
+ */
 export const CONSISTENT_QUERY = { ...DEFAULT_QUERY, Consistency: "consistent" } as const;
 
 /** For duties that need another datacenter. */
@@ -22,7 +31,10 @@ export interface ReplicationRoundsOptions extends SourceWatch {
   readonly random: Random;
   /** @param waitMs maximum blocking time */
   readonly round: (signal: AbortSignal, waitMs: number) => Promise<void>;
-  /** Called after each round that failed. The next one starts after a pause, which grows up to a minute, or when the source is alive again. */
+  /**
+   * Called after each round that failed. The next one starts after a pause, which grows up to a
+   * minute, or when the source is alive again.
+   */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -61,6 +73,7 @@ export async function repeatRounds(
 
 /**
  * Returns Consul's gauges of one replication.
+ *
  * @param isWorking whether the last round succeeded; false before the first one
  * @param index of the primary datacenter, up to which everything was copied
  */
@@ -81,7 +94,10 @@ export interface BatchLimits<T> {
   readonly sizeOf: (item: T) => number;
 }
 
-/** Groups items, in order, so that each group fits into one log command. A larger item gets a group of its own. */
+/**
+ * Groups items, in order, so that each group fits into one log command. A larger item gets a group
+ * of its own.
+ */
 export function* batchesOf<T>(
   items: Iterable<T>,
   { count, bytes, sizeOf }: BatchLimits<T>,

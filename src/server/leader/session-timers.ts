@@ -1,9 +1,10 @@
 /**
- * Timers of sessions: their TTLs, which only the leader tracks, and lock delays. A session that is not renewed for
- * twice its TTL is destroyed, so that a client that renews once per TTL survives one lost request.
+ * Timers of sessions: their TTLs, which only the leader tracks, and lock delays. A session that is
+ * not renewed for twice its TTL is destroyed, so that a client that renews once per TTL survives
+ * one lost request.
  *
- * TTLs do not run out without a leader: a new leader restarts all of them. So does one that was suspended, since it could not
- * receive renewals.
+ * TTLs do not run out without a leader: a new leader restarts all of them. So does one that was
+ * suspended, since it could not receive renewals.
  */
 import { MILLISECOND, parseDuration } from "../../go/index.ts";
 import type { Clock, Instant, Logger } from "../../platform/index.ts";

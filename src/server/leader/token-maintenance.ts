@@ -1,6 +1,7 @@
 /**
- * Deletes expired tokens, and upgrades legacy tokens: they get an accessor. Once Consul 1.8 can no longer lead, their rules become
- * policies, because agents of Consul 1.16 ignore the rules of a token.
+ * Deletes expired tokens, and upgrades legacy tokens: they get an accessor. Once Consul 1.8 can no
+ * longer lead, their rules become policies, because agents of Consul 1.16 ignore the rules of a
+ * token.
  */
 import { formatPolicy, parsePolicy } from "../../acl/index.ts";
 import { messageOf } from "../../errors/index.ts";
@@ -63,10 +64,12 @@ export class TokenMaintenance implements Disposable {
       await this.#deleteExpired();
       if (isPrimary) await this.#upgradeLegacy();
       if (gates.isOpen("ACLs of Consul 1.16")) {
-        if (store.view().systemMetadata(SYSTEM_METADATA.managementToken) === undefined)
+        if (store.view().systemMetadata(SYSTEM_METADATA.managementToken) === undefined) {
           await createInitialAcls();
-        if (isPrimary)
+        }
+        if (isPrimary) {
           for (const token of this.#candidates().legacy) await this.#convertLegacy(token);
+        }
       }
     } catch (error) {
       if (!this.#isClosed) {
@@ -76,7 +79,10 @@ export class TokenMaintenance implements Disposable {
     this.#schedule();
   }
 
-  /** Returns the tokens that need maintenance now or later. The store caches them until a token changes. */
+  /**
+   * Returns the tokens that need maintenance now or later. The store caches them until a token
+   * changes.
+   */
   #candidates(): Candidates {
     const evaluate = ({ acl }: ReturnType<Store["view"]>): Candidates => {
       const tokens = acl.tokens();

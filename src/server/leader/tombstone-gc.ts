@@ -1,7 +1,8 @@
 /**
- * Tombstone garbage collection (Consul: agent/consul/state/tombstone_gc.go). A tombstone keeps the index of a deleted
- * key's prefix from going back. The leader reaps tombstones after `TOMBSTONE_TTL_MS`, grouped by expiry. All servers measure
- * this time, so that a new leader does not start it again.
+ * Tombstone garbage collection (Consul: agent/consul/state/tombstone_gc.go). A tombstone keeps the
+ * index of a deleted key's prefix from going back. The leader reaps tombstones after
+ * `TOMBSTONE_TTL_MS`, grouped by expiry. All servers measure this time, so that a new leader does
+ * not start it again.
  */
 import { messageOf } from "../../errors/index.ts";
 import type { Clock, Logger } from "../../platform/index.ts";
@@ -15,7 +16,9 @@ export class TombstoneGc implements Disposable {
   readonly #reap: (upToIndex: number) => Promise<void>;
   /** By expiry, rounded up to the granularity: the highest index of its tombstones. */
   readonly #slots = new Map<number, { index: number; readonly timer: Disposable }>();
-  /** The highest index of expired tombstones that this server has not reaped; 0 if there are none. */
+  /**
+   * The highest index of expired tombstones that this server has not reaped; 0 if there are none.
+   */
   #expiredIndex = 0;
   #isLeader = false;
 
@@ -39,7 +42,11 @@ export class TombstoneGc implements Disposable {
     this.#slots.set(end, { index, timer });
   }
 
-  /** Called when a snapshot has replaced the tombstones. @param index of the snapshot; 0 if it has no tombstones */
+  /**
+   * Called when a snapshot has replaced the tombstones.
+   *
+   * @param index of the snapshot; 0 if it has no tombstones
+   */
   restart(index: number): void {
     this[Symbol.dispose]();
     this.#expiredIndex = 0;

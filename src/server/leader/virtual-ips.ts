@@ -1,4 +1,7 @@
-/** Enables virtual IPs once all servers know them, and gives them to the instances that were registered before. */
+/**
+ * Enables virtual IPs once all servers know them, and gives them to the instances that were
+ * registered before.
+ */
 import { messageOf } from "../../errors/index.ts";
 import {
   SYSTEM_METADATA,
@@ -37,7 +40,10 @@ export async function enableVirtualIps({
   return true;
 }
 
-/** Runs until it is disposed, or all instances have their addresses. Agents do not register an unchanged instance again. */
+/**
+ * Runs until it is disposed, or all instances have their addresses. Agents do not register an
+ * unchanged instance again.
+ */
 export function maintainVirtualIps(
   options: VirtualIpOptions & { readonly clock: Clock; readonly logger: Logger },
 ): Disposable {
@@ -61,7 +67,10 @@ export function maintainVirtualIps(
   return timer;
 }
 
-/** Yields commands that register an instance again, unless it has changed meanwhile. The state store then assigns its addresses. */
+/**
+ * Yields commands that register an instance again, unless it has changed meanwhile. The state store
+ * then assigns its addresses.
+ */
 function* missingAddresses(view: ReadView): Generator<Command> {
   const gateways = view.configEntries.list("terminating-gateway");
   const servedBy = ({ Kind, Service, Proxy }: NodeService): readonly string[] => {

@@ -16,13 +16,18 @@ export interface Identity {
 
 /** Checks the credentials of logins with one auth method, and caches what it needs for that. */
 export interface Authenticator {
-  /** @throws {RollcallError} `request/refused` for invalid credentials, or if the provider does not respond */
+  /**
+   * @throws {RollcallError} `request/refused` for invalid credentials, or if the provider does not
+   *   respond
+   */
   authenticate(bearerToken: string): Promise<Identity>;
   /** Only for types whose logins use the browser. */
   readonly browser?: BrowserLogin;
 }
 
-/** A login of a person at an identity provider. All methods throw {RollcallError} `request/refused`. */
+/**
+ * A login of a person at an identity provider. All methods throw {RollcallError} `request/refused`.
+ */
 export interface BrowserLogin {
   /** Returns the page of the provider where the login starts. */
   authorizationUrl(params: AclOidcAuthUrlParams): Promise<string>;

@@ -1,4 +1,7 @@
-/** Binding rules: their selectors filter identities, and their names are computed from the variables of an identity. */
+/**
+ * Binding rules: their selectors filter identities, and their names are computed from the variables
+ * of an identity.
+ */
 import { templatedPolicy, TEMPLATES } from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
@@ -83,7 +86,9 @@ export function findSelectorFault(selector: string, type: AuthMethodType): strin
 
 /**
  * Returns what the rules that select an identity give to it.
- * @throws {RollcallError} `request/refused` if a computed name is invalid: a login gets all of its permissions or none
+ *
+ * @throws {RollcallError} `request/refused` if a computed name is invalid: a login gets all of its
+ *   permissions or none
  */
 export function bindingsOf(
   rules: readonly AclBindingRule[],

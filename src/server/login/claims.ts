@@ -1,4 +1,7 @@
-/** The claims of a JSON Web Token (RFC 7519): their types, the rules for their times, and the variables made from them. */
+/**
+ * The claims of a JSON Web Token (RFC 7519): their types, the rules for their times, and the
+ * variables made from them.
+ */
 import { refused } from "../../errors/index.ts";
 import { goQuote, SECOND } from "../../go/index.ts";
 import type { Identity } from "./auth-method-type.ts";
@@ -16,7 +19,10 @@ export interface Claims {
   readonly all: Readonly<Record<string, unknown>>;
 }
 
-/** @throws {RollcallError} `request/refused` if a registered claim has another type than RFC 7519 §4.1 requires */
+/**
+ * @throws {RollcallError} `request/refused` if a registered claim has another type than RFC 7519
+ *   §4.1 requires
+ */
 export function parseClaims(payload: string): Claims {
   const all = tryParseJson(payload);
   if (!isRecord(all)) throw refused("failed to unmarshal claims: the payload is not an object");
@@ -72,7 +78,10 @@ export function leewaysOf(settings: Settings): Leeways {
   };
 }
 
-/** Returns an error text for a token that is not valid now. A missing start or end follows from the other times. */
+/**
+ * Returns an error text for a token that is not valid now. A missing start or end follows from the
+ * other times.
+ */
 export function timeFault(
   { exp, nbf, iat }: Claims,
   leeways: Leeways,
@@ -92,7 +101,11 @@ export function timeFault(
   return undefined;
 }
 
-/** Makes variables from the claims that the settings map. @throws {RollcallError} `request/refused` if a claim is not a text, number or boolean */
+/**
+ * Makes variables from the claims that the settings map.
+ *
+ * @throws {RollcallError} `request/refused` if a claim is not a text, number or boolean
+ */
 export function identityOf({ all }: Claims, settings: Settings): Identity {
   const values = new Map<string, string>();
   for (const [claim, name] of mappingsOf(settings["ClaimMappings"])) {
@@ -135,7 +148,10 @@ function findClaim(claims: Readonly<Record<string, unknown>>, path: string): unk
   return found;
 }
 
-/** Numbers lose their fraction. A large one has lost digits already, and could be that of another identity. */
+/**
+ * Numbers lose their fraction. A large one has lost digits already, and could be that of another
+ * identity.
+ */
 function scalarText(value: unknown): string | undefined {
   if (typeof value === "string") return value;
   if (typeof value === "boolean") return String(value);

@@ -1,6 +1,6 @@
 /**
- * Parses signed tokens in the compact form (RFC 7515 §3.1), `header.payload.signature`, with Consul's error texts. jose selects the
- * keys and verifies the signatures.
+ * Parses signed tokens in the compact form (RFC 7515 §3.1), `header.payload.signature`, with
+ * Consul's error texts. jose selects the keys and verifies the signatures.
  */
 import type { CryptoKey, JWSHeaderParameters } from "jose";
 import { JWKSMultipleMatchingKeys } from "jose/errors";
@@ -23,7 +23,10 @@ export type KeySet = (header: JWSHeaderParameters) => Promise<CryptoKey>;
 export const CONFIGURABLE_ALGORITHMS: ReadonlySet<string> = new Set(
   ["RS", "PS", "ES"].flatMap((family) => [256, 384, 512].map((bits) => `${family}${bits}`)),
 );
-/** Without `none` and the symmetric algorithms, so a public key is never used as a shared secret (RFC 8725 §2.1). */
+/**
+ * Without `none` and the symmetric algorithms, so a public key is never used as a shared secret
+ * (RFC 8725 §2.1).
+ */
 const OPTIONS = { algorithms: [...CONFIGURABLE_ALGORITHMS, "EdDSA"] };
 
 const TOKEN_MAX_CHARS = 64 * 1024;

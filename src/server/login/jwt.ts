@@ -1,4 +1,6 @@
-/** Auth method type `jwt`: a login has a JSON Web Token, which one of the configured keys verifies. */
+/**
+ * Auth method type `jwt`: a login has a JSON Web Token, which one of the configured keys verifies.
+ */
 import { messageOf, refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import { list, map, struct, text } from "../../model/index.ts";
@@ -125,7 +127,11 @@ export async function remoteFault(
   }
 }
 
-/** Returns the claims of a token with a valid signature. @throws {RollcallError} `request/refused` */
+/**
+ * Returns the claims of a token with a valid signature.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 type Verifier = (token: string) => Promise<Claims>;
 
 function createVerifier(settings: Settings, platform: LoginPlatform): Verifier {
@@ -154,7 +160,10 @@ function createVerifier(settings: Settings, platform: LoginPlatform): Verifier {
   };
 }
 
-/** Verifies a token by the rules for ID tokens (OpenID Connect Core 1.0 §3.1.3.7), except for the audience. */
+/**
+ * Verifies a token by the rules for ID tokens (OpenID Connect Core 1.0 §3.1.3.7), except for the
+ * audience.
+ */
 export function issuerVerifier(
   issuer: Issuer,
   { JWTSupportedAlgs }: Settings,

@@ -1,8 +1,9 @@
 /**
- * The public keys that verify tokens: fixed ones, a JSON Web Key Set (RFC 7517 §5), or that of an OpenID Connect issuer
- * (OpenID Connect Discovery 1.0).
+ * The public keys that verify tokens: fixed ones, a JSON Web Key Set (RFC 7517 §5), or that of an
+ * OpenID Connect issuer (OpenID Connect Discovery 1.0).
  *
- * Anyone can attempt a login, so logins share the requests to a provider, and an unknown key causes few of them.
+ * Anyone can attempt a login, so logins share the requests to a provider, and an unknown key causes
+ * few of them.
  */
 import { createPublicKey, X509Certificate, type KeyObject } from "node:crypto";
 import type { JWK } from "jose";
@@ -78,7 +79,10 @@ export class RemoteKeys {
   }
 }
 
-/** @throws {RollcallError} `request/refused` without the content of the response, which is not for the clients of this server */
+/**
+ * @throws {RollcallError} `request/refused` without the content of the response, which is not for
+ *   the clients of this server
+ */
 export async function fetchKeys(platform: LoginPlatform, source: Source): Promise<KeySet> {
   const failed = (problem: string): Error => refused(`fetching keys oidc: ${problem}`);
   const response = await requestProvider(platform, source).catch((error: unknown) => {
@@ -92,7 +96,10 @@ export async function fetchKeys(platform: LoginPlatform, source: Source): Promis
   return ({ kid, ...header }) => select(kid ? { ...header, kid } : header);
 }
 
-/** Compares the lengths in base64. The time of a verification grows with the modulus and the exponent. */
+/**
+ * Compares the lengths in base64. The time of a verification grows with the modulus and the
+ * exponent.
+ */
 const isSmallKey = (jwk: unknown): jwk is JWK =>
   isRecord(jwk) && textOf(jwk["e"]).length <= 8 && textOf(jwk["n"]).length * 6 <= RSA_MAX_BITS + 16;
 

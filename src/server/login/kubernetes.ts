@@ -1,4 +1,7 @@
-/** Auth method type `kubernetes`: a login has the token of a service account, which the Kubernetes API reviews. */
+/**
+ * Auth method type `kubernetes`: a login has the token of a service account, which the Kubernetes
+ * API reviews.
+ */
 import { messageOf, refused } from "../../errors/index.ts";
 import { struct, text } from "../../model/index.ts";
 import type { AuthMethodType, Identity, LoginPlatform } from "./auth-method-type.ts";

@@ -1,4 +1,7 @@
-/** Logins with available, slow and changed identity providers. interop/security/acl-logins.test.ts compares their results with Consul. */
+/**
+ * Logins with available, slow and changed identity providers. interop/security/acl-logins.test.ts
+ * compares their results with Consul.
+ */
 import { createPublicKey, generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
 import { AclAuthMethod } from "../../model/index.ts";

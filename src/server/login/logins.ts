@@ -1,4 +1,7 @@
-/** The auth methods of a server: checks their settings and their binding rules, and authenticates logins. */
+/**
+ * The auth methods of a server: checks their settings and their binding rules, and authenticates
+ * logins.
+ */
 import { refused } from "../../errors/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import type {
@@ -74,7 +77,11 @@ export class Logins {
     return this.#use(method, (authenticator) => authenticator.authenticate(bearerToken));
   }
 
-  /** Returns the page of the provider where a login starts. @throws {RollcallError} `request/refused` */
+  /**
+   * Returns the page of the provider where a login starts.
+   *
+   * @throws {RollcallError} `request/refused`
+   */
   authorizationUrl(method: AclAuthMethod, params: AclOidcAuthUrlParams): Promise<string> {
     return this.#use(method, (authenticator) =>
       browserOf(method, authenticator).authorizationUrl(params),

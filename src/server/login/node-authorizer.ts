@@ -1,6 +1,7 @@
 /**
- * Authorizes client agents that request their configuration with a JSON Web Token (`auto_config.authorization`). Besides the
- * signature, assertions about its claims must hold: they are filters, in which `${node}` is the name of the requested node.
+ * Authorizes client agents that request their configuration with a JSON Web Token
+ * (`auto_config.authorization`). Besides the signature, assertions about its claims must hold: they
+ * are filters, in which `${node}` is the name of the requested node.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
@@ -20,7 +21,10 @@ export interface NodeAuthorization {
 const SAFE_NODE_NAME = /^[\w.-]+$/;
 const EXAMPLE = "fake";
 
-/** Returns an error text for settings that a server cannot use. Does not request the keys of a remote provider. */
+/**
+ * Returns an error text for settings that a server cannot use. Does not request the keys of a
+ * remote provider.
+ */
 export function authorizationFault(authorization: NodeAuthorization): string | undefined {
   const key = "auto_config.authorization.static";
   const fault = settingsFault(authorization.jwt);

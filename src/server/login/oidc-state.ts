@@ -1,6 +1,7 @@
 /**
- * The `state` parameter of a login with OpenID Connect: what the callback must know about the request that started the
- * login. It is encrypted instead of stored, so that unfinished logins need no memory, and another server can complete one.
+ * The `state` parameter of a login with OpenID Connect: what the callback must know about the
+ * request that started the login. It is encrypted instead of stored, so that unfinished logins need
+ * no memory, and another server can complete one.
  *
  * The key is derived from the client secret, which all servers and the provider know.
  */
@@ -61,15 +62,19 @@ export function sealState(
 }
 
 function refuseLongState(parts: readonly string[]): void {
-  if (parts.reduce((sum, { length }) => sum + length, 0) > STATE_MAX_CHARS)
+  if (parts.reduce((sum, { length }) => sum + length, 0) > STATE_MAX_CHARS) {
     throw refused("Meta and ClientNonce are too long");
+  }
 }
 
-/** @throws {RollcallError} `request/refused` if the state is not from `sealState`, or has expired */
+/**
+ * @throws {RollcallError} `request/refused` if the state is not from `sealState`, or has expired
+ */
 export function openState(text: string, owner: StateOwner, nowMs: number): OidcState {
   const state = decrypt(Buffer.from(text, "base64url"), keyOf(owner));
-  if (state === undefined || state.ExpiresMs <= nowMs)
+  if (state === undefined || state.ExpiresMs <= nowMs) {
     throw refused("Expired or unknown OIDC state");
+  }
   return state;
 }
 

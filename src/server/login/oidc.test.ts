@@ -1,4 +1,7 @@
-/** Logins with the browser: the test reads the URL that the browser would open, and completes the login. */
+/**
+ * Logins with the browser: the test reads the URL that the browser would open, and completes the
+ * login.
+ */
 import type { IncomingHttpHeaders } from "node:http";
 import { expect, test } from "vitest";
 import { AclAuthMethod, AclBindingRule, AclPolicy } from "../../model/index.ts";

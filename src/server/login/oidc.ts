@@ -1,6 +1,7 @@
 /**
- * Auth method type `oidc`: a person logs in with the browser at an OpenID Connect provider, by the authorization code flow
- * (OpenID Connect Core 1.0 §3.1). The settings and the API are those of Consul Enterprise.
+ * Auth method type `oidc`: a person logs in with the browser at an OpenID Connect provider, by the
+ * authorization code flow (OpenID Connect Core 1.0 §3.1). The settings and the API are those of
+ * Consul Enterprise.
  *
  *     client → /v1/acl/oidc/auth-url → browser → provider → redirect with code and state → client → /v1/acl/oidc/callback
  */
@@ -80,8 +81,9 @@ function openBrowserLogin(settings: Settings, platform: LoginPlatform): BrowserL
         throw refused(`unauthorized redirect_uri: ${RedirectURI}`);
       }
       const { authorizationEndpoint } = await issuer.metadata();
-      if (!URL.canParse(authorizationEndpoint))
+      if (!URL.canParse(authorizationEndpoint)) {
         throw refused("the provider has no authorization endpoint");
+      }
       const Nonce = Buffer.from(platform.random.bytes(16)).toString("base64url");
       const ExpiresMs = platform.clock.wallMs() + LOGIN_MAX_MS;
       const state = { RedirectURI, ClientNonce, Nonce, Meta, ExpiresMs };
@@ -139,7 +141,10 @@ function openBrowserLogin(settings: Settings, platform: LoginPlatform): BrowserL
     throw refused(`cannot exchange the authorization code: ${status} ${reason}`.trimEnd());
   }
 
-  /** Returns an error text for an ID token of another client or login (OpenID Connect Core 1.0 §3.1.3.7). */
+  /**
+   * Returns an error text for an ID token of another client or login (OpenID Connect Core 1.0
+   * §3.1.3.7).
+   */
   function idTokenFault({ aud, all }: Claims, { Nonce }: OidcState): string | undefined {
     const party = all["azp"] ?? clientId;
     if (!aud.includes(clientId) || party !== clientId) {

@@ -1,4 +1,7 @@
-/** Requests to identity providers, which may be slow or hostile: every response has a deadline and a size limit. */
+/**
+ * Requests to identity providers, which may be slow or hostile: every response has a deadline and a
+ * size limit.
+ */
 import { messageOf, refused } from "../../errors/index.ts";
 import { fetchText, type TextRequest } from "../../http-client/index.ts";
 import type { Clock, Instant } from "../../platform/index.ts";
@@ -24,6 +27,7 @@ export interface ProviderResponse {
 
 /**
  * Sends a POST request if there is a body, otherwise a GET request.
+ *
  * @throws {RollcallError} `request/refused` if there is no complete response
  */
 export async function requestProvider(
@@ -52,7 +56,10 @@ export class CachedDocument<T> {
     this.#load = load;
   }
 
-  /** @throws {RollcallError} `request/refused` if the provider does not respond, and the last response is too old */
+  /**
+   * @throws {RollcallError} `request/refused` if the provider does not respond, and the last
+   *   response is too old
+   */
   async read(maxAgeMs = DOCUMENT_MAX_AGE_MS): Promise<T> {
     const known = this.#known;
     const ageMs = known === undefined ? Infinity : this.#clock.now() - known.loadedAt;

@@ -1,4 +1,7 @@
-/** Reads the settings of auth methods. Their types are not strict: a text can be in place of a list, a number of a text. */
+/**
+ * Reads the settings of auth methods. Their types are not strict: a text can be in place of a list,
+ * a number of a text.
+ */
 import { goQuote } from "../../go/index.ts";
 
 export type Settings = Readonly<Record<string, unknown>>;
@@ -23,7 +26,10 @@ export const mappingsOf = (value: unknown): ReadonlyArray<readonly [claim: strin
     ? Object.entries(value).map(([claim, name]) => [claim, textOf(name)])
     : [];
 
-/** Renames the keys that differ from a known name only in case, as Consul does. A second key for one setting stays unknown. */
+/**
+ * Renames the keys that differ from a known name only in case, as Consul does. A second key for one
+ * setting stays unknown.
+ */
 export function withKnownNames(settings: Settings, known: ReadonlySet<string>): Settings {
   const absent = [...known].filter((name) => !Object.hasOwn(settings, name));
   const names = new Map(absent.map((name) => [name.toLowerCase(), name]));
@@ -37,8 +43,8 @@ export function withKnownNames(settings: Settings, known: ReadonlySet<string>): 
 }
 
 /**
- * Returns an error text for settings that the type does not have. Null and zero values are ignored: HashiCorp's Go client sends
- * the settings of all types.
+ * Returns an error text for settings that the type does not have. Null and zero values are ignored:
+ * HashiCorp's Go client sends the settings of all types.
  */
 export function unknownKeysFault(
   settings: Settings,

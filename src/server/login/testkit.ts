@@ -25,8 +25,8 @@ export interface JwtOptions {
 }
 
 /**
- * Returns a signed token. Two algorithms create forged ones: `none` has no signature, and `HS256` uses the public key as
- * the secret.
+ * Returns a signed token. Two algorithms create forged ones: `none` has no signature, and `HS256`
+ * uses the public key as the secret.
  */
 export function signJwt(
   claims: unknown,

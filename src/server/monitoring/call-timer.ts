@@ -1,4 +1,7 @@
-/** The metric `rpc.server.call`: the duration of each call that enters a server (Consul docs: "Server workload"). */
+/**
+ * The metric `rpc.server.call`: the duration of each call that enters a server (Consul docs:
+ * "Server workload").
+ */
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { Labels } from "../../platform/index.ts";
 import { consulNameOf, METHODS, type Delegate, type QueryOptions } from "../../rpc/index.ts";
@@ -12,14 +15,18 @@ interface CallTimerOptions extends Timing {
   readonly isLeader: () => boolean;
 }
 
-/** The metric has many label sets. So, as in Consul, only a rule of `telemetry.prefix_filter` with its whole name enables it. */
+/**
+ * The metric has many label sets. So, as in Consul, only a rule of `telemetry.prefix_filter` with
+ * its whole name enables it.
+ */
 export function timeCalls(options: CallTimerOptions, next: Delegate): Delegate {
   const { clock, meter, config, isLeader } = options;
   const rule = `+${config().telemetry.metricsPrefix}.${METRIC}`;
   return {
     call(method, args, callOptions) {
-      if (!config().telemetry.prefixFilter.includes(rule))
+      if (!config().telemetry.prefixFilter.includes(rule)) {
         return next.call(method, args, callOptions);
+      }
       const startedAt = clock.now();
       const name = consulNameOf(method, args);
       const { rate, routing } = METHODS[method];

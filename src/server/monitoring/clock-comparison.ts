@@ -1,8 +1,10 @@
 /**
- * Compares the wall clock of this server with those of the other servers in its datacenter. The wall clock decides when tokens
- * expire, and from when the certificates that a leader issues are valid.
+ * Compares the wall clock of this server with those of the other servers in its datacenter. The
+ * wall clock decides when tokens expire, and from when the certificates that a leader issues are
+ * valid.
  *
- * Each server compares for itself, so the comparison needs no leader. Servers of Consul and of Rollcall 1.1 do not tell their time.
+ * Each server compares for itself, so the comparison needs no leader. Servers of Consul and of
+ * Rollcall 1.1 do not tell their time.
  */
 import { everyAligned, type Clock, type Logger } from "../../platform/index.ts";
 import { isConsul, type KnownServer } from "../../rpc/index.ts";
@@ -12,7 +14,10 @@ const INTERVAL_MS = 30_000;
 const TIMEOUT_MS = 4000;
 /** Certificates are valid from a minute before they were issued. */
 const TOLERANCE_MS = 60_000;
-/** A smaller change of an offset can be an error of the measurement, and must not cause a new announcement. */
+/**
+ * A smaller change of an offset can be an error of the measurement, and must not cause a new
+ * announcement.
+ */
 const CHANGE_MIN_MS = 10_000;
 
 export interface ClockComparisonOptions {
@@ -26,7 +31,10 @@ export interface ClockComparisonOptions {
 export class ClockComparison implements Disposable {
   readonly #options: ClockComparisonOptions;
   readonly #timer: Disposable;
-  /** The wall clock of each server at its last response, minus the monotonic clock of this server, by server ID. */
+  /**
+   * The wall clock of each server at its last response, minus the monotonic clock of this server,
+   * by server ID.
+   */
   #lastClocks = new Map<string, number>();
   #offsetMs = 0;
 
@@ -35,7 +43,10 @@ export class ClockComparison implements Disposable {
     this.#timer = everyAligned(options.clock, INTERVAL_MS, () => void this.#compare());
   }
 
-  /** How far this server's clock is ahead of the others; negative if it is behind. 0 unless the clock is known to differ. */
+  /**
+   * How far this server's clock is ahead of the others; negative if it is behind. 0 unless the
+   * clock is known to differ.
+   */
   get offsetMs(): number {
     return this.#offsetMs;
   }
@@ -59,8 +70,9 @@ export class ClockComparison implements Disposable {
   /**
    * Returns how far this server's clock is ahead of each other one.
    *
-   * If one of three servers has a wrong clock and another one does not respond, the third would have no majority, and report its
-   * own clock. So a silent server still counts while its last known clock agrees with this server's.
+   * If one of three servers has a wrong clock and another one does not respond, the third would
+   * have no majority, and report its own clock. So a silent server still counts while its last
+   * known clock agrees with this server's.
    */
   async #collectOffsets(): Promise<number[]> {
     const { clock, otherServers } = this.#options;
@@ -74,14 +86,18 @@ export class ClockComparison implements Disposable {
       if (clockMs === undefined) continue;
       lastClocks.set(id, clockMs);
       const offsetMs = ownClockMs - clockMs;
-      if (measured[at] !== undefined || Math.abs(offsetMs) <= TOLERANCE_MS)
+      if (measured[at] !== undefined || Math.abs(offsetMs) <= TOLERANCE_MS) {
         offsetsMs.push(offsetMs);
+      }
     }
     this.#lastClocks = lastClocks;
     return offsetsMs;
   }
 
-  /** Returns the wall clock of a server minus the monotonic clock of this server; undefined if that is unknown. */
+  /**
+   * Returns the wall clock of a server minus the monotonic clock of this server; undefined if that
+   * is unknown.
+   */
   async #measure(server: KnownServer): Promise<number | undefined> {
     if (server.status !== "alive") return undefined;
     const { clock, wallMsOf } = this.#options;
@@ -96,8 +112,9 @@ export class ClockComparison implements Disposable {
 }
 
 /**
- * Returns 0 if a majority of the clocks, including this server's, agrees with this server's. Otherwise returns the median of the
- * differences. So if only two clocks are compared, both servers report a difference: nothing tells which clock is right.
+ * Returns 0 if a majority of the clocks, including this server's, agrees with this server's.
+ * Otherwise returns the median of the differences. So if only two clocks are compared, both servers
+ * report a difference: nothing tells which clock is right.
  */
 export function offsetFromMajority(offsetsMs: readonly number[]): number {
   const differing = offsetsMs.filter((offsetMs) => Math.abs(offsetMs) > TOLERANCE_MS);

@@ -1,11 +1,17 @@
-/** Notices that a server has work all the time, but gets almost no processor time, as on an overloaded host. */
+/**
+ * Notices that a server has work all the time, but gets almost no processor time, as on an
+ * overloaded host.
+ */
 import { everyAligned, type Clock, type Host, type Logger } from "../../platform/index.ts";
 
 const INTERVAL_MS = 5000;
 /** One pause of the process, as by SIGSTOP, looks the same for a single interval. */
 const INTERVALS_MIN = 2;
 const BUSY_RATIO_MIN = 0.9;
-/** Of one core. A server that is only overloaded by requests gets much more, so callers cannot cause this. */
+/**
+ * Of one core. A server that is only overloaded by requests gets much more, so callers cannot cause
+ * this.
+ */
 const CPU_RATIO_MAX = 0.05;
 
 interface StarvationOptions {
@@ -35,9 +41,9 @@ export function monitorCpuStarvation({
     const isStarved = starvedCount >= INTERVALS_MIN;
     if (isStarved === wasStarved) return;
     const fields = { percent_of_core: Math.round(100 * cpuRatio) };
-    if (isStarved)
+    if (isStarved) {
       logger.error("This server gets too little CPU time. Raise its limit, or move it", fields);
-    else logger.info("This server gets enough CPU time again", fields);
+    } else logger.info("This server gets enough CPU time again", fields);
     onChange(isStarved);
   });
 }

@@ -77,7 +77,10 @@ function leaderGauges({ routines, backups, verifier, metrics }: GaugeSources): r
   ];
 }
 
-/** Only the leader checks the logs of the servers. On the others, a server is healthy if it is alive and there is a leader. */
+/**
+ * Only the leader checks the logs of the servers. On the others, a server is healthy if it is alive
+ * and there is a leader.
+ */
 function autopilotGauges({
   consensus: { isLeader, leader, condition },
   routines,

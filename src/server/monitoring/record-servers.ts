@@ -1,4 +1,7 @@
-/** Records the calls of all servers of this datacenter, and adds them up (`rollcall top`). It needs no leader. */
+/**
+ * Records the calls of all servers of this datacenter, and adds them up (`rollcall top`). It needs
+ * no leader.
+ */
 import { messageOf } from "../../errors/index.ts";
 import { leadingRows, sumCounts, type Top, type TopRequest } from "../../model/index.ts";
 import type { RpcPool } from "../../rpc/index.ts";

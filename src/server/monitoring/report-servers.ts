@@ -1,4 +1,6 @@
-/** Collects the report of each server of this datacenter, for `rollcall status`. It needs no leader. */
+/**
+ * Collects the report of each server of this datacenter, for `rollcall status`. It needs no leader.
+ */
 import { messageOf } from "../../errors/index.ts";
 import { ServerReport, zeroValue, type ReportsRequest } from "../../model/index.ts";
 import { waitAtMost } from "../../platform/index.ts";
@@ -9,7 +11,10 @@ import { meshExpiries } from "./gauges.ts";
 import type { ServerSetup } from "../start/server-setup.ts";
 import type { Store } from "../state/index.ts";
 
-/** A server whose disk hangs must still report its condition, so it waits less long for its disk than the others wait for it. */
+/**
+ * A server whose disk hangs must still report its condition, so it waits less long for its disk
+ * than the others wait for it.
+ */
 const DISK_TIMEOUT_MS = 1000;
 const LIMITS = { timeoutMs: 2000 };
 

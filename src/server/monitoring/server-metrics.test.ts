@@ -1,5 +1,6 @@
 /**
  * Metrics of servers, with the names that Consul dashboards use.
+ *
  * @module-tag slow
  */
 import { readFileSync } from "node:fs";

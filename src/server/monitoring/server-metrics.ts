@@ -53,8 +53,8 @@ export class ServerMetrics {
   }
 
   /**
-   * Records the shares of the time since the last call for which the event loop was busy, and for which it applied commands.
-   * Call it when metrics are reported.
+   * Records the shares of the time since the last call for which the event loop was busy, and for
+   * which it applied commands. Call it when metrics are reported.
    */
   sampleSaturation(loopBusyMs: number): void {
     const { clock, meter } = this.#timing;
@@ -113,7 +113,10 @@ export class ServerMetrics {
     };
   }
 
-  /** Measures writes to the log. Replaces the log's own method, because its other methods use private state. */
+  /**
+   * Measures writes to the log. Replaces the log's own method, because its other methods use
+   * private state.
+   */
   timeLogWrites(storage: RaftStorage): RaftStorage {
     const { clock, meter } = this.#timing;
     const append = storage.wal.append.bind(storage.wal);
@@ -163,7 +166,10 @@ export class ServerMetrics {
     };
   }
 
-  /** Counts queries that are answered from this server's store, and measures the calls that it handles. */
+  /**
+   * Counts queries that are answered from this server's store, and measures the calls that it
+   * handles.
+   */
   countQueries(delegate: Delegate): Delegate {
     const { clock, meter } = this.#timing;
     return {
@@ -224,7 +230,10 @@ function operationOf({ body }: Command): string | undefined {
   return body !== null && "Op" in body && typeof body.Op === "string" ? body.Op : undefined;
 }
 
-/** Returns the metric's name; those of config entries and federation states include a field of the record. */
+/**
+ * Returns the metric's name; those of config entries and federation states include a field of the
+ * record.
+ */
 function metricName(name: string, { type, body }: Command): string {
   if (type === "ConfigEntry") return `${name}.${stringField(body["Entry"], "Kind")}`;
   if (type === "FederationState") return `${name}.${stringField(body["State"], "Datacenter")}`;
@@ -286,7 +295,10 @@ export function timeTransport(transport: Transport, timing: Timing): Transport {
 
 type SentRpcMetrics = ReturnType<typeof sentRpcMetrics>;
 
-/** Consul reports each metric of a follower twice: with its ID in a label, and with its ID in the name. */
+/**
+ * Consul reports each metric of a follower twice: with its ID in a label, and with its ID in the
+ * name.
+ */
 interface PeerMetric {
   readonly name: string;
   readonly labels: Labels;

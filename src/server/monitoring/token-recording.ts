@@ -1,4 +1,7 @@
-/** Records what a token uses on all servers of this datacenter, since any of them can answer a request. */
+/**
+ * Records what a token uses on all servers of this datacenter, since any of them can answer a
+ * request.
+ */
 import { UsedPermissions, parsePolicy, type AccessRecorder } from "../../acl/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import type { AclRecording } from "../../model/index.ts";

@@ -26,7 +26,11 @@ export async function withTimeout<T>(
   return await work(AbortSignal.any([signal, timeout.signal]));
 }
 
-/** Accepts only a certificate of the peer's mesh with the identity of its servers. @throws {RollcallError} `net/dial`, or the signal's reason */
+/**
+ * Accepts only a certificate of the peer's mesh with the identity of its servers.
+ *
+ * @throws {RollcallError} `net/dial`, or the signal's reason
+ */
 export async function connectToPeer(
   { platform: { clock, network }, memory }: PeeringServer,
   { Name, PeerServerName: serverName, PeerCAPems }: Peering,
@@ -55,7 +59,11 @@ export async function connectToPeer(
   });
 }
 
-/** Takes ownership of the channel. @throws {GrpcError} if it is closed */
+/**
+ * Takes ownership of the channel.
+ *
+ * @throws {GrpcError} if it is closed
+ */
 export function openStream(
   server: PeeringServer,
   channel: GrpcChannel,

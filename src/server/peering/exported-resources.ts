@@ -92,7 +92,11 @@ const serviceResource = (name: string): Resource =>
 
 type PeerMeta = NonNullable<CheckServiceNode["Service"]["Connect"]["PeerMeta"]>;
 
-/** The peer gets each mesh gateway as a sidecar of the service. @param PeerMeta undefined for a service outside of the mesh */
+/**
+ * The peer gets each mesh gateway as a sidecar of the service.
+ *
+ * @param PeerMeta undefined for a service outside of the mesh
+ */
 const sidecarResource = (name: string, PeerMeta: PeerMeta | undefined): Resource =>
   resource(RESOURCE_TYPE.instances, name + SIDECAR_SUFFIX, PeerMeta, (view) => {
     if (PeerMeta === undefined) return instancesContent([]);
@@ -121,7 +125,10 @@ const sidecarResource = (name: string, PeerMeta: PeerMeta | undefined): Resource
     return instancesContent(sidecars);
   });
 
-/** Returns the name under which the peer's proxies reach a service, and the identities that can respond. */
+/**
+ * Returns the name under which the peer's proxies reach a service, and the identities that can
+ * respond.
+ */
 function peerMetaOf(
   { ServiceName: service, Protocol, Targets }: DiscoveryChain,
   { peer, ...own }: Readonly<Record<"peer" | "datacenter" | "trustDomain", string>>,
@@ -143,8 +150,8 @@ function peerMetaOf(
 }
 
 /**
- * The version contains the indexes. A node or an instance can get another name, which deletes it at the peer, and then its former one
- * again.
+ * The version contains the indexes. A node or an instance can get another name, which deletes it at
+ * the peer, and then its former one again.
  */
 function instancesContent(instances: readonly CheckServiceNode[]): Content {
   const Items = instances.map((instance) => toInstanceMessage(withOverallCheck(instance)));

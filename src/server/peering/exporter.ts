@@ -1,6 +1,7 @@
 /**
- * Selects the next resource to send on one stream: one that the peer has subscribed to, and that has changed since it was sent. It reads
- * the state only then, so a slow peer skips versions, and a service is never sent after the end of its export.
+ * Selects the next resource to send on one stream: one that the peer has subscribed to, and that
+ * has changed since it was sent. It reads the state only then, so a slow peer skips versions, and a
+ * service is never sent after the end of its export.
  */
 import type { CachedResult, ResultWaiter, Store } from "../state/index.ts";
 import { planExports, type Content, type ExportPlan, type Resource } from "./exported-resources.ts";
@@ -50,7 +51,11 @@ export class Exporter implements Disposable {
     this.#plan = undefined;
   }
 
-  /** Evaluates one resource. @returns "unchanged" if the peer has it; undefined if no other one has changed */
+  /**
+   * Evaluates one resource.
+   *
+   * @returns "unchanged" if the peer has it; undefined if no other one has changed
+   */
   next(): Update | "unchanged" | undefined {
     if (this.#plan === undefined || this.#plan.isStale) this.#followPlan();
     const [tracked] = this.#changed;

@@ -102,7 +102,10 @@ function importInstances(
   return commands;
 }
 
-/** The state store frees the address with the last instance of a service, although its proxies keep their copy. */
+/**
+ * The state store frees the address with the last instance of a service, although its proxies keep
+ * their copy.
+ */
 const hasCurrentVirtualIp = (
   view: ReadView,
   peer: string,
@@ -189,7 +192,8 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
   if (!isValid || !/^[\w.-]+$/.test(TrustDomain) || !/^[\w-]*$/.test(ExportedPartition)) {
     throw refused("the trust bundle has no certificate authority, or an invalid name");
   }
-  // The datacenters of a federation share their roots. With other ones, the peer could issue the certificates of local services.
+  // The datacenters of a federation share their roots. With other ones, the peer could issue the
+  // certificates of local services.
   const own = view.ca.publicRoots();
   const isOwn = (pem: string): boolean =>
     own.Roots?.some(({ RootCert }) => RootCert.trim() === pem.trim()) === true;

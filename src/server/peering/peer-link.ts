@@ -1,4 +1,7 @@
-/** The leader's work for one peering: it keeps a stream open, and deletes the imported records after either cluster has ended the peering. */
+/**
+ * The leader's work for one peering: it keeps a stream open, and deletes the imported records after
+ * either cluster has ended the peering.
+ */
 import { messageOf } from "../../errors/index.ts";
 import { GrpcError } from "../../grpc/index.ts";
 import {
@@ -17,7 +20,10 @@ import { PeerStream, type StreamStatus, type Transport } from "./peer-stream.ts"
 import { gatewaysToDial, type PeeringServer } from "./peering-server.ts";
 import { toTimestamp } from "./peering-writes.ts";
 
-/** Only the peer's leader accepts the stream. A round tries all addresses, and that of a load balancer this often. */
+/**
+ * Only the peer's leader accepts the stream. A round tries all addresses, and that of a load
+ * balancer this often.
+ */
 const ROUND_MIN_ATTEMPTS = 3;
 const BACKOFF = { firstMs: 250, maxMs: 8000 };
 /** After a stream that has lasted this long, the backoff restarts. */
@@ -162,7 +168,10 @@ export class PeerLink implements Disposable {
     if (repeats !== undefined) this.#server.logger.warn("Peering is not connected", fields);
   }
 
-  /** A peering that the peer has ended stays, so that operators see why its services have disappeared. */
+  /**
+   * A peering that the peer has ended stays, so that operators see why its services have
+   * disappeared.
+   */
   async #deleteImports(signal: AbortSignal): Promise<void> {
     const { platform, store, apply, logger } = this.#server;
     const { Name } = this.#peering;

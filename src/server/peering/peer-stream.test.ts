@@ -1,4 +1,7 @@
-/** The messages of a stream, between an agent and a peer that the test controls. The recording is from Consul 1.16.4. */
+/**
+ * The messages of a stream, between an agent and a peer that the test controls. The recording is
+ * from Consul 1.16.4.
+ */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import type { Encodable } from "../../grpc/index.ts";
@@ -127,8 +130,9 @@ describe("a stream", { tags: "slow" }, () => {
     await under.clock.run(1000);
     await under.east.exportTo("west", "a", "c");
     const ids: string[] = [];
-    for (let round = 0; round < 3; round += 1)
+    for (let round = 0; round < 3; round += 1) {
       ids.push(...(await under.take()).map(({ ID }) => ID));
+    }
     expect(ids.filter((id) => id.length === 1)).toEqual(["a", "c"]);
   });
 
@@ -173,8 +177,9 @@ describe("a stream", { tags: "slow" }, () => {
     for (const bundle of [
       { TrustDomain, RootPEMs: [...RootPEMs, ...recorded.RootPEMs] },
       { TrustDomain: own.TrustDomain, RootPEMs: own.Roots.map(({ RootCert }) => RootCert) },
-    ])
+    ]) {
       expect(await sendRoots(under, bundle)).toContain("delete the peering");
+    }
     expect(await sendRoots(under, { TrustDomain: "rebuilt.consul" })).toBeUndefined();
   });
 

@@ -1,6 +1,7 @@
 /**
- * One stream between the leaders of two clusters (Consul: agent/grpc-external/services/peerstream). After its first message, both sides
- * are equal: each subscribes to the resources of the other, imports and acknowledges them, and sends heartbeats.
+ * One stream between the leaders of two clusters (Consul: agent/grpc-external/services/peerstream).
+ * After its first message, both sides are equal: each subscribes to the resources of the other,
+ * imports and acknowledges them, and sends heartbeats.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { decode, encode, GrpcError, type Encodable } from "../../grpc/index.ts";
@@ -21,7 +22,10 @@ import { RESOURCE_TYPE, TEXT_LIST } from "./resources.ts";
 const HEARTBEAT_MS = 15_000;
 /** The stream ends after this many heartbeats of this side without any message of the peer. */
 const SILENT_HEARTBEATS = 3;
-/** After a failed import, the stream ends after this many heartbeats. The next one receives all resources again. */
+/**
+ * After a failed import, the stream ends after this many heartbeats. The next one receives all
+ * resources again.
+ */
 const RESYNC_HEARTBEATS = 4;
 /** Changes within this time are sent together. */
 const EXPORT_DELAY_MS = 20;
@@ -57,7 +61,10 @@ export interface StreamStatus {
 }
 
 export class PeerStream {
-  /** Resolves after the end of the stream and of its last import, with its error; undefined if a cluster has deleted the peering. */
+  /**
+   * Resolves after the end of the stream and of its last import, with its error; undefined if a
+   * cluster has deleted the peering.
+   */
   readonly ended: Promise<GrpcError | undefined>;
   /** Whether the peer has sent a message. */
   hasConnected = false;
@@ -154,7 +161,10 @@ export class PeerStream {
     void this.#importing.then(() => this.#resolve(error));
   }
 
-  /** Waits for the peer to end the stream. It could otherwise fail to send, and miss the last message. */
+  /**
+   * Waits for the peer to end the stream. It could otherwise fail to send, and miss the last
+   * message.
+   */
   #finish(): void {
     const { clock } = this.#server.platform;
     this.#state = "terminating";

@@ -1,4 +1,7 @@
-/** The leader's duty for peerings: it has a link for each stored one, and accepts the streams of the peers that dial. */
+/**
+ * The leader's duty for peerings: it has a link for each stored one, and accepts the streams of the
+ * peers that dial.
+ */
 import { messageOf } from "../../errors/index.ts";
 import {
   decode,
@@ -45,7 +48,11 @@ export class PeeringDuty implements Disposable {
     return [...this.#links.values()].flatMap((link) => link.gauges);
   }
 
-  /** Starts the stream of a call with this first message. @throws {GrpcError} if the caller is not a peer */
+  /**
+   * Starts the stream of a call with this first message.
+   *
+   * @throws {GrpcError} if the caller is not a peer
+   */
   accept(call: Call, { PeerID, StreamSecret: Secret, Remote }: Open): PeerStream {
     const { peerings } = this.#server.store.view();
     const peering = peerings.byId(PeerID);
@@ -90,7 +97,11 @@ export class PeeringDuty implements Disposable {
   }
 }
 
-/** Handles a call of `StreamResources`. @param dutyOf returns undefined unless this server leads, and has peerings */
+/**
+ * Handles a call of `StreamResources`.
+ *
+ * @param dutyOf returns undefined unless this server leads, and has peerings
+ */
 export function handleStream(call: Call, dutyOf: () => PeeringDuty | undefined): CallHandler {
   let stream: PeerStream | undefined;
   const open = (bytes: Uint8Array): PeerStream => {

@@ -1,6 +1,7 @@
 /**
- * Serves the connections of peers to `ports.grpc_tls`, on every server. They ask for a name of their own, for which the server has a
- * certificate of the mesh. They need no client certificate, and can call nothing but the service of peering streams.
+ * Serves the connections of peers to `ports.grpc_tls`, on every server. They ask for a name of
+ * their own, for which the server has a certificate of the mesh. They need no client certificate,
+ * and can call nothing but the service of peering streams.
  */
 import { generateKeyPairSync } from "node:crypto";
 import type { Duplex } from "node:stream";
@@ -74,7 +75,11 @@ export class PeeringPort implements Disposable {
     this.#grpc.accept(socket, from);
   }
 
-  /** Returns the certificate and its key for a handshake, which renews them if needed. @throws {RollcallError} `net/dial` */
+  /**
+   * Returns the certificate and its key for a handshake, which renews them if needed.
+   *
+   * @throws {RollcallError} `net/dial`
+   */
   async certificate(): Promise<Certificate["pair"]> {
     const { platform, store } = this.#server;
     const { clock } = platform;

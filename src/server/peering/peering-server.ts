@@ -1,4 +1,7 @@
-/** The parts of a server that peering uses, and the addresses at which peers and mesh gateways are reached. */
+/**
+ * The parts of a server that peering uses, and the addresses at which peers and mesh gateways are
+ * reached.
+ */
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import {
@@ -18,7 +21,11 @@ export interface PeeringServer {
   readonly memory: MemoryBudget;
   readonly config: Pick<RuntimeConfig, "datacenter" | "locality">;
   readonly store: Store;
-  /** Proposes a command within the storage quota. @throws {RollcallError} also if the store refuses it */
+  /**
+   * Proposes a command within the storage quota.
+   *
+   * @throws {RollcallError} also if the store refuses it
+   */
   readonly apply: (command: Command) => Promise<void>;
 }
 

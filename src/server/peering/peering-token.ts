@@ -1,4 +1,7 @@
-/** The token that the accepting cluster creates, and that an operator gives to the dialing one: JSON in Base64. */
+/**
+ * The token that the accepting cluster creates, and that an operator gives to the dialing one: JSON
+ * in Base64.
+ */
 import { X509Certificate } from "node:crypto";
 import { messageOf, refused } from "../../errors/index.ts";
 import { decodeBase64, PORT_MAX, splitHostPort } from "../../go/index.ts";
@@ -65,7 +68,11 @@ function withPrefix<T>(prefix: string, parse: () => T): T {
   }
 }
 
-/** The host can be a name. @throws {RollcallError} `request/refused` */
+/**
+ * The host can be a name.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 export function parseAddress(address: string): IpAddress {
   const parts = splitHostPort(address);
   const port = typeof parts !== "string" && /^\d+$/.test(parts.port) ? Number(parts.port) : 0;

@@ -120,7 +120,10 @@ function ownIdentity({ store, config }: PeeringServer): { ServerName: string; CA
   };
 }
 
-/** A further token replaces the former one. An established stream continues until the peer uses the new token. */
+/**
+ * A further token replaces the former one. An established stream continues until the peer uses the
+ * new token.
+ */
 async function generateToken(
   server: PeeringServer,
   { Name, Meta, ServerExternalAddresses }: Methods["Peering.GenerateToken"]["args"],
@@ -153,7 +156,10 @@ async function generateToken(
   return { PeeringToken };
 }
 
-/** A terminated peering keeps the secrets of the former peer. Only an exchange replaces them, so this makes one that no peer sees. */
+/**
+ * A terminated peering keeps the secrets of the former peer. Only an exchange replaces them, so
+ * this makes one that no peer sees.
+ */
 async function revokeSecrets(server: PeeringServer, PeerID: string): Promise<void> {
   const [EstablishmentSecret, Secret] = [newId(server), newId(server)];
   for (const step of [
@@ -220,7 +226,9 @@ const routeOf = ({ PeerServerName, PeerServerAddresses, ManualServerAddresses }:
 });
 
 /**
- * Stores the route to a peer. A stored peering keeps its certificate authorities, so that no other cluster receives its secret.
+ * Stores the route to a peer. A stored peering keeps its certificate authorities, so that no other
+ * cluster receives its secret.
+ *
  * @returns a function that restores the stored peering, unless it has ended or has a new secret
  */
 async function writeRoute(server: PeeringServer, peering: Peering): Promise<() => Promise<void>> {

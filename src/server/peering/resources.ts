@@ -1,4 +1,7 @@
-/** The resources of a peering stream: their types, their encoding, and the form of an instance in them. */
+/**
+ * The resources of a peering stream: their types, their encoding, and the form of an instance in
+ * them.
+ */
 import { decode, encode } from "../../grpc/index.ts";
 import { isGatewayVirtualIpTag, VIRTUAL_IP_TAG, type CheckServiceNode } from "../../model/index.ts";
 import {
@@ -34,7 +37,9 @@ export const INSTANCE_LIST = codecOf<InstanceList>("InstanceList");
 export const TEXT_LIST = codecOf<TextList>("TextList");
 export const ROOTS = codecOf<Roots>("Roots");
 
-/** Returns all that a peer learns of an instance. Virtual IPs are valid only in their own cluster. */
+/**
+ * Returns all that a peer learns of an instance. Virtual IPs are valid only in their own cluster.
+ */
 export function toInstanceMessage({ Node, Service, Checks }: CheckServiceNode): Instance {
   const { Kind, ID, Address, Port, Weights, EnableTagOverride, SocketPath, Locality } = Service;
   const { DestinationServiceName, DestinationServiceID } = Service.Proxy;

@@ -1,4 +1,7 @@
-/** Clusters of one development agent each on a simulated network, and a peer whose messages a test writes. */
+/**
+ * Clusters of one development agent each on a simulated network, and a peer whose messages a test
+ * writes.
+ */
 import { expect } from "vitest";
 import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
 import { messageOf } from "../../errors/index.ts";

@@ -1,20 +1,31 @@
 /**
- * Limits how much of the storage reserve each writer uses for sessions and keys. Only the leader that accepted them knows it.
+ * Limits how much of the storage reserve each writer uses for sessions and keys. Only the leader
+ * that accepted them knows it.
  *
- * Without this limit, a program that leaks locks or sessions uses up the reserve, and Vault and Patroni cannot fail over.
- * Test: "a cluster whose KV store a token has filled still locks, registers and takes access away".
- * The maintenance checks beyond the quota count as one more writer, so that a maintenance that ends returns its room.
+ * Without this limit, a program that leaks locks or sessions uses up the reserve, and Vault and
+ * Patroni cannot fail over. Test: "a cluster whose KV store a token has filled still locks,
+ * registers and takes access away". The maintenance checks beyond the quota count as one more
+ * writer, so that a maintenance that ends returns its room.
  */
 import type { StorageDemand, Tables } from "../state/index.ts";
 
 export class ReserveShares {
-  /** By the key of the record in its table. A record costs at most its size, also if its lock is taken again and again. */
+  /**
+   * By the key of the record in its table. A record costs at most its size, also if its lock is
+   * taken again and again.
+   */
   readonly #charges = new Map<string, Readonly<{ writer: string; bytes: number }>>();
   readonly #bytesByWriter = new Map<string, number>();
-  /** The number of pending commands that write each record. A refund waits for them, because they can create the record again. */
+  /**
+   * The number of pending commands that write each record. A refund waits for them, because they
+   * can create the record again.
+   */
   readonly #pendingWrites = new Map<string, number>();
 
-  /** Charges nothing, and returns false, if one of the writers has already used more than `maxBytes`. */
+  /**
+   * Charges nothing, and returns false, if one of the writers has already used more than
+   * `maxBytes`.
+   */
   tryToCharge(token: string, demands: readonly StorageDemand[], maxBytes: number): boolean {
     const usedBy = (group: string): number => this.#bytesByWriter.get(token || group) ?? 0;
     if (demands.some(({ record }) => record && usedBy(record.group) > maxBytes)) return false;
@@ -30,7 +41,10 @@ export class ReserveShares {
     return true;
   }
 
-  /** Counts the start or the end of a pending command. A command that has failed has no changes, so its end also refunds. */
+  /**
+   * Counts the start or the end of a pending command. A command that has failed has no changes, so
+   * its end also refunds.
+   */
   countPending(demands: readonly StorageDemand[], step: 1 | -1, tables: Tables): void {
     for (const { name } of demands.flatMap(({ record }) => record ?? [])) {
       const count = (this.#pendingWrites.get(name) ?? 0) + step;

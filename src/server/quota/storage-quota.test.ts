@@ -128,8 +128,9 @@ function fullStorage() {
     role("r"),
     token("t"),
     query(SESSION, "long"),
-  ])
+  ]) {
     expect(parts.commit(command).kind).toBe("done");
+  }
   parts.settings.quotaBytes = 1;
   return parts;
 }
@@ -297,10 +298,11 @@ async function fullOfKeys() {
   const parts = fullStorage();
   parts.settings.quotaBytes = QUOTA_BYTES;
   parts.commit(kvs("lock", "vault/core/lock", { Session: SESSION }));
-  for (const length of [100_000, 1000, 0])
+  for (const length of [100_000, 1000, 0]) {
     await repeatUntilFull((i) =>
       parts.apply(kvs("set", `logs/${length}/${i}`, valueOf(length)), FILLER),
     );
+  }
   expect(parts.store.sizeBytes / QUOTA_BYTES).toBeCloseTo(0.9, 3);
   return parts;
 }
@@ -406,7 +408,8 @@ test.each<[string, (key: string) => readonly (readonly Command[])[]]>([
   await apply(lockOf("logs/lock"), FILLER);
   await repeatUntilFull(async (i) => {
     for (const batch of batchesOf(`logs/${i}-key`)) {
-      // The leader accepts all commands of a batch before it applies the first, and answers each before it applies the next.
+      // The leader accepts all commands of a batch before it applies the first, and answers each
+      // before it applies the next.
       let previous: Promise<unknown> = Promise.resolve();
       const results = batch.map((command) => {
         settings.commit = Promise.allSettled([previous]).then(() => {});

@@ -1,12 +1,14 @@
 /**
- * The storage quota: the leader refuses commands that add data once the state needs too much memory. Model: etcd's quota.
+ * The storage quota: the leader refuses commands that add data once the state needs too much
+ * memory. Model: etcd's quota.
  *
- * There are two thresholds. Plain keys and imports stop at 90 % of the quota, and all growth stops at 100 %. The space between them is
- * the reserve, so that a program that fills the KV store stops neither locks nor discovery. Deletes, updates that are no larger, and
- * statuses always pass. Each further rule names the test that fails for an honest user without it.
+ * There are two thresholds. Plain keys and imports stop at 90 % of the quota, and all growth stops
+ * at 100 %. The space between them is the reserve, so that a program that fills the KV store stops
+ * neither locks nor discovery. Deletes, updates that are no larger, and statuses always pass. Each
+ * further rule names the test that fails for an honest user without it.
  *
- * No log command and no replicated alarm belongs to the quota, since Consul servers must understand the log. A follower applies all
- * that its leader commits, and only warns.
+ * No log command and no replicated alarm belongs to the quota, since Consul servers must understand
+ * the log. A follower applies all that its leader commits, and only warns.
  */
 import { LimitError } from "../../limits/index.ts";
 import {
@@ -22,24 +24,29 @@ import { ReserveShares } from "./reserve-shares.ts";
 import { CopiedTags, sizeOfCommand, storageDemandsOf, withShortOutputs } from "../state/index.ts";
 import type { StorageDemand, Store } from "../state/index.ts";
 
-/** A full cluster grows a little beyond its quota, and its own snapshot must still be restorable. */
+/**
+ * A full cluster grows a little beyond its quota, and its own snapshot must still be restorable.
+ */
 const RESTORE_FACTOR = 1.1;
 const ADVICE = "give the servers more memory, or raise limits.storage_max_bytes";
 
 /**
- * Returns by how much each leader lets denials exceed the quota, and maintenance checks by the same amount. Without this overdraft,
- * an operator could not take access or traffic away. Tests: "a full storage accepts %s", with a denial or a maintenance.
+ * Returns by how much each leader lets denials exceed the quota, and maintenance checks by the same
+ * amount. Without this overdraft, an operator could not take access or traffic away. Tests: "a full
+ * storage accepts %s", with a denial or a maintenance.
  */
 const overdraftMaxOf = (quotaBytes: number): number => Math.max(0.01 * quotaBytes, 65_536);
 /**
- * A status brings a short output and the tags of its service, which need no room until the state exceeds the quota by this many
- * overdrafts. Without this end, a writer of many checks could fill the memory. The leader then drops outputs, and refuses longer tags.
+ * A status brings a short output and the tags of its service, which need no room until the state
+ * exceeds the quota by this many overdrafts. Without this end, a writer of many checks could fill
+ * the memory. The leader then drops outputs, and refuses longer tags.
  */
 const STATUS_OVERDRAFTS = 5;
 
 /**
- * A nearly full leader reaps tombstones early once they use this part of the quota. Fewer are not worth it: each early reaping raises
- * the index of all prefixes, so their watches return once without a change.
+ * A nearly full leader reaps tombstones early once they use this part of the quota. Fewer are not
+ * worth it: each early reaping raises the index of all prefixes, so their watches return once
+ * without a change.
  */
 const TOMBSTONE_SHARE = 0.05;
 
@@ -65,7 +72,10 @@ export class StorageQuota {
   #sizeBytes = 0;
   /** The size of the commands that were accepted, but are not applied yet. */
   #pendingBytes = 0;
-  /** Like `#pendingBytes`, but without what the commands replace: large updates in flight must not block the reserve. */
+  /**
+   * Like `#pendingBytes`, but without what the commands replace: large updates in flight must not
+   * block the reserve.
+   */
   #pendingGrowthBytes = 0;
   /** The overdraft that denials have used. */
   #denialBytes = 0;
@@ -98,7 +108,10 @@ export class StorageQuota {
     return isNearlyFull(usage) && sizeBytes > TOMBSTONE_SHARE * usage.QuotaBytes;
   }
 
-  /** Describes a state that this server could not restore. Only a leader with a larger quota, or without one, creates it. */
+  /**
+   * Describes a state that this server could not restore. Only a leader with a larger quota, or
+   * without one, creates it.
+   */
   get excess(): string | undefined {
     const { SizeBytes, QuotaBytes } = this.usage;
     if (SizeBytes <= RESTORE_FACTOR * QuotaBytes) return undefined;
@@ -120,8 +133,9 @@ export class StorageQuota {
       if (origin?.isDelete === true) return propose(command, origin);
       const copies = this.#copiedTags.demandsOf(command, store.tables);
       const bytes = sizeOfCommand(command) + sumOf(copies);
-      if (bytes <= this.#dataRoomBytes)
+      if (bytes <= this.#dataRoomBytes) {
         return this.#track(command, propose(command, origin), bytes, bytes);
+      }
       const withoutOutputs = this.#hasRoomForStatuses(bytes)
         ? undefined
         : withShortOutputs(command, store.tables, 0);
@@ -132,8 +146,9 @@ export class StorageQuota {
       const demands = growing.filter(({ use }) => use !== "status" || !hasRoom);
       const growthBytes = sumOf(demands);
       const refusal = this.#admit(demands, growthBytes, hasAcls ? (origin?.token ?? "") : "");
-      if (refusal === undefined)
+      if (refusal === undefined) {
         return this.#track(command, propose(command, origin), bytes, growthBytes, written);
+      }
       const shortened = withShortOutputs(command, store.tables);
       if (shortened !== undefined) return apply(shortened, origin);
       const { SizeBytes, QuotaBytes } = this.usage;
@@ -153,21 +168,26 @@ export class StorageQuota {
     return SizeBytes + this.#pendingBytes + bytes <= maxBytes;
   }
 
-  /** Returns undefined if the state may grow by `bytes`. Otherwise returns a sentence that says why free room is refused, or "". */
+  /**
+   * Returns undefined if the state may grow by `bytes`. Otherwise returns a sentence that says why
+   * free room is refused, or "".
+   */
   #admit(demands: readonly StorageDemand[], bytes: number, token: string): string | undefined {
     if (bytes === 0 || bytes <= this.#dataRoomBytes) return undefined;
     const { SizeBytes, QuotaBytes } = this.usage;
     const freeBytes = QuotaBytes - SizeBytes - this.#pendingGrowthBytes;
     if (bytes > freeBytes) {
       const maxBytes = overdraftMaxOf(QuotaBytes) - bytes;
-      if (demands.every(({ use }) => use === "maintenance"))
+      if (demands.every(({ use }) => use === "maintenance")) {
         return this.#shares.tryToCharge("", demands, maxBytes) ? undefined : "";
+      }
       if (demands.some(({ use }) => use !== "denial") || this.#denialBytes > maxBytes) return "";
       this.#denialBytes += bytes;
       return undefined;
     }
     if (demands.some(({ use }) => use === "data")) return "The last 10 % are reserved. ";
-    // A writer stops at half of what is free, so it leaves two thirds to the others (Choudhury and Hahne: dynamic thresholds).
+    // A writer stops at half of what is free, so it leaves two thirds to the others (Choudhury and
+    // Hahne: dynamic thresholds).
     const shared = demands.filter(({ use }) => use === "cluster");
     const isCharged = this.#shares.tryToCharge(token, shared, freeBytes / 2 - bytes);
     return isCharged ? undefined : "The rest is for other writers. ";

@@ -1,7 +1,7 @@
 /**
- * Keeps a read from returning local data if the server's condition has changed since the read started, for example to `damaged`.
- * A change of the condition wakes every blocking query once, and discards the results of all reads in progress, which are then
- * routed again.
+ * Keeps a read from returning local data if the server's condition has changed since the read
+ * started, for example to `damaged`. A change of the condition wakes every blocking query once, and
+ * discards the results of all reads in progress, which are then routed again.
  */
 import type { Clock } from "../../platform/index.ts";
 import {
@@ -15,15 +15,19 @@ import {
 import type { Consensus } from "../consensus/consensus.ts";
 
 /**
- * An ordinary election ends within this time, multiplied by `raft_multiplier`. A server that loses contact with the leader wakes
- * its blocking queries, so that they are routed again. It does so only once its state is older than this time, so that a short
- * election does not wake them all for nothing.
+ * An ordinary election ends within this time, multiplied by `raft_multiplier`. A server that loses
+ * contact with the leader wakes its blocking queries, so that they are routed again. It does so
+ * only once its state is older than this time, so that a short election does not wake them all for
+ * nothing.
  */
 const ELECTION_MS = 3000;
 
 export const CONDITION_CHANGED = unknownOutcome("the condition of the server has changed");
 
-/** Returns whether this server uses its own store for reads that accept old data. If it does not, the leader must answer them. */
+/**
+ * Returns whether this server uses its own store for reads that accept old data. If it does not,
+ * the leader must answer them.
+ */
 export function usesOwnState(
   consensus: Pick<Consensus, "condition" | "isLeader" | "leader">,
 ): boolean {
@@ -45,8 +49,9 @@ export class ConditionGuard implements Disposable {
   readonly #options: ConditionGuardOptions;
   readonly #subscription: Disposable;
   /**
-   * The server's health (`current`, `behind`, `stalled` or `damaged`) when blocking queries were last woken. If this object is
-   * replaced while a read runs, the read's result is discarded, because it may come from a wrong or outdated state.
+   * The server's health (`current`, `behind`, `stalled` or `damaged`) when blocking queries were
+   * last woken. If this object is replaced while a read runs, the read's result is discarded,
+   * because it may come from a wrong or outdated state.
    */
   #condition: Consensus["condition"];
   #timer: Disposable | undefined;
@@ -59,8 +64,10 @@ export class ConditionGuard implements Disposable {
 
   /**
    * Handles a call with this server's store.
-   * @param instead called in place of returning the result or error, if the server's health changed during a read, for example
-   * from `current` to `damaged`. By default, it throws `CONDITION_CHANGED`.
+   *
+   * @param instead called in place of returning the result or error, if the server's health changed
+   *   during a read, for example from `current` to `damaged`. By default, it throws
+   *   `CONDITION_CHANGED`.
    */
   call<M extends MethodName>(
     method: M,
@@ -73,8 +80,9 @@ export class ConditionGuard implements Disposable {
     const condition = this.#condition;
     return replying.then(
       (reply) => (condition === this.#condition ? reply : instead()),
-      // If the server's health changed during the read, an error is discarded like a result. For example, a store that was just
-      // emptied for a repair would wrongly report the caller's ACL token as unknown.
+      // If the server's health changed during the read, an error is discarded like a result. For
+      // example, a store that was just emptied for a repair would wrongly report the caller's ACL
+      // token as unknown.
       (error: unknown) =>
         condition === this.#condition || options?.signal?.aborted === true
           ? Promise.reject(error)

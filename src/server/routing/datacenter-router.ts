@@ -1,6 +1,7 @@
 /**
- * Tracks the servers of all datacenters, as the WAN pool reports them, and forwards requests for another datacenter to one of its
- * servers (Consul: agent/router, `forwardDC` in agent/consul/rpc.go).
+ * Tracks the servers of all datacenters, as the WAN pool reports them, and forwards requests for
+ * another datacenter to one of its servers (Consul: agent/router, `forwardDC` in
+ * agent/consul/rpc.go).
  */
 import { getOrCreate } from "../../collections/index.ts";
 import { distanceNs, type NetworkCoordinate, type NodeCoordinate } from "../../model/index.ts";
@@ -29,8 +30,8 @@ interface DatacenterRouterOptions {
   /** This server's datacenter. */
   readonly own: string;
   /**
-   * Whether calls to other datacenters go through mesh gateways, which select a server by its name. The servers' addresses then
-   * do not matter.
+   * Whether calls to other datacenters go through mesh gateways, which select a server by its name.
+   * The servers' addresses then do not matter.
    */
   readonly isRoutedByName?: boolean;
   readonly random: Random;
@@ -47,9 +48,15 @@ interface DatacenterRouterOptions {
 export class DatacenterRouter implements Disposable {
   readonly #options: DatacenterRouterOptions;
   readonly #subscription: Disposable;
-  /** The servers of each datacenter, except servers that left. Computed on demand, and discarded when the pool changes. */
+  /**
+   * The servers of each datacenter, except servers that left. Computed on demand, and discarded
+   * when the pool changes.
+   */
   #servers: ReadonlyMap<string, DatacenterServers> | undefined;
-  /** For each datacenter, the position of the server to call in its list of servers. The position advances when that server fails. */
+  /**
+   * For each datacenter, the position of the server to call in its list of servers. The position
+   * advances when that server fails.
+   */
   readonly #offsets = new Map<string, number>();
 
   constructor(options: DatacenterRouterOptions) {
@@ -62,8 +69,8 @@ export class DatacenterRouter implements Disposable {
   }
 
   /**
-   * This server's datacenter, then the others by the median round-trip time to their servers (estimated from network
-   * coordinates), then by name.
+   * This server's datacenter, then the others by the median round-trip time to their servers
+   * (estimated from network coordinates), then by name.
    */
   get names(): readonly string[] {
     const { own, coordinates } = this.#options;
@@ -86,7 +93,8 @@ export class DatacenterRouter implements Disposable {
   /** Returns the server to call in a datacenter; undefined if none is alive. */
   serverIn(datacenter: string): RemoteServer | undefined {
     const alive = this.#byName().get(datacenter)?.alive ?? [];
-    // Clients can send any datacenter name. Returning here keeps invented names from growing `#offsets` without a bound.
+    // Clients can send any datacenter name. Returning here keeps invented names from growing
+    // `#offsets` without a bound.
     if (alive.length === 0) return undefined;
     return alive[this.#offsetOf(datacenter) % alive.length];
   }
@@ -106,7 +114,8 @@ export class DatacenterRouter implements Disposable {
         .get(datacenter)
         ?.alive.map(({ name }) => name) ?? [];
     let names = aliveNames();
-    // The constructor subscribed first, so its listener has already discarded the outdated `#servers` when this listener runs.
+    // The constructor subscribed first, so its listener has already discarded the outdated
+    // `#servers` when this listener runs.
     return this.#options.subscribe(() => {
       const before = names;
       names = aliveNames();
@@ -115,8 +124,8 @@ export class DatacenterRouter implements Disposable {
   }
 
   /**
-   * Switches to the datacenter's next server, but only if the failed server is still the selected server. Many calls can fail
-   * together, and would otherwise each skip one more server.
+   * Switches to the datacenter's next server, but only if the failed server is still the selected
+   * server. Many calls can fail together, and would otherwise each skip one more server.
    */
   markFailed(datacenter: string, { name }: RemoteServer): void {
     if (this.serverIn(datacenter)?.name !== name) return;
@@ -125,7 +134,8 @@ export class DatacenterRouter implements Disposable {
 
   #offsetOf(datacenter: string): number {
     const { random } = this.#options;
-    // The first position is random, so that the servers of this datacenter do not all call the same remote server.
+    // The first position is random, so that the servers of this datacenter do not all call the same
+    // remote server.
     return getOrCreate(this.#offsets, datacenter, () => Math.floor(random.float() * 2 ** 16));
   }
 
@@ -142,8 +152,9 @@ interface DatacenterServers {
 }
 
 /**
- * Groups the servers of the WAN pool by datacenter. If a server of another datacenter has the address of a server in this
- * datacenter, requests for it would come back here in an endless loop. It therefore does not count as alive.
+ * Groups the servers of the WAN pool by datacenter. If a server of another datacenter has the
+ * address of a server in this datacenter, requests for it would come back here in an endless loop.
+ * It therefore does not count as alive.
  */
 function groupByDatacenter({
   members,
@@ -173,7 +184,8 @@ function groupByDatacenter({
 }
 
 /**
- * Returns the coordinates of each datacenter's servers, without the datacenter in their names: `server1.dc2` becomes `server1`.
+ * Returns the coordinates of each datacenter's servers, without the datacenter in their names:
+ * `server1.dc2` becomes `server1`.
  */
 export function datacenterMaps(
   coordinates: ReadonlyMap<string, NetworkCoordinate>,
@@ -219,6 +231,7 @@ const UNREACHABLE = "Remote DC has no server currently reachable";
 
 /**
  * Forwards calls for another datacenter to one of its servers.
+ *
  * @param local handles calls for this datacenter
  */
 export function datacenterForwardingDelegate(
@@ -234,8 +247,9 @@ export function datacenterForwardingDelegate(
       const call = async (server: RemoteServer) => {
         const current = attemptCount++ === 0 ? args : returningEarly(args);
         const reply = await forwarding.callRemote(server, method, current, options);
-        if (outdatedMetaOf(args, reply) !== undefined)
+        if (outdatedMetaOf(args, reply) !== undefined) {
           forwarding.datacenters.markFailed(Datacenter, server);
+        }
         return reply;
       };
       const repetition = isRepeatable(method) ? "harmless" : "harmful";
@@ -245,10 +259,13 @@ export function datacenterForwardingDelegate(
 }
 
 /**
- * Calls the datacenter's servers one after the other, each once, until one of them handles the request.
- * @param repetition whether it is harmless to send the request again if the outcome of an attempt is unknown
- * @throws {RollcallError} `dc/unknown`; `request/refused` if no server is reachable; the error of the server that
- *   responded
+ * Calls the datacenter's servers one after the other, each once, until one of them handles the
+ * request.
+ *
+ * @param repetition whether it is harmless to send the request again if the outcome of an attempt
+ *   is unknown
+ * @throws {RollcallError} `dc/unknown`; `request/refused` if no server is reachable; the error of
+ *   the server that responded
  */
 export async function forwardToDatacenter<R>(
   { logger, meter, datacenters }: ForwardingContext,
@@ -276,14 +293,18 @@ export async function forwardToDatacenter<R>(
       });
       datacenters.markFailed(datacenter, server);
       const mayRepeat = outcome === "not sent" || repetition === "harmless";
-      // If the datacenter has no leader, no other server is tried, because each server would wait for a leader again.
+      // If the datacenter has no leader, no other server is tried, because each server would wait
+      // for a leader again.
       if (!mayRepeat || isNoLeader(error) || attemptsLeft <= 1) throw error;
     }
   }
 }
 
 interface KeyringForwardingOptions extends ForwardingContext {
-  /** Applies a keyring request, such as installing a gossip key, to the gossip pools that this server is a member of. */
+  /**
+   * Applies a keyring request, such as installing a gossip key, to the gossip pools that this
+   * server is a member of.
+   */
   readonly callLocal: (request: KeyringRequest) => Promise<readonly KeyringResponse[]>;
   readonly callRemote: (
     server: RemoteServer,
@@ -292,9 +313,9 @@ interface KeyringForwardingOptions extends ForwardingContext {
 }
 
 /**
- * Applies a keyring request in all datacenters, even if the request names only one (Consul: `Internal.KeyringOperation`). An
- * unreachable datacenter is reported as an error, because it would be cut off if only the other datacenters changed their gossip
- * key.
+ * Applies a keyring request in all datacenters, even if the request names only one (Consul:
+ * `Internal.KeyringOperation`). An unreachable datacenter is reported as an error, because it would
+ * be cut off if only the other datacenters changed their gossip key.
  */
 export async function forwardKeyringRequest(
   forwarding: KeyringForwardingOptions,

@@ -1,7 +1,8 @@
 /**
- * Forwards calls to the leader (Consul: `forward` in agent/consul/rpc.go). The leader handles writes, and the reads that
- * this server cannot answer itself (answerer.ts, local-reads.ts). Identical blocking queries share one forwarded call. If there
- * is no leader, callers wait for an election, for up to `rpc_hold_timeout`.
+ * Forwards calls to the leader (Consul: `forward` in agent/consul/rpc.go). The leader handles
+ * writes, and the reads that this server cannot answer itself (answerer.ts, local-reads.ts).
+ * Identical blocking queries share one forwarded call. If there is no leader, callers wait for an
+ * election, for up to `rpc_hold_timeout`.
  */
 import { RollcallError } from "../../errors/index.ts";
 import {
@@ -39,14 +40,15 @@ import { CONDITION_CHANGED, usesOwnState, type ConditionGuard } from "./conditio
 import type { LocalReads } from "./local-reads.ts";
 
 /**
- * How long the answer to a forwarded blocking query waits for this server to catch up. Followers apply an entry up to about 50 ms
- * after the leader has committed it.
+ * How long the answer to a forwarded blocking query waits for this server to catch up. Followers
+ * apply an entry up to about 50 ms after the leader has committed it.
  */
 const APPLY_WAIT_MS = 200;
 const APPLY_POLL_MS = 10;
 /**
- * A follower forwards all updates of network coordinates at this interval, so that they wake the leader only once. The delay is
- * harmless, because the leader collects coordinates for seconds before it stores them.
+ * A follower forwards all updates of network coordinates at this interval, so that they wake the
+ * leader only once. The delay is harmless, because the leader collects coordinates for seconds
+ * before it stores them.
  */
 const COORDINATES_EVERY_MS = 1000;
 
@@ -69,13 +71,18 @@ interface ForwardingOptions {
     args: Methods[M]["args"],
     options: CallOptions,
   ) => Promise<Methods[M]["reply"]>;
-  /** Whether this server is the leader and has applied all writes acknowledged before its election. */
+  /**
+   * Whether this server is the leader and has applied all writes acknowledged before its election.
+   */
   readonly isReady: () => boolean;
   /** Resolves once `isReady` returns true. */
   readonly waitUntilReady: (signal: AbortSignal | undefined) => Promise<void>;
   /** Creates the error for callers that waited too long for a leader. */
   readonly noLeader: () => RollcallError;
-  /** Whether this server is leaving the cluster. Calls then fail at once instead of waiting for a leader. */
+  /**
+   * Whether this server is leaving the cluster. Calls then fail at once instead of waiting for a
+   * leader.
+   */
   readonly isLeaving: () => boolean;
 }
 
@@ -86,9 +93,9 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     ...forwarding,
     faultOf: (error) => {
       if (isLeaderRateLimited(error)) return "not sent";
-      // If the leader has stopped responding, the call is not retried here. A change of leader would have failed the call with
-      // another error, so a retry would go to the same unresponsive leader. The error is returned instead, and a client agent can
-      // try another server.
+      // If the leader has stopped responding, the call is not retried here. A change of leader
+      // would have failed the call with another error, so a retry would go to the same unresponsive
+      // leader. The error is returned instead, and a client agent can try another server.
       return isSilence(error) ? undefined : interruptionOf(error);
     },
     isOverloaded: isLeaderRateLimited,
@@ -116,16 +123,16 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     const preparing = localReads.prepare(method, Consistency);
     if (preparing === undefined) return callLeader.call(method, args, options);
     return preparing.then((isCurrent) => {
-      // While the read waits, this server can find its state damaged and discard it. So `hasState` is checked just before the
-      // call, and the read goes to the leader if the state is gone.
+      // While the read waits, this server can find its state damaged and discard it. So `hasState`
+      // is checked just before the call, and the read goes to the leader if the state is gone.
       const call = () =>
         (isCurrent && consensus.condition.hasState ? localReads : callLeader).call(
           method,
           args,
           options,
         );
-      // All reads that waited for the same read index become ready at once. They go through the scheduler, so that they do not
-      // block the event loop together.
+      // All reads that waited for the same read index become ready at once. They go through the
+      // scheduler, so that they do not block the event loop together.
       const turn = scheduler.yield(priorityOf(method, args), clientOfToken(Token), options.signal);
       return turn === undefined ? call() : turn.then(call);
     });
@@ -142,15 +149,19 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       ) ?? callPrepared(method, args, options)
     );
   };
-  /** The highest index that this server has returned for a stale query that it forwarded to the leader. */
+  /**
+   * The highest index that this server has returned for a stale query that it forwarded to the
+   * leader.
+   */
   let forwardedIndex = 0;
   const noteIndex = (reply: unknown): void => {
     const { meta } = reply as { readonly meta?: { readonly Index: number } };
     forwardedIndex = Math.max(forwardedIndex, meta?.Index ?? 0);
   };
   /**
-   * Delays the answer to a forwarded blocking query until this server has applied the index of that answer. Without the delay,
-   * the client's next query would be ahead of this server and be forwarded too, and so would all its later queries.
+   * Delays the answer to a forwarded blocking query until this server has applied the index of that
+   * answer. Without the delay, the client's next query would be ahead of this server and be
+   * forwarded too, and so would all its later queries.
    */
   const waitUntilApplied = async <R>(reply: R): Promise<R> => {
     const end = clock.now() + APPLY_WAIT_MS;
@@ -179,13 +190,15 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     call: (method, args, options = {}) => {
       const { Consistency: consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
       const routeAgain = () => delegate.call(method, returningEarly(args), options);
-      if (answersLocally(describe(method, args, leaderOf(forwarding, method, consistency))))
+      if (answersLocally(describe(method, args, leaderOf(forwarding, method, consistency)))) {
         return local.call(method, args, options, routeAgain);
+      }
       const { signal } = options;
       const answersWithoutLeader = () => answererOf(describe(method, args, "none")) === "local";
       /**
-       * Answers a query that allows stale data from this server's own store, because the leader cannot answer. When the leader
-       * fails, many queries get here at once, so each first waits for the scheduler to keep the event loop responsive.
+       * Answers a query that allows stale data from this server's own store, because the leader
+       * cannot answer. When the leader fails, many queries get here at once, so each first waits
+       * for the scheduler to keep the event loop responsive.
        */
       const answerStale = async (current: typeof args) => {
         await waitForTurn(forwarding, method, current, signal);
@@ -197,8 +210,9 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
         current: typeof args,
       ): ReturnType<typeof callAsLeader<typeof method>> | undefined => {
         attemptCount += 1;
-        if (consensus.isLeader)
+        if (consensus.isLeader) {
           return callAsLeader(forwarding, method, current, options, attemptCount > 1);
+        }
         if (leader() !== undefined) return callAsFollower(method, current, options);
         return answersWithoutLeader() ? answerStale(current) : undefined;
       };
@@ -227,8 +241,8 @@ function leaderOf(
 }
 
 /**
- * Waits for a time slice of the scheduler. Calls that have waited for the same event, such as an election, would otherwise all
- * continue at once and block the event loop.
+ * Waits for a time slice of the scheduler. Calls that have waited for the same event, such as an
+ * election, would otherwise all continue at once and block the event loop.
  */
 function waitForTurn(
   { scheduler }: ForwardingOptions,
@@ -241,8 +255,9 @@ function waitForTurn(
 }
 
 /**
- * Returns whether the leader must apply its committed entries before it answers a default read. Followers may have applied these
- * entries already, and the leader must not return an older state than they do.
+ * Returns whether the leader must apply its committed entries before it answers a default read.
+ * Followers may have applied these entries already, and the leader must not return an older state
+ * than they do.
  */
 const mustApplyFirst = (
   { appliedIndex, commitIndex }: Consensus,
@@ -262,8 +277,8 @@ async function callAsLeader<M extends MethodName>(
   const { Consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
   const isApplying = mustApplyFirst(consensus, method, Consistency);
   const mustWait = isRetry || isApplying || !forwarding.isReady() || Consistency === "consistent";
-  // A new leader has not applied all committed entries yet, so calls wait for that. Writes wait too, because they check sessions
-  // and lock delays against the state.
+  // A new leader has not applied all committed entries yet, so calls wait for that. Writes wait
+  // too, because they check sessions and lock delays against the state.
   await waitUntilReady(options.signal);
   if (Consistency === "consistent") await consensus.confirm();
   else if (isApplying) await consensus.confirm("lease");

@@ -7,7 +7,10 @@ import { LocalReads } from "./local-reads.ts";
 
 const WATCH = { ...DEFAULT_QUERY, Key: "a", MinQueryIndex: 5 };
 
-/** A follower with one blocking query, for which it has made one periodic request. Its store has index 10. */
+/**
+ * A follower with one blocking query, for which it has made one periodic request. Its store has
+ * index 10.
+ */
 async function startFollower() {
   const { clock } = simPlatform({ seed: 1 });
   const leader = { responds: true, requestCount: 0 };

@@ -1,7 +1,8 @@
 /**
- * Answers default and consistent reads on a follower. The follower asks the leader for its read index (the index up to which
- * writes are committed), applies the log up to that index, and reads its own store. Blocking queries wait on the follower too,
- * even during an election. Most blocking queries need no request to the leader of their own: see `blockUnprepared`.
+ * Answers default and consistent reads on a follower. The follower asks the leader for its read
+ * index (the index up to which writes are committed), applies the log up to that index, and reads
+ * its own store. Blocking queries wait on the follower too, even during an election. Most blocking
+ * queries need no request to the leader of their own: see `blockUnprepared`.
  */
 import { every, type Clock } from "../../platform/index.ts";
 import {
@@ -19,8 +20,8 @@ import type { Consensus } from "../consensus/consensus.ts";
 import type { Store } from "../state/index.ts";
 
 /**
- * While blocking queries wait, the server asks the leader for a read index at this interval. These requests also make the leader
- * send each new commit index without delay.
+ * While blocking queries wait, the server asks the leader for a read index at this interval. These
+ * requests also make the leader send each new commit index without delay.
  */
 const READ_INDEX_MS = 1000;
 
@@ -29,16 +30,16 @@ interface LocalReadsOptions {
   readonly consensus: Pick<Consensus, "isLeader" | "condition" | "followerRead" | "appliedIndex">;
   readonly store: Pick<Store, "view">;
   /**
-   * Handles calls with this server's own store, and fails them if the server's health changes meanwhile, for example from
-   * `current` to `damaged`.
+   * Handles calls with this server's own store, and fails them if the server's health changes
+   * meanwhile, for example from `current` to `damaged`.
    */
   readonly local: Delegate;
   readonly queryTimes: Readonly<{ defaultQueryTimeMs: number; maxQueryTimeMs: number }>;
   /** Whether the current leader supports requests for a read index. A Consul leader does not. */
   readonly hasReadIndex: () => boolean;
   /**
-   * Whether this server's store has the ACL tokens. If not, reads go to the leader, so that the leader's cache of tokens is
-   * filled and can serve during an outage of the primary datacenter.
+   * Whether this server's store has the ACL tokens. If not, reads go to the leader, so that the
+   * leader's cache of tokens is filled and can serve during an outage of the primary datacenter.
    */
   readonly hasTokens: () => boolean;
 }
@@ -48,10 +49,10 @@ export class LocalReads {
   #blockingCount = 0;
   #timer: Disposable | undefined;
   /**
-   * While blocking queries wait, this follower asks the leader for its commit index every second. This object receives the
-   * outcome of the next such request: the Raft index that this server has then applied, and the time. Both are Infinity until
-   * then. A query that keeps the object can later check that its result is not stale. Undefined unless the previous request
-   * succeeded.
+   * While blocking queries wait, this follower asks the leader for its commit index every second.
+   * This object receives the outcome of the next such request: the Raft index that this server has
+   * then applied, and the time. Both are Infinity until then. A query that keeps the object can
+   * later check that its result is not stale. Undefined unless the previous request succeeded.
    */
   #nextRequest: { index: number; appliedAt: number } | undefined;
 
@@ -60,7 +61,9 @@ export class LocalReads {
   }
 
   /**
-   * Resolves to true once the store has all writes that were acknowledged before this call; to false if the leader must answer.
+   * Resolves to true once the store has all writes that were acknowledged before this call; to
+   * false if the leader must answer.
+   *
    * @returns undefined if it is already certain that the leader must answer
    */
   prepare(
@@ -72,13 +75,15 @@ export class LocalReads {
   }
 
   /**
-   * Runs a blocking query in the default consistency mode on this follower, without first asking the leader for its commit index
-   * (the read index), as `prepare` does. The follower asks for that index every second anyway. Its next request is sent after
-   * this call, so that read index covers all writes that were acknowledged before the call. The result is therefore current if
-   * its index is at least that read index, or if the query timed out after the store had applied that read index.
+   * Runs a blocking query in the default consistency mode on this follower, without first asking
+   * the leader for its commit index (the read index), as `prepare` does. The follower asks for that
+   * index every second anyway. Its next request is sent after this call, so that read index covers
+   * all writes that were acknowledged before the call. The result is therefore current if its index
+   * is at least that read index, or if the query timed out after the store had applied that read
+   * index.
    *
-   *
-   * @param instead called in place of returning a result that may not be current, or an error that an old state may have caused
+   * @param instead called in place of returning a result that may not be current, or an error that
+   *   an old state may have caused
    * @returns undefined if the call needs `prepare`
    */
   blockUnprepared<M extends MethodName>(
@@ -118,8 +123,11 @@ export class LocalReads {
   }
 
   /**
-   * Answers a read from this follower's own store, after `prepare` has confirmed that the store has all acknowledged writes.
-   * @throws {CallFailure} like a lost connection to the leader, if the store stops being current while the query blocks
+   * Answers a read from this follower's own store, after `prepare` has confirmed that the store has
+   * all acknowledged writes.
+   *
+   * @throws {CallFailure} like a lost connection to the leader, if the store stops being current
+   *   while the query blocks
    */
   call<M extends MethodName>(
     method: M,
@@ -145,8 +153,8 @@ export class LocalReads {
   }
 
   /**
-   * Asks the leader for its commit index every second, which also makes the leader send new commits to this follower without
-   * delay, until the returned value is disposed. Dispose it exactly once.
+   * Asks the leader for its commit index every second, which also makes the leader send new commits
+   * to this follower without delay, until the returned value is disposed. Dispose it exactly once.
    */
   requestCommits(): Disposable {
     this.#blockingCount += 1;
@@ -171,18 +179,20 @@ export class LocalReads {
   async #requestPeriodically(): Promise<void> {
     const { clock, consensus } = this.#options;
     const request = this.#nextRequest;
-    // While this field is undefined, each new blocking query must check with the leader itself that this follower is up to date.
-    // It is set again only after this follower has caught up, so queries do not wait on a follower that lags behind the log.
+    // While this field is undefined, each new blocking query must check with the leader itself that
+    // this follower is up to date. It is set again only after this follower has caught up, so
+    // queries do not wait on a follower that lags behind the log.
     this.#nextRequest = undefined;
     if (consensus.isLeader || !(await this.#isCurrent("lease"))) return;
-    if (request !== undefined)
+    if (request !== undefined) {
       Object.assign(request, { index: consensus.appliedIndex, appliedAt: clock.now() });
+    }
     if (this.#timer !== undefined) this.#nextRequest ??= { index: Infinity, appliedAt: Infinity };
   }
 
   /**
-   * Returns whether the store has all acknowledged writes. It also handles a leader, because this server can be elected while a
-   * query blocks.
+   * Returns whether the store has all acknowledged writes. It also handles a leader, because this
+   * server can be elected while a query blocks.
    */
   async #isCurrent(safety: "lease" | "round"): Promise<boolean> {
     const { consensus, hasReadIndex } = this.#options;
@@ -197,8 +207,8 @@ const indexOf = (reply: unknown): number =>
 const notCurrent = (): Error => unknownOutcome("this server does not receive the leader's log");
 
 /**
- * Sets the age of a result to 0, because it is as recent as the leader's. Clients compare the age, `X-Consul-LastContact`, with
- * their limit for stale results.
+ * Sets the age of a result to 0, because it is as recent as the leader's. Clients compare the age,
+ * `X-Consul-LastContact`, with their limit for stale results.
  */
 function withoutAge<R>(reply: R): R {
   const { meta } = (reply ?? {}) as Partial<Answer<object>>;

@@ -1,4 +1,7 @@
-/** Access control in a secondary datacenter: two servers, each with its own datacenter, in virtual time. */
+/**
+ * Access control in a secondary datacenter: two servers, each with its own datacenter, in virtual
+ * time.
+ */
 import { expect, test } from "vitest";
 import { loadConfig, type AclConfig } from "../../config/index.ts";
 import { testConfig } from "../../config/testkit.ts";

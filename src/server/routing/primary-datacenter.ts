@@ -1,6 +1,7 @@
 /**
- * The methods that a secondary datacenter forwards to the primary one, which owns all config entries, intentions, policies,
- * roles and global tokens. Local tokens exist only in their datacenter.
+ * The methods that a secondary datacenter forwards to the primary one, which owns all config
+ * entries, intentions, policies, roles and global tokens. Local tokens exist only in their
+ * datacenter.
  */
 import type { AclConfig } from "../../config/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
@@ -11,15 +12,16 @@ import type { AclView, Store } from "../state/index.ts";
 interface SecondaryState {
   readonly acl: AclView;
   /**
-   * Whether this secondary datacenter has the ACL tokens in its own store. If not, reads of tokens go to the primary datacenter.
+   * Whether this secondary datacenter has the ACL tokens in its own store. If not, reads of tokens
+   * go to the primary datacenter.
    */
   readonly hasTokens: boolean;
   readonly allowsLocalTokens: boolean;
 }
 
 /**
- * Returns the arguments with which a call is forwarded to the primary datacenter, or undefined if this datacenter handles the
- * call.
+ * Returns the arguments with which a call is forwarded to the primary datacenter, or undefined if
+ * this datacenter handles the call.
  */
 type ForwardingRule<M extends MethodName> = (
   args: Methods[M]["args"],
@@ -33,8 +35,8 @@ const isLocal = ({ acl }: SecondaryState, accessor: string): boolean =>
   acl.token(accessor)?.Local === true;
 
 /**
- * Refuses a login that a secondary datacenter cannot handle. Logins are never forwarded, because a secondary datacenter has its
- * own auth methods, and creates only local tokens with them.
+ * Refuses a login that a secondary datacenter cannot handle. Logins are never forwarded, because a
+ * secondary datacenter has its own auth methods, and creates only local tokens with them.
  */
 function checkLocalLogin(
   { Auth }: { readonly Auth: { readonly AuthMethod: string } | null },
@@ -50,8 +52,8 @@ function checkLocalLogin(
 type Rules = { readonly [M in MethodName]?: ForwardingRule<M> };
 
 const MESH_RULES: Rules = {
-  // A forwarded `exported-services` entry would apply only to the primary datacenter, although the caller addressed this
-  // datacenter. So the write is refused.
+  // A forwarded `exported-services` entry would apply only to the primary datacenter, although the
+  // caller addressed this datacenter. So the write is refused.
   "ConfigEntry.Apply": (args) => {
     if (args.Entry?.Kind !== "exported-services") return args;
     throw refused("exported-services writes must not target secondary datacenters.");
@@ -69,9 +71,10 @@ const ACL_RULES: Rules = {
   "ACL.PolicyDelete": forwardAlways,
   "ACL.RoleSet": forwardAlways,
   "ACL.RoleDelete": forwardAlways,
-  // This call undoes a change from the history (`rollcall undo`). An undo of a policy or role is refused instead of forwarded,
-  // because it refers to Raft indexes of this datacenter, which mean nothing in the primary datacenter. Each datacenter has its
-  // own binding rules, so their undo is handled here.
+  // This call undoes a change from the history (`rollcall undo`). An undo of a policy or role is
+  // refused instead of forwarded, because it refers to Raft indexes of this datacenter, which mean
+  // nothing in the primary datacenter. Each datacenter has its own binding rules, so their undo is
+  // handled here.
   "ACL.Restore": ({ Restore }) => {
     if (Restore.BindingRule !== null) return undefined;
     throw refused(
@@ -109,7 +112,9 @@ export interface SecondaryOptions {
 }
 
 /**
- * Returns the handler of calls in a secondary datacenter. It forwards the calls that only the primary datacenter may handle.
+ * Returns the handler of calls in a secondary datacenter. It forwards the calls that only the
+ * primary datacenter may handle.
+ *
  * @param local handles all other calls, with this server's own state
  */
 export function secondaryDelegate(options: SecondaryOptions, local: Delegate): Delegate {

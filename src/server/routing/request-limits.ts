@@ -1,7 +1,8 @@
 /**
- * Limits how many calls a server accepts in a second (`limits.request_limits`), reads and writes separately. As in Consul, a call
- * counts on each server that it enters, even if that server only forwards it. The leader's own background work does not count.
- * The callers that send the most calls are refused first. A forwarded call keeps the address of its original caller, so that the
+ * Limits how many calls a server accepts in a second (`limits.request_limits`), reads and writes
+ * separately. As in Consul, a call counts on each server that it enters, even if that server only
+ * forwards it. The leader's own background work does not count. The callers that send the most
+ * calls are refused first. A forwarded call keeps the address of its original caller, so that the
  * leader does not count all calls that a follower forwards as one caller.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
@@ -21,8 +22,9 @@ import {
 /** A burst may contain as many calls as the rate allows in this many seconds. */
 const BURST_S = 10;
 /**
- * The rate limit is shared fairly among callers, which are distinguished by ACL token and address. All tokens that do not exist
- * count as this one token, so that inventing tokens does not get a caller a larger share.
+ * The rate limit is shared fairly among callers, which are distinguished by ACL token and address.
+ * All tokens that do not exist count as this one token, so that inventing tokens does not get a
+ * caller a larger share.
  */
 const UNKNOWN_TOKEN = "unknown";
 
@@ -80,7 +82,10 @@ export class RequestLimits {
     return refusal === undefined ? call() : Promise.reject(refusal);
   }
 
-  /** Limits the calls that come from this server's own agent. Calls that arrive on port 8300 are checked with `refusalOf` instead. */
+  /**
+   * Limits the calls that come from this server's own agent. Calls that arrive on port 8300 are
+   * checked with `refusalOf` instead.
+   */
   wrap(next: Delegate): Delegate {
     const limit: Delegate["call"] = (method, args, options) =>
       this.run(

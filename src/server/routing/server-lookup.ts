@@ -20,8 +20,9 @@ export class ServerLookup {
   readonly #byId = new Map<string, ServerEntry>();
   readonly #aliveById = new Map<string, Set<ServerEntry>>();
   /**
-   * The address of each server, by ID. Servers that left stay here until they are reaped (deleted from the gossip member list),
-   * because the leader must still send them the Raft configuration that removes them.
+   * The address of each server, by ID. Servers that left stay here until they are reaped (deleted
+   * from the gossip member list), because the leader must still send them the Raft configuration
+   * that removes them.
    */
   readonly #addresses = new Map<string, string>();
 
@@ -40,9 +41,11 @@ export class ServerLookup {
   }
 
   /**
-   * Returns a server's current address; undefined if another server uses that address now, because its responses would
-   * be attributed to the wrong server.
-   * @param configured the address in the Raft configuration, used for a server that the pool does not know
+   * Returns a server's current address; undefined if another server uses that address now, because
+   * its responses would be attributed to the wrong server.
+   *
+   * @param configured the address in the Raft configuration, used for a server that the pool does
+   *   not know
    */
   addressOf(id: string, configured: string | undefined): string | undefined {
     const address = this.#addresses.get(id) ?? configured;
@@ -55,17 +58,20 @@ export class ServerLookup {
   }
 
   /**
-   * Returns whether the LAN gossip pool has a server with this ID. A server that left counts until it is deleted from the member
-   * list.
+   * Returns whether the LAN gossip pool has a server with this ID. A server that left counts until
+   * it is deleted from the member list.
    */
   isKnown(id: string): boolean {
     return this.#addresses.has(id);
   }
 
-  /** Returns whether the server with this ID has the IP address `host`. If the ID is undefined, any server counts. */
+  /**
+   * Returns whether the server with this ID has the IP address `host`. If the ID is undefined, any
+   * server counts.
+   */
   hasAddress(id: string | undefined, host: string): boolean {
-    // For a connection to a loopback address, the kernel can select a different loopback address as the source, so all of them
-    // are accepted.
+    // For a connection to a loopback address, the kernel can select a different loopback address as
+    // the source, so all of them are accepted.
     if (isLoopback(host)) return true;
     const addresses = id === undefined ? this.#addresses.values() : [this.#addresses.get(id) ?? ""];
     return [...addresses].some((address) => ipAddress(address).host === host);
@@ -81,8 +87,9 @@ export class ServerLookup {
     if (previous !== undefined) this.#remove(previous);
     const server = knownServer(member);
     if (server === undefined || server.tags.Datacenter !== this.#datacenter) return;
-    // A renamed server keeps its ID, and the pool can still report its old name as failed. Such a report must not replace the
-    // entry of the running server, so it does not change what is stored by ID.
+    // A renamed server keeps its ID, and the pool can still report its old name as failed. Such a
+    // report must not replace the entry of the running server, so it does not change what is stored
+    // by ID.
     const isSuperseded = server.status !== "alive" && this.#byId.get(server.id)?.status === "alive";
     const isUnknown = server.status === "reaped" || server.status === "foreign";
     if (!isSuperseded) {
@@ -93,11 +100,12 @@ export class ServerLookup {
     const since = previous?.status === server.status ? previous.since : this.#clock.now();
     const entry = { ...server, since };
     this.#byName.set(server.name, entry);
-    if (entry.status === "alive")
+    if (entry.status === "alive") {
       this.#aliveById.set(
         entry.id,
         (this.#aliveById.get(entry.id) ?? new Set<ServerEntry>()).add(entry),
       );
+    }
     if (!isSuperseded) this.#byId.set(server.id, entry);
   }
 
@@ -107,8 +115,8 @@ export class ServerLookup {
     if (alive?.delete(server) === true && alive.size === 0) this.#aliveById.delete(server.id);
     if (this.#byId.get(server.id) !== server) return;
     this.#byId.delete(server.id);
-    // Forged gossip can give a server the ID of another server. When the forgery is corrected, there is no event for the real
-    // owner of the ID, so its entry is restored here.
+    // Forged gossip can give a server the ID of another server. When the forgery is corrected,
+    // there is no event for the real owner of the ID, so its entry is restored here.
     const [owner] = alive ?? [];
     if (owner === undefined) return;
     this.#byId.set(owner.id, owner);
@@ -117,8 +125,8 @@ export class ServerLookup {
 }
 
 /**
- * Returns the error text `No cluster leader`. If too few voters are alive for a quorum, appends the missing servers, and how long
- * each has had its gossip status.
+ * Returns the error text `No cluster leader`. If too few voters are alive for a quorum, appends the
+ * missing servers, and how long each has had its gossip status.
  */
 export function noLeaderText(
   members: readonly RaftMember[],

@@ -1,6 +1,6 @@
 /**
- * Snapshot archives, as `consul snapshot save` writes them: a gzipped tar with three files (Consul: snapshot/archive.go). Error
- * texts are Consul's.
+ * Snapshot archives, as `consul snapshot save` writes them: a gzipped tar with three files (Consul:
+ * snapshot/archive.go). Error texts are Consul's.
  *
  *     meta.json    metadata of hashicorp/raft
  *     state.bin    the state, as encoded by the state store
@@ -25,7 +25,10 @@ import {
 const META = "meta.json";
 const STATE = "state.bin";
 const SUMS = "SHA256SUMS";
-/** Each part waits for the thread pool twice: to be compressed or decompressed, and to be written. Node's default is 16 KB. */
+/**
+ * Each part waits for the thread pool twice: to be compressed or decompressed, and to be written.
+ * Node's default is 16 KB.
+ */
 const PART_BYTES = 256 * 1024;
 
 export interface ArchiveContent {
@@ -60,8 +63,9 @@ async function* tarOf({ meta, state, nowMs }: ArchiveContent): AsyncGenerator<Ui
     sizeBytes += bytes.length;
     yield bytes;
   }
-  if (sizeBytes !== meta.Size)
+  if (sizeBytes !== meta.Size) {
     throw new Error(`the state has ${sizeBytes} bytes, expected ${meta.Size}`);
+  }
   yield Buffer.alloc(paddingBytes(sizeBytes));
 
   const sums = [
@@ -77,12 +81,17 @@ const SMALL_FILE_BYTES_MAX = 1_048_576;
 
 /** Receives the state, whose checksum is verified only when `readArchive` resolves. */
 export interface StateSink {
-  /** Called before the first write with the promised size. May throw if there is not enough space. */
+  /**
+   * Called before the first write with the promised size. May throw if there is not enough space.
+   */
   reserve?(sizeBytes: number): Promise<void>;
   write(bytes: Uint8Array): Promise<void>;
 }
 
-/** @throws {RollcallError} `request/refused` for an invalid archive. Errors of the archive's source and the sink pass through. */
+/**
+ * @throws {RollcallError} `request/refused` for an invalid archive. Errors of the archive's source
+ *   and the sink pass through.
+ */
 export async function readArchive(
   archive: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   state: StateSink,
@@ -94,8 +103,9 @@ export async function readArchive(
     if ((await tar.readPart()) !== undefined) throw refused("unread uncompressed bytes remain");
     return meta;
   } catch (error) {
-    if (!(error instanceof RollcallError) || error.message.startsWith(DECOMPRESS_ERROR))
+    if (!(error instanceof RollcallError) || error.message.startsWith(DECOMPRESS_ERROR)) {
       throw error;
+    }
     throw refused(`failed to read snapshot file: ${error.message}`);
   } finally {
     await tar.close();
@@ -125,7 +135,8 @@ async function* decompress(
   }
   const bytes = pipeline(
     Readable.from(source.readRest(head), { objectMode: false }),
-    // Without a queue, the end follows the last bytes separately. Their output then precedes the error of a truncated archive.
+    // Without a queue, the end follows the last bytes separately. Their output then precedes the
+    // error of a truncated archive.
     createGunzip({ chunkSize: PART_BYTES, writableHighWaterMark: 1 } as ZlibOptions),
     () => {},
   );
@@ -203,7 +214,10 @@ const FILE_READ_ERRORS: Readonly<Record<string, string>> = {
   [SUMS]: "failed to read snapshot hashes: ",
 };
 
-/** Returns the result of `reading`, and replaces `READ_ERROR` in its errors by the text for the file. */
+/**
+ * Returns the result of `reading`, and replaces `READ_ERROR` in its errors by the text for the
+ * file.
+ */
 async function readFilePart(
   name: string,
   reading: Promise<Uint8Array | undefined>,
@@ -242,8 +256,9 @@ function verifySums(list: string, hashes: ReadonlyMap<string, Hash>): void {
     if (hash === undefined) throw integrityError(`list missing hash for "${name}"`);
     if (seen.has(name)) throw integrityError(`duplicate hash for "${name}"`);
     seen.add(name);
-    if (hash.digest("hex") !== sum.toLowerCase())
+    if (hash.digest("hex") !== sum.toLowerCase()) {
       throw integrityError(`hash check failed for "${name}"`);
+    }
   }
   for (const name of hashes.keys()) {
     if (!seen.has(name)) throw integrityError(`file missing for "${name}"`);
@@ -286,7 +301,10 @@ function decodeMeta(bytes: Uint8Array): SnapshotMetaJson {
   return parsed;
 }
 
-/** The log continues after the index of a restored snapshot. A million writes per second need nine years to reach this. */
+/**
+ * The log continues after the index of a restored snapshot. A million writes per second need nine
+ * years to reach this.
+ */
 const INDEX_MAX = 2 ** 48;
 
 type Unknown<T> = { readonly [K in keyof T]?: unknown };

@@ -50,8 +50,9 @@ export class ByteSource {
   async *readRest(head: Uint8Array): AsyncGenerator<Uint8Array, void> {
     try {
       if (head.length > 0) yield head;
-      for (let part = await this.readPart(); part !== undefined; part = await this.readPart())
+      for (let part = await this.readPart(); part !== undefined; part = await this.readPart()) {
         yield part;
+      }
     } finally {
       await this.close();
     }

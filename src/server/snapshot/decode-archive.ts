@@ -11,7 +11,8 @@ import { readArchive, type StateSink } from "./archive.ts";
  *
  * @param copy also receives the state, up to the first invalid byte
  * @param clock if it is simulated, it stands still during the decompression
- * @throws {RollcallError} `request/refused` if the archive or its state is invalid; a `LimitError` of `decode`
+ * @throws {RollcallError} `request/refused` if the archive or its state is invalid; a `LimitError`
+ *   of `decode`
  */
 export async function decodeArchive<T>(
   archive: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
@@ -29,7 +30,9 @@ export async function decodeArchive<T>(
   }
 }
 
-/** After an invalid byte, ignores the rest of the state: the archive's checksum is still verified. */
+/**
+ * After an invalid byte, ignores the rest of the state: the archive's checksum is still verified.
+ */
 class StateDecoder<T> implements StateSink {
   readonly #copy: StateSink | undefined;
   readonly #bytes = new PassThrough();

@@ -1,6 +1,7 @@
 /**
- * Tar files in the ustar format (POSIX.1-1988). Each file has a header of 512 bytes with numbers as octal text, then its
- * bytes, padded with zeros to whole blocks. Two blocks of zeros end the archive.
+ * Tar files in the ustar format (POSIX.1-1988). Each file has a header of 512 bytes with numbers as
+ * octal text, then its bytes, padded with zeros to whole blocks. Two blocks of zeros end the
+ * archive.
  *
  *       0 name[100]    100 mode[8]   108 uid[8]    116 gid[8]     124 size[12]   136 mtime[12]
  *     148 sum[8]       156 type[1]   157 link[100] 257 "ustar\0" "00"            265 owner[32]
@@ -20,7 +21,11 @@ export interface TarFile {
   readonly sizeBytes: number;
 }
 
-/** Encodes the header of a file with mode 0600, owned by root. @param modifiedSeconds since 1970 */
+/**
+ * Encodes the header of a file with mode 0600, owned by root.
+ *
+ * @param modifiedSeconds since 1970
+ */
 export function encodeTarHeader(file: TarFile, modifiedSeconds: number): Uint8Array {
   if (file.sizeBytes > SIZE_MAX) throw new RangeError(`too large for a tar: ${file.sizeBytes}`);
   const block = Buffer.alloc(BLOCK_BYTES);
@@ -95,7 +100,11 @@ export function* tarFile(
 
 const gzipInThread = promisify(gzip);
 
-/** Returns a gzipped tar. @param files by name, which has at most 100 bytes */
+/**
+ * Returns a gzipped tar.
+ *
+ * @param files by name, which has at most 100 bytes
+ */
 export function packFiles(
   files: ReadonlyMap<string, Uint8Array>,
   nowMs: number,

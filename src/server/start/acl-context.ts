@@ -112,7 +112,10 @@ export function createPermissions(
   return new ServerPermissions({ ...parts, logger: logger.named("acl") });
 }
 
-/** Returns a function that loads the code for logins at its first call, because few servers have auth methods. */
+/**
+ * Returns a function that loads the code for logins at its first call, because few servers have
+ * auth methods.
+ */
 export function loadLogins(platform: Platform): AclContext["logins"] {
   let logins: Promise<Logins> | undefined;
   return () => (logins ??= import("../login/index.ts").then(({ Logins }) => new Logins(platform)));
@@ -123,14 +126,18 @@ const NO_RESET: BootstrapReset = {
   remove: () => Promise.resolve(),
 };
 
-/** The operator writes the index from the error text into this file (Consul docs: "Reset the ACL system"). */
+/**
+ * The operator writes the index from the error text into this file (Consul docs: "Reset the ACL
+ * system").
+ */
 function resetFile({ platform, config }: ServerSetup): BootstrapReset {
   const path = join(config.dataDir, "acl-bootstrap-reset");
   return {
     read: async () => {
       const bytes = await platform.disk.read(path);
       const text = bytes === undefined ? "" : new TextDecoder().decode(bytes).trim();
-      // As in Consul, text after the first number is ignored, such as the line that a second `echo … >>` appends.
+      // As in Consul, text after the first number is ignored, such as the line that a second
+      // `echo … >>` appends.
       const [digits] = /^\d{1,15}(?!\d)/.exec(text) ?? [];
       return digits === undefined ? undefined : Number(digits);
     },

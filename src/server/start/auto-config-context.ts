@@ -1,4 +1,7 @@
-/** Creates what the handler of `AutoConfig.InitialConfiguration` uses, from the server's configuration. */
+/**
+ * Creates what the handler of `AutoConfig.InitialConfiguration` uses, from the server's
+ * configuration.
+ */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { invalidConfig } from "../../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../../go/index.ts";
@@ -15,7 +18,10 @@ export interface AutoConfigContextOptions {
   readonly logins: AclContext["logins"];
 }
 
-/** @throws {RollcallError} `config/invalid` with Consul's text for invalid settings of `auto_config.authorization.static` */
+/**
+ * @throws {RollcallError} `config/invalid` with Consul's text for invalid settings of
+ *   `auto_config.authorization.static`
+ */
 export async function validateAutoConfig({
   autoConfig: { authorization },
 }: Pick<RuntimeConfig, "autoConfig">): Promise<void> {

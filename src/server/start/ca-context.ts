@@ -79,7 +79,10 @@ export function createCaContext(
   };
 }
 
-/** @throws {RollcallError} `config/invalid` if the certificate authority cannot be created with `connect.ca_config` */
+/**
+ * @throws {RollcallError} `config/invalid` if the certificate authority cannot be created with
+ *   `connect.ca_config`
+ */
 export async function validateCaConfig({ connect }: RuntimeConfig): Promise<void> {
   const { validateProvider } = await import("../ca/index.ts");
   try {

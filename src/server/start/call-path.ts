@@ -1,6 +1,7 @@
 /**
- * The path of a call through a server: the wrappers that it passes before its handler. Each can answer, forward or refuse it.
- * `limits.request_limits` comes before them, where a call enters the server, because the server's own calls are exempt.
+ * The path of a call through a server: the wrappers that it passes before its handler. Each can
+ * answer, forward or refuse it. `limits.request_limits` comes before them, where a call enters the
+ * server, because the server's own calls are exempt.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { callAsNewClient, isForNewClients, type Delegate, type RpcPool } from "../../rpc/index.ts";
@@ -37,7 +38,10 @@ interface CallPathOptions {
 
 type Wrapper = (next: Delegate) => Delegate;
 
-/** Returns the delegate that handles the calls for all datacenters. Calls from outside of the server pass `RequestLimits` before it. */
+/**
+ * Returns the delegate that handles the calls for all datacenters. Calls from outside of the server
+ * pass `RequestLimits` before it.
+ */
 export function createCallPath(setup: ServerSetup, options: CallPathOptions): Delegate {
   const { platform, metrics } = setup;
   const timeouts = new TimerBuckets(platform.clock);
@@ -84,7 +88,8 @@ function toLeader(
   scope.use(endCallsToPreviousLeader(raft, rpc));
   const callRemote: RpcPool["call"] = (server, method, args, options) => {
     if (!isForNewClients(method)) return rpc.call(server, method, args, options);
-    // As in Consul, the leader accepts the call of a new client agent only on a connection for such agents.
+    // As in Consul, the leader accepts the call of a new client agent only on a connection for such
+    // agents.
     const dial = (dialing: AbortSignal) => tls.connectAsNewClient(server.address, dialing);
     const signal = options?.signal ?? new AbortController().signal;
     return callAsNewClient({ clock, scheduler, memory, dial, signal }, method, args as never);
@@ -135,7 +140,10 @@ function toLeader(
   };
 }
 
-/** Ends the forwarded calls when the leader changes. Writes still get their replies from a previous leader that responds. */
+/**
+ * Ends the forwarded calls when the leader changes. Writes still get their replies from a previous
+ * leader that responds.
+ */
 function endCallsToPreviousLeader(
   { consensus, remoteLeader }: RaftParts,
   rpc: RpcPool,

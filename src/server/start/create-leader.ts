@@ -33,7 +33,10 @@ export interface Leader {
   readonly routines: LeaderRoutines;
   /** Resolves once there is a leader; on the leader, once the catalog contains the LAN members. */
   readonly established: Promise<void>;
-  /** Creates the missing entries of `config_entries.bootstrap`. Secondary datacenters replicate theirs from the primary one. */
+  /**
+   * Creates the missing entries of `config_entries.bootstrap`. Secondary datacenters replicate
+   * theirs from the primary one.
+   */
   readonly bootstrapConfigEntries: () => Promise<void>;
 }
 
@@ -93,7 +96,8 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
     initialAutopilot: initialAutopilot(config),
     createInitialAcls: () => routines.createInitialAcls(),
     bootstrapMesh: async () => {
-      // A new cluster never writes the table of Consul 1.8. Other migrations do not delay the leader.
+      // A new cluster never writes the table of Consul 1.8. Other migrations do not delay the
+      // leader.
       if (store.view().intentions.legacyRecords().length === 0) await migrate();
       if (ca !== undefined) await enableVirtualIps({ store, gates, apply });
       await bootstrapConfigEntries();

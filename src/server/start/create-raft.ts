@@ -1,4 +1,7 @@
-/** Creates the replicated log of a server, with its transport and its state machine. Nothing runs before `start`. */
+/**
+ * Creates the replicated log of a server, with its transport and its state machine. Nothing runs
+ * before `start`.
+ */
 import { MILLISECOND } from "../../go/index.ts";
 import type { Command } from "../../model/index.ts";
 import { withoutDiskDeadlines } from "../../platform/index.ts";
@@ -164,6 +167,7 @@ function createTransport(
 
 /**
  * Opens the log on disk, and starts Raft. From then on it applies commands.
+ *
  * @throws {RollcallError} `disk/failed`, `config/invalid`
  */
 export async function startRaft(
@@ -188,7 +192,9 @@ export async function startRaft(
   await consensus.start(metrics.timeLogWrites(storage));
 }
 
-/** Starts to bootstrap a new cluster. Returns undefined if this server is not configured for that. */
+/**
+ * Starts to bootstrap a new cluster. Returns undefined if this server is not configured for that.
+ */
 export async function bootstrapCluster(
   { platform, logger, config, self, lookup, pool, scope }: ServerSetup,
   consensus: RaftConsensus,

@@ -1,4 +1,7 @@
-/** Creates the parts of a server that work with its whole state: snapshots, scheduled backups, and the verification of replicas. */
+/**
+ * Creates the parts of a server that work with its whole state: snapshots, scheduled backups, and
+ * the verification of replicas.
+ */
 import { join } from "node:path";
 import { requireAccess } from "../../acl/index.ts";
 import { LimitLog } from "../../limits/index.ts";

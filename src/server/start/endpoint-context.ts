@@ -117,7 +117,10 @@ export function createEndpointContext(
   };
 }
 
-/** Prefers the leader as the coordinator, because it reports the result in its metrics and in autopilot's health. */
+/**
+ * Prefers the leader as the coordinator, because it reports the result in its metrics and in
+ * autopilot's health.
+ */
 async function verifyReplicas(
   { config, lookup }: ServerSetup,
   { raft, rpc, verifier }: EndpointOptions,

@@ -1,4 +1,7 @@
-/** Creates the services that a server has on `ports.grpc` and `ports.grpc_tls`, at the first connection to one of them. */
+/**
+ * Creates the services that a server has on `ports.grpc` and `ports.grpc_tls`, at the first
+ * connection to one of them.
+ */
 import type { GrpcService } from "../../grpc/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { useOfToken } from "../../top/index.ts";

@@ -84,8 +84,8 @@ export function openRpcPort(
         ...raftStatsOf(raft.consensus, config.isReadReplica, quota.excess),
         WallMs: platform.clock.wallMs(),
       }),
-      // A new leader writes the first tokens and config entries before it is ready. Until then, followers forward their reads.
-      // So does a follower with a wrong state that it cannot repair.
+      // A new leader writes the first tokens and config entries before it is ready. Until then,
+      // followers forward their reads. So does a follower with a wrong state that it cannot repair.
       readIndex: ({ ID: follower, Term: term, Consistent }) =>
         leaderLoop.isReady && !verifier.isWrong(follower)
           ? raft.consensus.serveReadIndex({
@@ -126,7 +126,10 @@ export function openRpcPort(
 
 const VITAL_OPERATIONS = /^(?:delete|destroy|unlock)/;
 
-/** Reports whether a server with a full heap accepts a call: it frees memory, or its refusal would look like a failure. */
+/**
+ * Reports whether a server with a full heap accepts a call: it frees memory, or its refusal would
+ * look like a failure.
+ */
 function isVital(method: MethodName, args: unknown): boolean {
   const { Op } = (args ?? {}) as { readonly Op?: unknown };
   const isDelete = typeof Op === "string" && VITAL_OPERATIONS.test(Op);

@@ -1,4 +1,7 @@
-/** Connects cluster peering with the parts of a server. Its code is loaded at the first write, stored peering or connection of a peer. */
+/**
+ * Connects cluster peering with the parts of a server. Its code is loaded at the first write,
+ * stored peering or connection of a peer.
+ */
 import type { Duplex } from "node:stream";
 import { messageOf, refused } from "../../errors/index.ts";
 import { peeringServerName } from "../../model/index.ts";
@@ -12,7 +15,10 @@ import type { ServerSetup } from "./server-setup.ts";
 
 /** The part of `ports.grpc_tls` that peers use. */
 export interface PeerListener {
-  /** Returns the name that peers ask for in their handshakes; undefined while this server knows no certificate authority. */
+  /**
+   * Returns the name that peers ask for in their handshakes; undefined while this server knows no
+   * certificate authority.
+   */
   serverName(): string | undefined;
   /** @throws {RollcallError} `net/dial` */
   certificate(): Promise<Pick<TlsContext, "cert" | "key">>;

@@ -62,8 +62,9 @@ export async function purgeServers(
 ): Promise<HistoryPurge> {
   const args = { Datacenter: config.datacenter, Token, Index: consensus.appliedIndex };
   const isPurged = new Map<string, boolean>();
-  for (const { id } of consensus.members)
+  for (const { id } of consensus.members) {
     if (lookup.byId(id) === undefined && id !== self.id) isPurged.set(id, false);
+  }
   const others = lookup.all.filter((server) => server.id !== self.id && !runsConsul(server));
   await Promise.all([
     history.purge(args.Index).then((isDone) => isPurged.set(config.nodeName, isDone)),

@@ -16,7 +16,10 @@ interface UsageOptions {
   readonly acl: AclContext | undefined;
 }
 
-/** Call it after the RPC pool and before the port enter the scope: at a stop, the record hands over its rows after the last call. */
+/**
+ * Call it after the RPC pool and before the port enter the scope: at a stop, the record hands over
+ * its rows after the last call.
+ */
 export function recordUsage(setup: ServerSetup, options: UsageOptions): ServerUsage {
   const { config, logger, lookup, pool, recorder, scope } = setup;
   const { store, raft, rpc, wan, acl } = options;

@@ -1,4 +1,7 @@
-/** The options of a server, and the parts that depend on nothing else: its identity, its peers in the LAN pool, and its state. */
+/**
+ * The options of a server, and the parts that depend on nothing else: its identity, its peers in
+ * the LAN pool, and its state.
+ */
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { SkipsType } from "../../model/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
@@ -35,11 +38,16 @@ export interface ServerOptions {
   readonly currentConfig?: () => RuntimeConfig;
   readonly nodeId: string;
   readonly pool: ServerPool;
-  /** The agent's recorder of callers, which also counts HTTP and DNS requests. By default, the server creates its own recorder. */
+  /**
+   * The agent's recorder of callers, which also counts HTTP and DNS requests. By default, the
+   * server creates its own recorder.
+   */
   readonly recorder?: CallRecorder;
   /** Default: no TLS. */
   readonly tls?: RpcTls;
-  /** Returns the certificates of the port for RPC, for the report of their expiry. Default: none. */
+  /**
+   * Returns the certificates of the port for RPC, for the report of their expiry. Default: none.
+   */
   readonly tlsFiles?: () => Pick<TlsFiles, "hasCertificate" | "certificates">;
   /** Set if other datacenters are reached through mesh gateways. */
   readonly gateways?: GatewayRoutes | undefined;

@@ -1,18 +1,18 @@
 /**
- * Chunking of large commands, as in hashicorp/go-raftchunking. KV commands of more than 512 KiB
- * are split into chunks. Each chunk is a log entry, whose extensions are a protobuf message:
+ * Chunking of large commands, as in hashicorp/go-raftchunking. KV commands of more than 512 KiB are
+ * split into chunks. Each chunk is a log entry, whose extensions are a protobuf message:
  *
  *     1 varint  operation   random number, the same in all chunks of a command
  *     2 varint  sequence    number of the chunk, from 0; omitted if 0
  *     3 varint  count       number of chunks
  *     4 bytes               extensions of the next layer; unused in Consul
  *
- * The command is applied with its last chunk, at the index of that entry. A change of term drops incomplete commands:
- * the new leader cannot complete them, and their clients have to retry. This bounds the collected data too, since a leader
- * writes the chunks of one command at a time.
+ * The command is applied with its last chunk, at the index of that entry. A change of term drops
+ * incomplete commands: the new leader cannot complete them, and their clients have to retry. This
+ * bounds the collected data too, since a leader writes the chunks of one command at a time.
  *
- * A leader of Consul with `raft_logstore.verification` appends checkpoints. Their extensions are a checksum of the log,
- * which only servers with that setting read.
+ * A leader of Consul with `raft_logstore.verification` appends checkpoints. Their extensions are a
+ * checksum of the log, which only servers with that setting read.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { COMMAND_BYTES_MAX, commandTooLarge, readFields, writeFields } from "../../model/index.ts";
@@ -42,8 +42,10 @@ export interface CommandChunk {
 }
 
 /**
- * @param drawOperation returns 64 random bits; called only for a command that is split, since it costs a system call
- * @param commandBytes the length without the stamp, which changes neither the limit nor the number of chunks
+ * @param drawOperation returns 64 random bits; called only for a command that is split, since it
+ *   costs a system call
+ * @param commandBytes the length without the stamp, which changes neither the limit nor the number
+ *   of chunks
  * @throws {RollcallError} `request/too-large`
  */
 export function splitCommand(
@@ -60,7 +62,8 @@ export function splitCommand(
   const parts: Uint8Array[] = [];
   for (let start = 0, end = 0; start < commandBytes; start = end) {
     end = start + CHUNK_BYTES;
-    // A verifying server of Consul would take such a chunk for a damaged checkpoint, and never store it.
+    // A verifying server of Consul would take such a chunk for a damaged checkpoint, and never
+    // store it.
     while (isCheckpointCode(encoded[end])) end += 1;
     parts.push(encoded.subarray(start, end < commandBytes ? end : undefined));
   }
@@ -145,7 +148,8 @@ export class ChunkCollector {
    * Adds a chunk.
    *
    * @returns the command once all of its chunks were added
-   * @throws {RollcallError} `wire/malformed` if the extensions are invalid; the chunk is ignored then
+   * @throws {RollcallError} `wire/malformed` if the extensions are invalid; the chunk is ignored
+   *   then
    */
   add(chunk: {
     readonly term: number;
@@ -198,7 +202,9 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** Writes the last record of a snapshot. Each operation is a list with nil for every missing chunk. */
+/**
+ * Writes the last record of a snapshot. Each operation is a list with nil for every missing chunk.
+ */
 export function writeChunkingState(into: MsgpackWriter, state: ChunkingState): void {
   into.mapHeader(1);
   into.text("ChunkMap");

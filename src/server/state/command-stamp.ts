@@ -1,33 +1,43 @@
 /**
- * The stamp of a log command: when the leader proposed it, and for which caller. It follows the msgpack body, where Consul
- * stops reading. Its content never affects the state. Its presence does in `prepared-query-write.ts`.
+ * The stamp of a log command: when the leader proposed it, and for which caller. It follows the
+ * msgpack body, where Consul stops reading. Its content never affects the state. Its presence does
+ * in `prepared-query-write.ts`.
  *
  *     0      1         2              8                         24
  *     +------+---------+--------------+-------------------------+--------------------------
  *     | 0xc1 | version | milliseconds | accessor ID, or zeros   | IP address as text, or nothing
  *     +------+---------+--------------+-------------------------+--------------------------
  *
- * No msgpack value starts with 0xc1. A reader finds the stamp by the end of the body, and never searches from the end of
- * the command: those bytes can be a client's value.
+ * No msgpack value starts with 0xc1. A reader finds the stamp by the end of the body, and never
+ * searches from the end of the command: those bytes can be a client's value.
  */
 
 export interface CommandStamp {
   /** The leader's clock, in milliseconds since 1970. */
   readonly wallMs: number;
-  /** "" without ACLs, for the leader's own commands, and for calls that need no token, such as a login. */
+  /**
+   * "" without ACLs, for the leader's own commands, and for calls that need no token, such as a
+   * login.
+   */
   readonly accessorId: string;
   /**
-   * The IP address of the agent that has sent the call; "" for the leader's own commands. It is that of a forwarding server if
-   * that server is in another datacenter, or runs Consul.
+   * The IP address of the agent that has sent the call; "" for the leader's own commands. It is
+   * that of a forwarding server if that server is in another datacenter, or runs Consul.
    */
   readonly source: string;
-  /** Set if the token need not belong to the client that caused the change, because an agent can have synced with a stored token. */
+  /**
+   * Set if the token need not belong to the client that caused the change, because an agent can
+   * have synced with a stored token.
+   */
   readonly isCallerUnknown?: boolean;
 }
 
 const MARK = 0xc1;
 const VERSION = 1;
-/** Follows the address if `isCallerUnknown` is set. With a field or a version of its own, Rollcall 1.1 would ignore the whole stamp. */
+/**
+ * Follows the address if `isCallerUnknown` is set. With a field or a version of its own, Rollcall
+ * 1.1 would ignore the whole stamp.
+ */
 const UNKNOWN_CALLER = ".";
 const TIME_AT = 2;
 const ACCESSOR_AT = 8;
@@ -39,16 +49,23 @@ const WALL_MS_MAX = 253_402_300_799_999;
 const NO_ACCESSOR = "0".repeat(32);
 const BYTES_MAX = SOURCE_AT + SOURCE_CHARS_MAX;
 
-/** The last encoded and the last decoded stamp. Successive commands often have the same author, whose conversion takes most of the time. */
+/**
+ * The last encoded and the last decoded stamp. Successive commands often have the same author,
+ * whose conversion takes most of the time.
+ */
 let encoded = { accessorId: "", source: "", bytes: encodeAuthor("", "") };
 let decoded = encoded;
 
-/** Omits an accessor that is no UUID, and a source that is no address. The result is valid until the next call. */
+/**
+ * Omits an accessor that is no UUID, and a source that is no address. The result is valid until the
+ * next call.
+ */
 export function encodeStamp(stamp: CommandStamp): Uint8Array {
   const { wallMs, accessorId } = stamp;
   const source = markAddress(stamp.source, stamp.isCallerUnknown);
-  if (accessorId !== encoded.accessorId || source !== encoded.source)
+  if (accessorId !== encoded.accessorId || source !== encoded.source) {
     encoded = { accessorId, source, bytes: encodeAuthor(accessorId, source) };
+  }
   encoded.bytes.writeUIntBE(Math.max(0, Math.min(Math.floor(wallMs), WALL_MS_MAX)), TIME_AT, 6);
   return encoded.bytes;
 }
@@ -60,8 +77,9 @@ function encodeAuthor(accessorId: string, source: string): Buffer {
   bytes[0] = MARK;
   bytes[1] = VERSION;
   const digits = accessorId.replaceAll("-", "");
-  if (digits.length !== 32 || bytes.write(digits, ACCESSOR_AT, "hex") !== 16)
+  if (digits.length !== 32 || bytes.write(digits, ACCESSOR_AT, "hex") !== 16) {
     bytes.fill(0, ACCESSOR_AT, SOURCE_AT);
+  }
   bytes.write(address, SOURCE_AT, "latin1");
   return bytes;
 }
@@ -95,7 +113,10 @@ export function decodeStamp(command: Uint8Array, start: number): CommandStamp | 
     : { wallMs, accessorId, source: address, isCallerUnknown: true };
 }
 
-/** The history stores an address with the same mark. So the mark also survives in a history that Rollcall 1.1 has written. */
+/**
+ * The history stores an address with the same mark. So the mark also survives in a history that
+ * Rollcall 1.1 has written.
+ */
 export const markAddress = (address: string, isCallerUnknown = false): string =>
   isCallerUnknown ? address + UNKNOWN_CALLER : address;
 

@@ -49,7 +49,9 @@ function withoutZeros(value: unknown): unknown {
   return fields.length === 0 ? undefined : Object.fromEntries(fields);
 }
 
-/** Returns the records of a state by type, decoded without our schemas where they are plain msgpack. */
+/**
+ * Returns the records of a state by type, decoded without our schemas where they are plain msgpack.
+ */
 function recordsOf(state: Uint8Array): Map<string, string[]> {
   const records = new Map<string, string[]>();
   const header = new MsgpackReader(state);
@@ -85,8 +87,9 @@ describe.each(["default.snap", "mesh-acl.snap", "peering.snap"])("the snapshot %
     const rows = written.get("Index") ?? [];
     // The local row `services` takes the higher value of the one for all peers.
     const ofCatalog = /"peer\.[^:]+:(nodes|checks|service\.[^"]+)"/;
-    for (const row of given.get("Index") ?? [])
+    for (const row of given.get("Index") ?? []) {
       if (ofCatalog.test(row)) expect(rows).toContain(row);
+    }
     // A stale row would lower the index that Consul derives from the records.
     expect(rows.join()).not.toMatch(/:node\.|"service\./);
     for (const records of [given, written]) records.delete("Index");

@@ -1,4 +1,7 @@
-/** Describes the changes of a command for the history: only those that matter to an operator, and each record once. */
+/**
+ * Describes the changes of a command for the history: only those that matter to an operator, and
+ * each record once.
+ */
 import {
   sameBytes,
   sameRecord,
@@ -36,9 +39,15 @@ export interface RecordedChange {
   readonly IsRecursive: boolean;
   /** The value of a config entry or an ACL object is its record in msgpack. */
   readonly previous: Pick<DirEntry, "ModifyIndex" | "LockIndex" | "Flags" | "Value"> | undefined;
-  /** For a policy, role or binding rule, `ServiceID` has its ID: version 1.1.0 could not read a journal with another field. */
+  /**
+   * For a policy, role or binding rule, `ServiceID` has its ID: version 1.1.0 could not read a
+   * journal with another field.
+   */
   readonly details: Details;
-  /** Set in a summary: the number of changes that this one stands for. `Name` is then their common prefix. */
+  /**
+   * Set in a summary: the number of changes that this one stands for. `Name` is then their common
+   * prefix.
+   */
   readonly count?: number;
 }
 
@@ -52,13 +61,21 @@ interface Selection {
 /** A record before and after the command. At least one exists. */
 type Versions<R> = Readonly<Record<"before" | "after", R | undefined>>;
 
-/** Longer names are cut, except those of keys, config entries and intentions. Consul limits none. */
+/**
+ * Longer names are cut, except those of keys, config entries and intentions. Consul limits none.
+ */
 export const NAME_MAX_CHARS = 500;
 
-/** Keys that expire within this time are not recorded: millions of them would only displace the others. */
+/**
+ * Keys that expire within this time are not recorded: millions of them would only displace the
+ * others.
+ */
 const SHORT_TTL_MS = 3_600_000;
 
-/** The tables of ACL objects, with the start of their names and the field with the rest. The keys of tokens are their secrets. */
+/**
+ * The tables of ACL objects, with the start of their names and the field with the rest. The keys of
+ * tokens are their secrets.
+ */
 const ACL_TABLES = [
   ["aclTokens", "token", "AccessorID"],
   ["aclPolicies", "policy", "Name"],
@@ -113,8 +130,9 @@ function describeKey(
   const isLasting = (entry: DirEntry | undefined): boolean =>
     entry !== undefined && (entry.ExpiresAt ?? Infinity) - wallMs > SHORT_TTL_MS;
   if (!isLasting(before) && !isLasting(after)) return;
-  if (before && after && isLasting(before) === isLasting(after) && hasSameValue(before, after))
+  if (before && after && isLasting(before) === isLasting(after) && hasSameValue(before, after)) {
     return;
+  }
   into.push({
     Kind: "key",
     Action: actionOf({ before, after }),
@@ -163,7 +181,10 @@ function describeRecord(
   }
 }
 
-/** Tokens and auth methods have secrets. Only the links of an updated token are kept, so that an undo can name the tokens that have lost one. */
+/**
+ * Tokens and auth methods have secrets. Only the links of an updated token are kept, so that an
+ * undo can name the tokens that have lost one.
+ */
 function describeAclObject(
   [, type, field]: (typeof ACL_TABLES)[number],
   { before, after }: Versions<OpaqueRecord>,
@@ -196,8 +217,9 @@ export function eventOf(
   given: Partial<Details> = {},
 ): RecordedChange {
   const details = { ...NO_DETAILS };
-  for (const [field, text] of Object.entries(given))
+  for (const [field, text] of Object.entries(given)) {
     details[field as keyof Details] = shortened(text);
+  }
   return { Kind, Action, Name: shortened(name), IsRecursive: false, previous: undefined, details };
 }
 
@@ -215,11 +237,12 @@ function describeService({ before, after }: Versions<ServiceRecord>): readonly R
     before !== undefined &&
     after !== undefined &&
     before.Service.Service !== after.Service.Service
-  )
+  ) {
     return [
       { before, after: undefined },
       { before: undefined, after },
     ].flatMap(describeService);
+  }
   const { Node: node, Service: instance } = (after ?? before) as ServiceRecord;
   const details = { Node: node, Service: instance.Service, ServiceID: instance.ID };
   return [eventOf("service", actionOf({ before, after }), instance.ID, details)];
@@ -234,18 +257,22 @@ const outputOf = ({ Output, Notes }: HealthCheck): string =>
       .slice(0, SHOWN_OUTPUT_MAX_CHARS),
   );
 
-/** Omits a new output of the same status, a passing check that comes or goes, and the first result of a new service or node. */
+/**
+ * Omits a new output of the same status, a passing check that comes or goes, and the first result
+ * of a new service or node.
+ */
 function describeCheck(
   tables: Tables,
   index: number,
   { before, after }: Versions<HealthCheck>,
 ): readonly RecordedChange[] {
   // The readers of the new service must not get the status that it had for the old one.
-  if (before !== undefined && after !== undefined && before.ServiceName !== after.ServiceName)
+  if (before !== undefined && after !== undefined && before.ServiceName !== after.ServiceName) {
     return [
       ...describeCheck(tables, index, { before, after: undefined }),
       ...describeCheck(tables, index, { before: undefined, after }),
     ];
+  }
   if ((before?.Status ?? "passing") === (after?.Status ?? "passing")) return [];
   const { Node: node, Name, CheckID, ServiceID, ServiceName } = (after ?? before) as HealthCheck;
   const owner =
@@ -281,10 +308,11 @@ function describeEntry(
   // A certificate has its private key.
   const isKept = keepsValues && before !== undefined && kind !== "inline-certificate";
   const previous = isKept ? versionOf(before) : undefined;
-  if (kind !== "service-intentions")
+  if (kind !== "service-intentions") {
     return [
       { ...eventOf("config-entry", Action, "", { Service }), Name: `${kind}/${name}`, previous },
     ];
+  }
   const Output = compareSources(sourcesOf(before), sourcesOf(after));
   return [{ ...eventOf("intention", Action, "", { Service, Output }), Name: name, previous }];
 }
@@ -314,7 +342,10 @@ function compareSources(...both: readonly ReadonlyMap<string, string>[]): string
   return lines.join(", ");
 }
 
-/** The table of Consul 1.8 has a record for each source. It counts as a change of its destination, without a value. */
+/**
+ * The table of Consul 1.8 has a record for each source. It counts as a change of its destination,
+ * without a value.
+ */
 function describeLegacyIntention({
   before,
   after,

@@ -1,6 +1,7 @@
 /**
- * Keys of the state store's tables. The parts of a composite key are joined with NUL, which sorts before every other
- * character: the instances of "web" come before those of "web2". Names and IDs of the catalog ignore case.
+ * Keys of the state store's tables. The parts of a composite key are joined with NUL, which sorts
+ * before every other character: the instances of "web" come before those of "web2". Names and IDs
+ * of the catalog ignore case.
  */
 import { blake2b256, cacheRecentTexts, foldCase } from "../../model/index.ts";
 
@@ -9,7 +10,10 @@ export function escapeKeyPart(text: string): string {
   if (!text.includes("\0") && !text.includes("\x01")) return text;
   return escapeControls(text);
 }
-/** Replaces \0 by \1\1, and \1 by \1\2. `replaceAll` takes ten times as long for a text that has many of them. */
+/**
+ * Replaces \0 by \1\1, and \1 by \1\2. `replaceAll` takes ten times as long for a text that has
+ * many of them.
+ */
 const escapeControls = cacheRecentTexts((text) => {
   const bytes = Buffer.allocUnsafe(4 * text.length);
   let end = 0;
@@ -33,13 +37,19 @@ export function joinKey(first: string, second: string, third?: string): string {
 
 const SHORT_KEY_MAX_CHARS = 256;
 
-/** Replaces a long composite key by its hash, for indexes that repeat it thousands of times. A hash has no NUL, so it equals no other key. */
+/**
+ * Replaces a long composite key by its hash, for indexes that repeat it thousands of times. A hash
+ * has no NUL, so it equals no other key.
+ */
 export const shortenKey = (key: string): string =>
   key.length <= SHORT_KEY_MAX_CHARS
     ? key
     : Buffer.from(blake2b256(Buffer.from(key, "utf16le"))).toString("base64");
 
-/** Returns the part of a key that identifies a node, in an index with dozens of keys for each record. */
+/**
+ * Returns the part of a key that identifies a node, in an index with dozens of keys for each
+ * record.
+ */
 export const shortNodeKeyOf = (node: string): string => {
   const name = foldCase(node);
   // A hash has no space.

@@ -1,4 +1,7 @@
-/** Finds the records of a state that some versions of Consul would drop, or stop at. Each result names a record and its feature. */
+/**
+ * Finds the records of a state that some versions of Consul would drop, or stop at. Each result
+ * names a record and its feature.
+ */
 import { laterFieldOf, newestFieldOf } from "../../connect/config-entries/index.ts";
 import { goQuote } from "../../go/index.ts";
 import { oncePer, type ConfigEntry } from "../../model/index.ts";

@@ -22,7 +22,10 @@ function decoded(bytes: Uint8Array): Command {
   return command;
 }
 
-/** Consul accepts a logged service without weights and stores the default ones. Rollcall adds them when it decodes. */
+/**
+ * Consul accepts a logged service without weights and stores the default ones. Rollcall adds them
+ * when it decodes.
+ */
 const WITHOUT_WEIGHTS = "fsm/log-00-Register-service.bin";
 
 /** Fields that Consul 1.8 does not have. They are zero after decoding, and are not encoded then. */

@@ -1,15 +1,17 @@
 /**
- * The table of log commands: the encoding of each, the function that applies it, its rule for a full storage, and its metric.
+ * The table of log commands: the encoding of each, the function that applies it, its rule for a
+ * full storage, and its metric.
  *
- * A command is a type byte and a msgpack or protobuf body (Consul: `MessageType` in agent/structs/structs.go).
+ * A command is a type byte and a msgpack or protobuf body (Consul: `MessageType` in
+ * agent/structs/structs.go).
  *
  *     0           1
  *     +-+---------+----------------------+--------------------------------------------
  *     |i| type    | body                 | stamp (optional, and only after msgpack)
  *     +-+---------+----------------------+--------------------------------------------
  *
- * `i` (0x80): servers that do not know the type ignore the command. Without the flag, such a server refuses to store the
- * command, because its state would diverge from the others'.
+ * `i` (0x80): servers that do not know the type ignore the command. Without the flag, such a server
+ * refuses to store the command, because its state would diverge from the others'.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
@@ -73,7 +75,11 @@ export type ApplyValue = null | boolean | number | string | TxnResponse | Manual
 interface CommandRow<B> {
   readonly code: number;
   readonly codec: BodyCodec<B>;
-  /** Returning nothing means null. @throws {RollcallError} to refuse the command */
+  /**
+   * Returning nothing means null.
+   *
+   * @throws {RollcallError} to refuse the command
+   */
   readonly apply: (tx: WriteTx, body: B) => ApplyValue | void;
   readonly demands: demand.StorageRule<B>;
   /** The metric for the time of `apply`. */
@@ -98,7 +104,10 @@ const protobufBody = <T>(type: MessageType<T>): BodyCodec<T> => ({
   write: (into, body) => into.bytes(type.encode(body)),
 });
 
-/** Consul 1.16 writes `PeerName` also if it is empty, and Consul 1.8 does not have the field. The codec keeps both forms. */
+/**
+ * Consul 1.16 writes `PeerName` also if it is empty, and Consul 1.8 does not have the field. The
+ * codec keeps both forms.
+ */
 const DEREGISTER = msgpackCodec(
   struct("DeregisterRequest", DeregisterRequest.properties, {
     Token: text(),
@@ -171,7 +180,10 @@ export const COMMANDS: { readonly [T in Command["type"]]: CommandRow<BodyOf<T>> 
 export const applyCommand = (tx: WriteTx, { type, body }: Command): ApplyValue =>
   (COMMANDS[type] as CommandRow<unknown>).apply(tx, body) ?? null;
 
-/** Returns one demand for each record that the command writes. Its size is negative if the record shrinks. */
+/**
+ * Returns one demand for each record that the command writes. Its size is negative if the record
+ * shrinks.
+ */
 export function storageDemandsOf(given: Command, tables: Tables): readonly demand.StorageDemand[] {
   // The sizes of equal records are equal only if both were decoded from the log.
   const { type, body } =
@@ -208,8 +220,8 @@ export function encodeStamped(
 }
 
 /**
- * More than any command that a server proposes. Limits the memory of a decoded command that another host wrote, together
- * with the limit of a message.
+ * More than any command that a server proposes. Limits the memory of a decoded command that another
+ * host wrote, together with the limit of a message.
  */
 const ELEMENTS_MAX = 2_097_152;
 
@@ -240,7 +252,8 @@ function typeOf(encoded: Uint8Array, skipsType?: SkipsType): Command["type"] | u
 }
 
 /**
- * Decodes a command. The values of keys are views into `encoded`: the store copies those that it keeps.
+ * Decodes a command. The values of keys are views into `encoded`: the store copies those that it
+ * keeps.
  *
  * @returns undefined for an unknown type that may be ignored, or is skipped
  * @throws {RollcallError} `wire/malformed`, also for other unknown types

@@ -1,11 +1,14 @@
 /**
- * A map in key order, and a set in the order of its records, with a cheap `clone`: the copy shares all nodes until one side writes.
- * The only user of sorted-btree.
+ * A map in key order, and a set in the order of its records, with a cheap `clone`: the copy shares
+ * all nodes until one side writes. The only user of sorted-btree.
  */
 import sortedBtree from "sorted-btree";
 import { commonLengthOf, startsWith } from "./keys.ts";
 
-/** The default export is the object `exports` of this CommonJS package in Node, and its class in Bun. */
+/**
+ * The default export is the object `exports` of this CommonJS package in Node, and its class in
+ * Bun.
+ */
 const BTree = sortedBtree.default ?? (sortedBtree as unknown as typeof sortedBtree.default);
 type Tree<V, K = string> = InstanceType<typeof BTree<K, V>>;
 export type Compare<T> = (a: T, b: T) => number;
@@ -57,7 +60,11 @@ export class OrderedMap<V> {
     this.#tree.set(key, value);
     this.#cacheLast(key, value);
   }
-  /** Inserts an entry. @returns false if the key exists; its value does not change */
+  /**
+   * Inserts an entry.
+   *
+   * @returns false if the key exists; its value does not change
+   */
   add(key: string, value: V): boolean {
     if (key === this.#lastKey && this.#lastValue !== undefined) return false;
     this.#order.admit(key);
@@ -75,7 +82,10 @@ export class OrderedMap<V> {
     this.#lastValue = undefined;
     deleteFromTree(this.#tree, keys, (a, b) => this.#order.compare(a, b));
   }
-  /** Deletes the selected values from `first` to `last` inclusive, with one search. Returns them in order. */
+  /**
+   * Deletes the selected values from `first` to `last` inclusive, with one search. Returns them in
+   * order.
+   */
   deleteRange(first: string, last: string, isSelected: (value: V) => boolean): V[] {
     this.#lastKey = undefined;
     this.#lastValue = undefined;
@@ -87,7 +97,11 @@ export class OrderedMap<V> {
     });
     return deleted;
   }
-  /** Undoes a write. @param previous undefined if there was no entry */
+  /**
+   * Undoes a write.
+   *
+   * @param previous undefined if there was no entry
+   */
   restore(key: string, previous: V | undefined): void {
     if (previous === undefined) this.delete(key);
     else this.set(key, previous);
@@ -101,7 +115,9 @@ export class OrderedMap<V> {
     this.#lastValue = value;
   }
 
-  /** Calls `visit` for each entry whose key starts with `prefix`, in order, until it returns false. */
+  /**
+   * Calls `visit` for each entry whose key starts with `prefix`, in order, until it returns false.
+   */
   forPrefix(prefix: string, visit: (value: V, key: string) => boolean | void): void {
     if (prefix === "") {
       for (const [key, value] of this.#tree.entries()) if (visit(value, key) === false) return;
@@ -112,7 +128,9 @@ export class OrderedMap<V> {
     }
   }
 
-  /** Yields the entries whose keys start with `prefix`, in order. The map must not change meanwhile. */
+  /**
+   * Yields the entries whose keys start with `prefix`, in order. The map must not change meanwhile.
+   */
   *entries(prefix = ""): Generator<readonly [string, V]> {
     for (const entry of prefix === "" ? this.#tree.entries() : this.#tree.entries(prefix)) {
       if (!startsWith(entry[0], prefix)) return;
@@ -135,8 +153,8 @@ export class OrderedMap<V> {
   }
 
   /**
-   * Yields the entries whose keys are prefixes of a text, longest first. The time depends on the entries and not on the length of the
-   * text: clients can send megabytes.
+   * Yields the entries whose keys are prefixes of a text, longest first. The time depends on the
+   * entries and not on the length of the text: clients can send megabytes.
    */
   *prefixesOf(text: string): Generator<readonly [string, V]> {
     for (let rest = text, next = this.#tree.getPairOrNextLower(rest); next !== undefined;) {
@@ -194,7 +212,10 @@ interface TreeNode<V> {
   readonly children?: readonly TreeNode<V>[];
 }
 
-/** Returns the same as `tree.get`, with one comparison for each step instead of two calls and two comparisons. */
+/**
+ * Returns the same as `tree.get`, with one comparison for each step instead of two calls and two
+ * comparisons.
+ */
 function findPlain<V>(tree: Tree<V>, key: string): V | undefined {
   for (let node = tree["_root"] as TreeNode<V> | undefined; node !== undefined;) {
     const { keys, children }: TreeNode<V> = node;
@@ -211,7 +232,9 @@ function findPlain<V>(tree: Tree<V>, key: string): V | undefined {
   return undefined;
 }
 
-/** Finds the end of each run of neighbors first: `deleteRange` visits all nodes between its bounds. */
+/**
+ * Finds the end of each run of neighbors first: `deleteRange` visits all nodes between its bounds.
+ */
 function deleteFromTree<K, V>(tree: Tree<V, K>, keys: readonly K[], compare: Compare<K>): void {
   if (keys.length <= 2) {
     for (const key of keys) tree.delete(key);

@@ -1,4 +1,7 @@
-/** Values by prefix, in a radix tree. The time to find the prefixes of a key depends on its length, not on the number of prefixes. */
+/**
+ * Values by prefix, in a radix tree. The time to find the prefixes of a key depends on its length,
+ * not on the number of prefixes.
+ */
 import { commonLengthOf } from "./keys.ts";
 
 /** Each node but the root has a value, or at least two children. */
@@ -26,7 +29,11 @@ function attach<V>(parent: PrefixNode<V>, child: PrefixNode<V>): PrefixNode<V> {
 const childToward = <V>(node: PrefixNode<V>, text: string): PrefixNode<V> | undefined =>
   node.children?.get(text.charAt(node.prefix.length));
 
-/** Returns the child whose prefix is also one of `text`. @param node its prefix must be one of `text` */
+/**
+ * Returns the child whose prefix is also one of `text`.
+ *
+ * @param node its prefix must be one of `text`
+ */
 function matchingChild<V>(node: PrefixNode<V>, text: string): PrefixNode<V> | undefined {
   const child = childToward(node, text);
   if (child === undefined) return undefined;
@@ -40,7 +47,11 @@ const copyOf = (slice: string): string => JSON.parse(JSON.stringify(slice)) as s
 export class PrefixTree<V> {
   readonly #root = createNode<V>("");
 
-  /** Sets the value of a prefix. @returns the argument for `delete` */
+  /**
+   * Sets the value of a prefix.
+   *
+   * @returns the argument for `delete`
+   */
   set(prefix: string, value: V): PrefixNode<V> {
     let node = this.#root;
     for (let child; (child = matchingChild(node, prefix)) !== undefined;) node = child;
@@ -71,7 +82,10 @@ export class PrefixTree<V> {
     this.#prune(parent);
   }
 
-  /** Adds the values of all prefixes of these keys. It continues at the common prefix of neighbors, so sorted keys are fastest. */
+  /**
+   * Adds the values of all prefixes of these keys. It continues at the common prefix of neighbors,
+   * so sorted keys are fastest.
+   */
   collect(keys: readonly string[], to: Set<V>): void {
     let node = this.#root;
     if (node.value !== undefined && keys.length > 0) to.add(node.value);

@@ -1,6 +1,6 @@
 /**
- * Reads of the state store. A view records the dependencies of its reads, so a blocking query wakes when one of them
- * changes, and no endpoint lists dependencies by hand.
+ * Reads of the state store. A view records the dependencies of its reads, so a blocking query wakes
+ * when one of them changes, and no endpoint lists dependencies by hand.
  */
 import { refused } from "../../errors/index.ts";
 import { compareKeys } from "../../go/index.ts";
@@ -55,14 +55,21 @@ let noTables: Tables | undefined;
 const catalogOf = ({ imported }: Tables, peer: string): Tables =>
   imported.get(foldCase(peer)) ?? (noTables ??= emptyTables());
 
-/** Reads of the index table. They are not recorded as dependencies: an index is the version of a result, not part of it. */
+/**
+ * Reads of the index table. They are not recorded as dependencies: an index is the version of a
+ * result, not part of it.
+ */
 export class IndexView {
   readonly #tables: Tables;
 
   constructor(tables: Tables) {
     this.#tables = tables;
   }
-  /** Returns the indexes of the catalog that was imported from a peer. @param peer "" for the local catalog */
+  /**
+   * Returns the indexes of the catalog that was imported from a peer.
+   *
+   * @param peer "" for the local catalog
+   */
   ofPeer(peer = ""): IndexView {
     return peer === "" ? this : new IndexView(catalogOf(this.#tables, peer));
   }
@@ -79,7 +86,10 @@ export class IndexView {
   earlyReapedIndex(): number {
     return earlyReapedIndexOf(this.#tables);
   }
-  /** Returns the index of a service's instances; for a service without any, the index at which it may have disappeared. */
+  /**
+   * Returns the index of a service's instances; for a service without any, the index at which it
+   * may have disappeared.
+   */
   serviceIndex(service: string, fallback: readonly string[]): number {
     if (this.#tables.services.index("byName").hasPrefix(joinKey(foldCase(service), ""))) {
       return this.index(indexRow.service(service));
@@ -92,7 +102,10 @@ export class IndexView {
   }
 }
 
-/** A result with more dependencies depends on the whole catalog, instead of single nodes. Each dependency of a blocking query needs memory. */
+/**
+ * A result with more dependencies depends on the whole catalog, instead of single nodes. Each
+ * dependency of a blocking query needs memory.
+ */
 const SEPARATE_DEPENDENCIES_MAX = 64;
 
 export class ReadView extends IndexView {
@@ -100,7 +113,10 @@ export class ReadView extends IndexView {
   readonly #dependencies = new Set<string>();
   /** The views that `ofPeer` has returned, by the folded name of the peer. */
   #peers: Map<string, ReadView> | undefined;
-  /** Size of the copies that a read has made of stored records. It adds to the size of the cached result. */
+  /**
+   * Size of the copies that a read has made of stored records. It adds to the size of the cached
+   * result.
+   */
   copiedBytes = 0;
 
   constructor(tables: Tables) {
@@ -121,8 +137,9 @@ export class ReadView extends IndexView {
   }
 
   /**
-   * Returns a view of the nodes, services and checks that were imported from a peer. Its other tables are empty. Its dependencies count
-   * as those of this view.
+   * Returns a view of the nodes, services and checks that were imported from a peer. Its other
+   * tables are empty. Its dependencies count as those of this view.
+   *
    * @param peer "" for the local catalog
    */
   override ofPeer(peer = ""): ReadView {
@@ -142,10 +159,14 @@ export class ReadView extends IndexView {
     this.#dependencies.add(dependency.changes());
   }
 
-  /** For results that contain all nodes, services and checks: cheaper than a dependency on each of their records. */
+  /**
+   * For results that contain all nodes, services and checks: cheaper than a dependency on each of
+   * their records.
+   */
   dependOnCatalog(): void {
-    for (const name of [indexRow.nodes, indexRow.services])
+    for (const name of [indexRow.nodes, indexRow.services]) {
       this.#dependencies.add(dependency.row(name));
+    }
     this.#dependencies.add(dependency.allChecks());
   }
 
@@ -162,7 +183,8 @@ export class ReadView extends IndexView {
   /**
    * Finds a node by its name, its ID or a unique prefix of its ID (2 or more hex digits).
    *
-   * @param isReadable the IDs of other nodes are ignored: otherwise a caller could find them out, digit by digit
+   * @param isReadable the IDs of other nodes are ignored: otherwise a caller could find them out,
+   *   digit by digit
    */
   nodeByNameOrId(nameOrId: string, isReadable = (_node: string) => true): Node | undefined {
     const named = this.node(nameOrId);
@@ -238,7 +260,10 @@ export class ReadView extends IndexView {
     return this.table("services").rows.values();
   }
 
-  /** Sorted by node and ID. A service's index row also changes with its checks and nodes, so these need no dependency. */
+  /**
+   * Sorted by node and ID. A service's index row also changes with its checks and nodes, so these
+   * need no dependency.
+   */
   instances(service: string): ServiceRecord[] {
     this.#dependencies.add(dependency.row(indexRow.service(service)));
     return this.#tables.services.index("byName").values(joinKey(foldCase(service), ""));
@@ -253,9 +278,13 @@ export class ReadView extends IndexView {
     });
     return name;
   }
-  /** Returns the instances that serve a service in the mesh: its sidecar proxies and its Connect-native instances. */
+  /**
+   * Returns the instances that serve a service in the mesh: its sidecar proxies and its
+   * Connect-native instances.
+   */
   meshInstances(service: string): ServiceRecord[] {
-    // The proxies are services of any name, so the result depends on all services, nodes and checks.
+    // The proxies are services of any name, so the result depends on all services, nodes and
+    // checks.
     this.dependOnCatalog();
     return this.#tables.services.index("byMesh").values(joinKey(foldCase(service), ""));
   }
@@ -263,16 +292,23 @@ export class ReadView extends IndexView {
   allMeshInstances(): ServiceRecord[] {
     return this.table("services").index("byMesh").values();
   }
-  /** Returns the instances with this address or tagged address. The addresses of their nodes do not count. */
+  /**
+   * Returns the instances with this address or tagged address. The addresses of their nodes do not
+   * count.
+   */
   instancesAt(address: string): ServiceRecord[] {
     return this.table("services").index("byAddress").values(joinKey(address, ""));
   }
-  /** Returns the node of an instance from `instances` or `meshInstances`, which recorded the dependency. */
+  /**
+   * Returns the node of an instance from `instances` or `meshInstances`, which recorded the
+   * dependency.
+   */
   nodeOf(instance: ServiceRecord): Node | undefined {
     return this.#tables.nodes.get(foldCase(instance.Node));
   }
   /**
    * Returns the checks of an instance, sorted by ID. Records no dependency, like `nodeOf`.
+   *
    * @param id of the service; "" for the checks of the node itself
    */
   checksOf(node: string, id: string): HealthCheck[] {
@@ -324,8 +360,8 @@ export class ReadView extends IndexView {
     return expired;
   }
   /**
-   * Returns ranges of neighboring keys that have all expired, sorted. The work is limited: finding and deleting the first key of a range
-   * takes `RANGE_WORK` times as long as another one.
+   * Returns ranges of neighboring keys that have all expired, sorted. The work is limited: finding
+   * and deleting the first key of a range takes `RANGE_WORK` times as long as another one.
    */
   expiredRanges(untilMs: number, workMax: number): readonly KeyRange[] {
     const { kv } = this.#tables;
@@ -353,9 +389,11 @@ export class ReadView extends IndexView {
     return ranges.toSorted((a, b) => compareKeys(a.First, b.First));
   }
   /**
-   * Yields the entries with the prefix whose keys come after `after`, in order. The state must not change meanwhile.
+   * Yields the entries with the prefix whose keys come after `after`, in order. The state must not
+   * change meanwhile.
    *
-   * @param intervals sorted parts of the prefix. Other keys are not visited, because the duration would tell their names.
+   * @param intervals sorted parts of the prefix. Other keys are not visited, because the duration
+   *   would tell their names.
    */
   *keysAfter(prefix: string, after: string, intervals = allKeysFrom(prefix)): Generator<DirEntry> {
     if (intervals.length > 0) this.#dependencies.add(dependency.keyPrefix(prefix));
@@ -371,9 +409,9 @@ export class ReadView extends IndexView {
     return this.#tables.kv.rows.values(prefix);
   }
   /**
-   * Returns the highest index of the tombstones for keys under a prefix; 0 without any. These are tombstones whose key
-   * starts with the prefix, and those of deleted trees that contained it. Consul ignores the second kind: its index of
-   * `a/` can decrease when the tree `a` is deleted.
+   * Returns the highest index of the tombstones for keys under a prefix; 0 without any. These are
+   * tombstones whose key starts with the prefix, and those of deleted trees that contained it.
+   * Consul ignores the second kind: its index of `a/` can decrease when the tree `a` is deleted.
    *
    * @param intervals the parts of the prefix that count
    */
@@ -392,7 +430,10 @@ export class ReadView extends IndexView {
     }
     return highest;
   }
-  /** Returns the index of the tombstone that `count` older ones precede; undefined if there are fewer. */
+  /**
+   * Returns the index of the tombstone that `count` older ones precede; undefined if there are
+   * fewer.
+   */
   tombstoneIndexAt(count: number): number | undefined {
     let olderCount = 0;
     for (const { Index } of this.#tables.tombstones.queue) {
@@ -454,7 +495,9 @@ export class ReadView extends IndexView {
     return this.table("systemMetadata").get(key)?.Value || undefined;
   }
   /**
-   * Returns the virtual IP of a service, and those that an operator has assigned; undefined if it has none.
+   * Returns the virtual IP of a service, and those that an operator has assigned; undefined if it
+   * has none.
+   *
    * @param peer "" for a local service
    */
   virtualIp(
@@ -496,8 +539,8 @@ export class ReadView extends IndexView {
     return this.table("preparedQueries").rows.values();
   }
   /**
-   * Finds a query by ID, else by exact name, else renders the template whose name is the longest prefix of the given
-   * name.
+   * Finds a query by ID, else by exact name, else renders the template whose name is the longest
+   * prefix of the given name.
    *
    * @throws {RollcallError} `request/refused` for a template's ID
    */

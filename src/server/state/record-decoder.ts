@@ -17,7 +17,8 @@ import { getText, OPAQUE_RECORD } from "./opaque-record.ts";
 /** Returns a function that decodes each record once, so that equal reads return the same object. */
 export function recordDecoder<T extends TSchema>(schema: T): (record: OpaqueRecord) => Static<T> {
   const codec = msgpackCodec(schema);
-  // Limits apply to writes. A stored record must be readable, or all lists that contain it would fail.
+  // Limits apply to writes. A stored record must be readable, or all lists that contain it would
+  // fail.
   return oncePer((record) =>
     codec.read(new MsgpackReader(OPAQUE_RECORD.encode(record), 0, Infinity)),
   );
@@ -40,7 +41,10 @@ export const decodeRecordBytes = (schema: TSchema, bytes: Uint8Array): unknown =
 export const decodeEntryBytes = (bytes: Uint8Array): ConfigEntry | undefined =>
   decodeStoredEntry(OPAQUE_RECORD.read(new MsgpackReader(bytes, 0, Infinity)));
 
-/** Returns a function that decodes a record when it is stored. Otherwise the first list would decode all records without a pause. */
+/**
+ * Returns a function that decodes a record when it is stored. Otherwise the first list would decode
+ * all records without a pause.
+ */
 export const decodeInAdvance =
   (decode: (record: OpaqueRecord) => unknown) =>
   (record: OpaqueRecord): void => {

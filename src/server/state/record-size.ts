@@ -1,7 +1,9 @@
 /**
- * Estimates the memory of stored records, for the storage quota. interop/agent/storage-size.test.ts compares the results with the heap.
+ * Estimates the memory of stored records, for the storage quota. interop/agent/storage-size.test.ts
+ * compares the results with the heap.
  *
- * `memoryUpTo` is too high here: it counts the names of all fields, which stored records share, and two bytes for each character.
+ * `memoryUpTo` is too high here: it counts the names of all fields, which stored records share, and
+ * two bytes for each character.
  */
 import type { Command, DirEntry } from "../../model/index.ts";
 import { KEPT_FIELDS } from "../../msgpack/index.ts";
@@ -10,7 +12,10 @@ const SLOT_BYTES = 8;
 const HEADER_BYTES = 24;
 const ARRAY_BYTES = 48;
 const VIEW_BYTES = 104;
-/** Decoded maps have no prototype, so V8 stores them as hash tables. Keys that are integers need a second table. */
+/**
+ * Decoded maps have no prototype, so V8 stores them as hash tables. Keys that are integers need a
+ * second table.
+ */
 const TABLE_BYTES = 176;
 const TABLE_ENTRY_BYTES = 40;
 const DIGIT_NINE = 0x39;
@@ -75,6 +80,9 @@ export const sizeOfKey = (key: string): number => TREE_ENTRY_BYTES + sizeOfText(
 /** Includes the decoded record, which reads keep beside it. */
 export const sizeOfOpaqueRecord = (record: unknown): number => 2 * sizeOfRecord(record);
 
-/** Returns about how much a command can add to the state. Index entries double the size of most records. */
+/**
+ * Returns about how much a command can add to the state. Index entries double the size of most
+ * records.
+ */
 export const sizeOfCommand = ({ type, body }: Command): number =>
   type === "KVS" ? sizeOfKey(body.DirEnt.Key) + sizeOfEntry(body.DirEnt) : 2 * sizeOfRecord(body);

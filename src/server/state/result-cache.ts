@@ -1,19 +1,23 @@
 /**
- * Cached results of reads. A result stays valid until one of its dependencies changes. Until then all callers with the
- * same cache key share one object, so a frequent read is evaluated once, and encoded once by the layers above. Blocking
- * queries wait on the cached result.
+ * Cached results of reads. A result stays valid until one of its dependencies changes. Until then
+ * all callers with the same cache key share one object, so a frequent read is evaluated once, and
+ * encoded once by the layers above. Blocking queries wait on the cached result.
  *
- * The cache has a size in bytes, and two generations. When the young one is full, the old one is dropped and the
- * young one takes its place: results that are read again survive, without a counter per hit. Results with waiters are
- * never dropped, but moved to a map of their own, up to a size. Beyond it, they keep only their dependencies. Dropping and sweeping are
- * incremental: adding a result costs work in proportion to its size, never to the size of the cache.
+ * The cache has a size in bytes, and two generations. When the young one is full, the old one is
+ * dropped and the young one takes its place: results that are read again survive, without a counter
+ * per hit. Results with waiters are never dropped, but moved to a map of their own, up to a size.
+ * Beyond it, they keep only their dependencies. Dropping and sweeping are incremental: adding a
+ * result costs work in proportion to its size, never to the size of the cache.
  */
 import { memoryUpTo } from "../../limits/index.ts";
 import type { Watch, WatchRegistry } from "./watch-registry.ts";
 
 /** Waits for a cached result to become stale. */
 export interface ResultWaiter {
-  /** Called once, while the command that changed a dependency commits, or after a snapshot has replaced the state. */
+  /**
+   * Called once, while the command that changed a dependency commits, or after a snapshot has
+   * replaced the state.
+   */
   wake(): void;
 }
 
@@ -49,7 +53,11 @@ export class CachedResult<T extends object> implements Watch {
     this.#waiters?.delete(waiter);
     if (this.#waiters?.size === 0) this.#onUnused?.();
   }
-  /** Frees the value. @param onUnused called when the result has no more waiters */
+  /**
+   * Frees the value.
+   *
+   * @param onUnused called when the result has no more waiters
+   */
   release(onUnused: () => void): void {
     this.#value = undefined;
     this.#onUnused = onUnused;
@@ -63,19 +71,24 @@ export class CachedResult<T extends object> implements Watch {
     const waiters = this.#waiters;
     this.#waiters = undefined;
     this.#onUnused?.();
-    // Until V8 has optimized it, `for … of` allocates for each of thousands of waiters (see `LinkedQueue`).
+    // Until V8 has optimized it, `for … of` allocates for each of thousands of waiters (see
+    // `LinkedQueue`).
     waiters?.forEach((waiter) => waiter.wake());
   }
 }
 
-/** A result with its entry and dependencies, or an item of a list with its share of the short encodings. */
+/**
+ * A result with its entry and dependencies, or an item of a list with its share of the short
+ * encodings.
+ */
 const RECORD_BYTES = 1024;
 const TEXT_BYTES = 128;
 const REFERENCE_BYTES = 8;
 
 /**
- * Estimates the memory that a result needs besides the state. The items of its lists are stored records or joins of them, so
- * only their own lists count. Other parts can be copies. Measuring these stops at `maxBytes`.
+ * Estimates the memory that a result needs besides the state. The items of its lists are stored
+ * records or joins of them, so only their own lists count. Other parts can be copies. Measuring
+ * these stops at `maxBytes`.
  */
 export function estimateResultBytes(value: object, maxBytes: number): number {
   let sizeBytes = RECORD_BYTES;
@@ -107,7 +120,10 @@ interface Entry {
 }
 type Generation = Map<string, Entry>;
 
-/** One entry is swept for each multiple of this that is added. The smallest result has twice the size. */
+/**
+ * One entry is swept for each multiple of this that is added. The smallest result has twice the
+ * size.
+ */
 const BYTES_PER_STEP = 512;
 /** Size of the dropped results that keep their values for waiters, in generations. */
 const WATCHED_GENERATIONS = 4;
@@ -120,11 +136,17 @@ export class ResultCache {
   #old: Generation = new Map();
   #youngBytes = 0;
   #oldBytes = 0;
-  /** The rest of the generation that is being dropped. It shrinks only as the young one needs its space. */
+  /**
+   * The rest of the generation that is being dropped. It shrinks only as the young one needs its
+   * space.
+   */
   #dropping: Generation = new Map();
   #droppingBytes = 0;
   #dropper: Iterator<readonly [string, Entry]> = this.#dropping.entries();
-  /** Dropped results that had waiters: a change must still wake them, and other callers can share the result. */
+  /**
+   * Dropped results that had waiters: a change must still wake them, and other callers can share
+   * the result.
+   */
   readonly #watched: Generation = new Map();
   #watchedBytes = 0;
   /** Dropped results with waiters that did not fit into `#watched`. */
@@ -248,7 +270,11 @@ export class ResultCache {
     this.#watchedBytes -= sizeBytes;
   }
 
-  /** Checks the next watched result for waiters. @returns false at the end of a sweep */
+  /**
+   * Checks the next watched result for waiters.
+   *
+   * @returns false at the end of a sweep
+   */
   #sweepNext(): boolean {
     this.#sweep ??= this.#watched.entries();
     const { done, value } = this.#sweep.next();

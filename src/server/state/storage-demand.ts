@@ -1,8 +1,9 @@
 /**
- * Estimates what a log command adds to the state, and says which threshold of the storage quota applies to it.
+ * Estimates what a log command adds to the state, and says which threshold of the storage quota
+ * applies to it.
  *
- * Each record is compared with the stored one of its key, and a record that shrinks makes no room for another. Otherwise many pending
- * commands could each claim the same room.
+ * Each record is compared with the stored one of its key, and a record that shrinks makes no room
+ * for another. Otherwise many pending commands could each claim the same room.
  */
 import { mutateIntentions } from "../../connect/intentions/index.ts";
 import * as model from "../../model/index.ts";
@@ -17,21 +18,30 @@ import type { OpaqueTableName, Tables } from "./tables.ts";
 
 export interface StorageDemand {
   /**
-   * "data" stops at the first threshold, and "cluster" at the second. "denial" and "maintenance" take access or traffic away: see the
-   * overdraft. "status" is what the state machine adds to a known check with its next status.
+   * "data" stops at the first threshold, and "cluster" at the second. "denial" and "maintenance"
+   * take access or traffic away: see the overdraft. "status" is what the state machine adds to a
+   * known check with its next status.
    */
   readonly use: "data" | "cluster" | "denial" | "maintenance" | "status";
   readonly bytes: number;
-  /** The key, session or maintenance check that grows, with its new size. Without a token, its group counts as the writer: the top-level folder of a key. */
+  /**
+   * The key, session or maintenance check that grows, with its new size. Without a token, its group
+   * counts as the writer: the top-level folder of a key.
+   */
   readonly record?: Readonly<{ name: string; group: string; sizeBytes: number }>;
 }
 
 type Use = StorageDemand["use"];
 
-/** Returns a demand for each record that a command writes. Its row in log-command.ts names the rule. */
+/**
+ * Returns a demand for each record that a command writes. Its row in log-command.ts names the rule.
+ */
 export type StorageRule<B> = (body: B, tables: Tables) => readonly StorageDemand[];
 
-/** For commands that a full storage accepts: they delete, or write the few records that a cluster needs. */
+/**
+ * For commands that a full storage accepts: they delete, or write the few records that a cluster
+ * needs.
+ */
 export const nothing = (): readonly StorageDemand[] => [];
 const ofCluster = (bytes: number): readonly StorageDemand[] => [{ use: "cluster", bytes }];
 const isDelete = (body: OpaqueRecord): boolean => getText(body, "Op").startsWith("delete");
@@ -77,8 +87,8 @@ export const ofPeering: StorageRule<model.PeeringWriteRequest> = ({ Peering }, t
 export const ofBody: StorageRule<object> = (body) => [{ use: "data", bytes: growthOf(body) }];
 
 /**
- * Index entries double the size of most records. An equal record adds nothing, although a development server, which stores commands
- * without encoding them, can hold it in a smaller form.
+ * Index entries double the size of most records. An equal record adds nothing, although a
+ * development server, which stores commands without encoding them, can hold it in a smaller form.
  */
 const growthOf = (next: object | null | undefined, known?: object): number =>
   next && known && sameRecord(next, known) ? 0 : 2 * (sizeOfRecord(next) - sizeOfRecord(known));
@@ -102,9 +112,10 @@ function sizeOfStoredKey(entry: DirEntry): number {
 }
 
 /**
- * Returns the folder above that of a key, but never the root. The winner of an election publishes itself with plain writes near its
- * lock: Vault holds `core/lock` and writes `core/leader/ID`, Patroni holds `leader` and writes `sync` and `history`.
- * Test: "a storage that is full of keys coordinates, also while large updates are pending".
+ * Returns the folder above that of a key, but never the root. The winner of an election publishes
+ * itself with plain writes near its lock: Vault holds `core/lock` and writes `core/leader/ID`,
+ * Patroni holds `leader` and writes `sync` and `history`. Test: "a storage that is full of keys
+ * coordinates, also while large updates are pending".
  */
 function neighborhoodOf(key: string): string {
   const own = key.lastIndexOf("/");
@@ -123,8 +134,9 @@ function demandsOfOperation(op: model.TxnOp, tables: Tables): readonly StorageDe
   const view = new ReadView(tables).ofPeer(peer);
   const use = peer ? "data" : "cluster";
   if (Node !== null) return [{ use, bytes: growthOf(Node.Node, view.node(Node.Node.Node)) }];
-  if (Service !== null)
+  if (Service !== null) {
     return [{ use, bytes: growthOfService(Service.Node, Service.Service, view) }];
+  }
   return Check === null ? [] : demandsOfCheck(Check.Check, view, use);
 }
 
@@ -140,7 +152,8 @@ export const ofRegistration: StorageRule<model.RegisterRequest> = (request, tabl
   ];
 };
 
-// The comparisons below omit what the state machine adds to a record. Otherwise each update could grow by that much.
+// The comparisons below omit what the state machine adds to a record. Otherwise each update could
+// grow by that much.
 
 function growthOfService(node: string, given: model.NodeService, view: ReadView): number {
   const known = view.service(node, given.ID)?.Service;
@@ -203,8 +216,9 @@ const stored = (tables: Tables, name: OpaqueTableName, given: OpaqueRecord) =>
 function demandOfEntry(entry: OpaqueRecord, tables: Tables): StorageDemand {
   const known = stored(tables, "configEntries", entry);
   const kind = getText(entry, "Kind");
-  if (kind === "service-intentions")
+  if (kind === "service-intentions") {
     return { use: useOfIntentions(entry, known), bytes: opaqueGrowthOf(entry, known) };
+  }
   const linkedBy = (gateway: OpaqueRecord): readonly string[] =>
     getRecords(gateway, "Services").map((service) => getText(service, "Name"));
   const linked = new Set(linkedBy(known ?? {}));

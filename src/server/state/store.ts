@@ -1,15 +1,17 @@
 /**
- * The state store: the state that the Raft log produces. Commands enter through `apply`; reads return cached results that
- * know when they become stale.
+ * The state store: the state that the Raft log produces. Commands enter through `apply`; reads
+ * return cached results that know when they become stale.
  *
- * Synchronous and single-threaded: a read sees the state between two commands. The store uses no clock, no network and
- * no log.
+ * Synchronous and single-threaded: a read sees the state between two commands. The store uses no
+ * clock, no network and no log.
  *
  * Invariants:
- *   1. A command takes effect completely or not at all.
- *   2. ModifyIndex of a record is the index of the last command that changed it.
- *   3. No index that a read returns ever decreases, except after tombstones were reaped or a snapshot was restored.
- *   4. A command makes exactly those cached results stale whose dependencies it changed.
+ *
+ * 1. A command takes effect completely or not at all.
+ * 2. ModifyIndex of a record is the index of the last command that changed it.
+ * 3. No index that a read returns ever decreases, except after tombstones were reaped or a snapshot
+ *    was restored.
+ * 4. A command makes exactly those cached results stale whose dependencies it changed.
  */
 import { RollcallError } from "../../errors/index.ts";
 import type { Command, TxnOp, TxnResponse } from "../../model/index.ts";
@@ -37,7 +39,8 @@ export interface RestoredState {
 /** Sees every change, just before the blocking queries that depend on it. */
 export interface StoreObserver {
   /**
-   * @param stamp undefined under a leader that writes none, and beside servers that close the gate `stamps`
+   * @param stamp undefined under a leader that writes none, and beside servers that close the gate
+   *   `stamps`
    * @returns whether results that contain the recorded changes are stale
    */
   applied(
@@ -53,8 +56,9 @@ export interface StoreObserver {
 /** A cache key contains texts of the request, and the dependencies repeat them. */
 const CACHE_KEY_COPIES = 4;
 /**
- * On a large machine, the share of the result cache is far more than the reads of a small state need. Results that nobody reads again
- * would fill it, and make each full garbage collection longer. So one generation is also limited to this much, plus a multiple of the state.
+ * On a large machine, the share of the result cache is far more than the reads of a small state
+ * need. Results that nobody reads again would fill it, and make each full garbage collection
+ * longer. So one generation is also limited to this much, plus a multiple of the state.
  */
 const CACHE_BASE_BYTES = 24 * 1024 * 1024;
 const CACHE_STATE_MULTIPLE = 4;
@@ -97,7 +101,10 @@ export class Store {
     return sizeOfTables(this.#tables, this.#listed);
   }
 
-  /** @param onFailure gets the errors of `applied`; without it, `apply` throws them. The command takes effect in both cases. */
+  /**
+   * @param onFailure gets the errors of `applied`; without it, `apply` throws them. The command
+   *   takes effect in both cases.
+   */
   observe(observer: StoreObserver, onFailure: (error: unknown) => void = rethrow): Disposable {
     this.#observers.set(observer, onFailure);
     return { [Symbol.dispose]: () => void this.#observers.delete(observer) };
@@ -128,8 +135,9 @@ export class Store {
     const failures: (() => void)[] = [];
     for (const [observer, onFailure] of this.#observers) {
       try {
-        if (observer.applied(this.#tables, index, tx.changes, stamp))
+        if (observer.applied(this.#tables, index, tx.changes, stamp)) {
           tx.invalidate(dependency.changes());
+        }
       } catch (error) {
         failures.push(() => onFailure(error));
       }
@@ -154,7 +162,8 @@ export class Store {
   }
 
   /**
-   * Returns the cached result for a key, or evaluates the read and caches its result until a dependency changes.
+   * Returns the cached result for a key, or evaluates the read and caches its result until a
+   * dependency changes.
    *
    * @param cacheKey identifies the read and all of its arguments
    */

@@ -5,7 +5,9 @@ import { foldCase } from "./keys.ts";
 import { indexRow } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
-/** Returns the command that sets a key. Propose it only while the gate "system metadata" is open. */
+/**
+ * Returns the command that sets a key. Propose it only while the gate "system metadata" is open.
+ */
 export const systemMetadataCommand = (Key: string, Value: string): Command => ({
   type: "SystemMetadata",
   body: { Datacenter: "", Op: "upsert", Entry: { Key, Value, CreateIndex: 0, ModifyIndex: 0 } },

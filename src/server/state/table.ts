@@ -1,12 +1,16 @@
 /**
- * A table of the state store: records by primary key, with secondary indexes over the same records, and the numbers of records
- * with equal properties. Each write updates all of them. Keys and properties are pure functions of the record.
+ * A table of the state store: records by primary key, with secondary indexes over the same records,
+ * and the numbers of records with equal properties. Each write updates all of them. Keys and
+ * properties are pure functions of the record.
  */
 import { joinKey } from "./keys.ts";
 import { OrderedMap, OrderedSet, type Compare, type KeyOrder } from "./ordered-map.ts";
 import { sizeOfKey, sizeOfRecord } from "./record-size.ts";
 
-/** A property that several records can have, such as the name and a tag of a service. `list` is what `detail` encodes. */
+/**
+ * A property that several records can have, such as the name and a tag of a service. `list` is what
+ * `detail` encodes.
+ */
 export type Property = readonly [
   kind: string,
   name: string,
@@ -84,7 +88,10 @@ export class Table<R, I extends string = never> {
     for (const index of this.#indexes) if (index.name === name) return index.map;
     throw new Error(`no index ${name}`);
   }
-  /** The records that `TableSchema.queued` selects, in its order. The table must not change during the iteration. */
+  /**
+   * The records that `TableSchema.queued` selects, in its order. The table must not change during
+   * the iteration.
+   */
   get queue(): Iterable<R> {
     return this.#queue;
   }
@@ -127,7 +134,11 @@ export class Table<R, I extends string = never> {
     this.#schema.onPut?.(record);
     return previous;
   }
-  /** Undoes a write. @param previous undefined if there was no record */
+  /**
+   * Undoes a write.
+   *
+   * @param previous undefined if there was no record
+   */
   restore(key: string, previous: R | undefined): void {
     if (previous === undefined) this.remove(key);
     else this.putAt(key, previous);
@@ -164,7 +175,10 @@ export class Table<R, I extends string = never> {
     return this.#schema.indexes?.[index](record) ?? [];
   }
 
-  /** Builds the table again from its records, and returns the name of the first part that differs. For simulations. */
+  /**
+   * Builds the table again from its records, and returns the name of the first part that differs.
+   * For simulations.
+   */
   findMismatch(isEqual: (a: unknown, b: unknown) => boolean): string | undefined {
     const rebuilt = new Table(this.#schema);
     for (const record of this.#primary.values()) rebuilt.put(record);

@@ -1,6 +1,7 @@
 /**
- * The tables of the state store, and the index table with the Raft index at which each last changed. KV keys sort by
- * their bytes, all others by UTF-16 code units. Snapshots, restores, sizes and verification loop over the rows of `TABLES`.
+ * The tables of the state store, and the index table with the Raft index at which each last
+ * changed. KV keys sort by their bytes, all others by UTF-16 code units. Snapshots, restores, sizes
+ * and verification loop over the rows of `TABLES`.
  */
 import { intentionsOf } from "../../connect/intentions/index.ts";
 import { KeyComparator } from "../../go/index.ts";
@@ -37,7 +38,10 @@ export interface ServiceRecord {
 }
 
 interface TableRow<R, I extends string, X = string | undefined> extends TableSchema<R, I> {
-  /** The row of the index table that a change bumps, by its name in Consul's snapshots; undefined if there is none. */
+  /**
+   * The row of the index table that a change bumps, by its name in Consul's snapshots; undefined if
+   * there is none.
+   */
   readonly indexRow: X;
   /** Returns the index to which a restored record raises that row. Default: its `ModifyIndex`. */
   readonly modifyIndexOf?: (record: R) => number;
@@ -62,7 +66,11 @@ const table = <R, X extends string | undefined, I extends string = never>(
   row: TableRow<NoInfer<R>, I, X>,
 ): StoredTable<R, I, X> => ({ code, name, codec, ...row });
 
-/** Returns the schema of a table of `OpaqueRecord`s. @param secondaryKeyOf returns the keys in the secondary index, which leaves out "" */
+/**
+ * Returns the schema of a table of `OpaqueRecord`s.
+ *
+ * @param secondaryKeyOf returns the keys in the secondary index, which leaves out ""
+ */
 const opaque = (
   key: (record: OpaqueRecord) => string,
   secondaryKeyOf: (record: OpaqueRecord) => string | readonly string[] = () => "",
@@ -139,13 +147,17 @@ const SERVICES: TableRow<ServiceRecord, "byName" | "byMesh" | "byAddress", strin
     ...tagProperties(Service, Tags ?? []),
   ],
 };
-/** Kinds of the properties of instances: how many have a name and a kind, a name and a tag, or a name and a long list of tags, as JSON. */
+/**
+ * Kinds of the properties of instances: how many have a name and a kind, a name and a tag, or a
+ * name and a long list of tags, as JSON.
+ */
 export const counted = { kind: "kind", tag: "tag", tagList: "list of tags" };
 /** Counting a tag takes a microsecond. One write can delete instances with millions of them. */
 const COUNTED_TAGS_MAX = 16;
 function tagProperties(service: string, tags: readonly string[]): readonly Property[] {
-  if (tags.length > COUNTED_TAGS_MAX)
+  if (tags.length > COUNTED_TAGS_MAX) {
     return [[counted.tagList, service, JSON.stringify(tags), tags]];
+  }
   return tags.map((tag) => [counted.tag, service, tag]);
 }
 /** Returns the distinct addresses of the instance itself, not of its node. */
@@ -154,7 +166,9 @@ function addressesOf({ Address, TaggedAddresses }: NodeService): readonly string
   const tagged = Object.values(TaggedAddresses).map((one) => one.Address);
   return [...new Set([Address, ...tagged])].filter((address) => address !== "");
 }
-/** Returns the name of the service that the instance serves in the mesh; empty if it serves none. */
+/**
+ * Returns the name of the service that the instance serves in the mesh; empty if it serves none.
+ */
 function meshNames({ Kind, Service, Connect, Proxy }: NodeService): readonly string[] {
   if (Connect.Native) return [Service];
   return Kind === "connect-proxy" ? [Proxy.DestinationServiceName] : [];
@@ -299,8 +313,9 @@ export const TABLES = {
     ),
     onPut: decodeInAdvance((record) => {
       const entry = decodeStoredEntry(record);
-      if (entry?.Kind === "service-intentions")
+      if (entry?.Kind === "service-intentions") {
         intentionsOf(entry as ServiceIntentions).map(foldedNamesOf);
+      }
     }),
   }),
   federationStates: table(30, "FederationState", codecs.FEDERATION_STATE, {
@@ -346,7 +361,10 @@ type NamedTables = {
 
 export const TABLE_NAMES = Object.keys(TABLES) as TableName[];
 
-/** Returns the row of a table, for code that treats all records alike; undefined for the tables of registrations. */
+/**
+ * Returns the row of a table, for code that treats all records alike; undefined for the tables of
+ * registrations.
+ */
 export function storedTable(name: TableName): StoredTable<object, string> | undefined {
   if (name === "nodes" || name === "services" || name === "checks") return undefined;
   const row: { readonly codec: object } = TABLES[name];
@@ -356,7 +374,10 @@ export function storedTable(name: TableName): StoredTable<object, string> | unde
 const byName = (create: (name: TableName) => unknown): object =>
   Object.fromEntries(TABLE_NAMES.map((name) => [name, create(name)]));
 
-/** Names of rows in the index table, as in Consul's snapshots (`IndexEntry` in agent/consul/state/state_store.go). */
+/**
+ * Names of rows in the index table, as in Consul's snapshots (`IndexEntry` in
+ * agent/consul/state/state_store.go).
+ */
 export const indexRow = {
   ...(byName((name) => TABLES[name].indexRow) as Record<IndexedTableName, string>),
   aclBootstrap: "acl-token-bootstrap",
@@ -372,8 +393,9 @@ export interface Tables extends NamedTables {
   /** Consul's index table: the index of the last change by the name of the row (`indexRow`). */
   readonly indexes: OrderedMap<number>;
   /**
-   * The catalogs that were imported from other clusters, by the peer's folded name. Each has only nodes, services, checks and their
-   * indexes. No read of the tables above can return an imported record.
+   * The catalogs that were imported from other clusters, by the peer's folded name. Each has only
+   * nodes, services, checks and their indexes. No read of the tables above can return an imported
+   * record.
    */
   readonly imported: Map<string, Tables>;
 }
@@ -395,7 +417,11 @@ type Sized = readonly Pick<Table<unknown>, "sizeBytes">[];
 
 export const listTables = (tables: Tables): Sized => TABLE_NAMES.map((name) => tables[name]);
 
-/** Returns the estimated memory of all records, in bytes. @param listed the result of `listTables`, if the caller keeps it */
+/**
+ * Returns the estimated memory of all records, in bytes.
+ *
+ * @param listed the result of `listTables`, if the caller keeps it
+ */
 export function sizeOfTables(tables: Tables, listed: Sized = listTables(tables)): number {
   let sizeBytes = 0;
   for (const table of listed) sizeBytes += table.sizeBytes;
@@ -403,7 +429,11 @@ export function sizeOfTables(tables: Tables, listed: Sized = listTables(tables))
   return sizeBytes;
 }
 
-/** Returns the tables with the catalog of a peer, and creates them at their first use. @param peer "" for the local catalog */
+/**
+ * Returns the tables with the catalog of a peer, and creates them at their first use.
+ *
+ * @param peer "" for the local catalog
+ */
 export function tablesOfPeer(tables: Tables, peer: string): Tables {
   if (peer === "") return tables;
   const imported = tables.imported.get(foldCase(peer)) ?? emptyTables();

@@ -28,7 +28,10 @@ export function recordedCommands(testdata: Testdata): readonly RecordedCommand[]
     .map((fixture) => ({ ...fixture, bytes: testdata(fixture.file) }));
 }
 
-/** Converts a value to the form of the recordings: binary data as hex, and no keys that begin with `_`. */
+/**
+ * Converts a value to the form of the recordings: binary data as hex, and no keys that begin with
+ * `_`.
+ */
 export function plain(value: unknown): unknown {
   if (typeof value === "bigint") return Number(value);
   if (typeof value === "string") return plainText(value);

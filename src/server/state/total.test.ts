@@ -1,4 +1,7 @@
-/** A committed command has the same effect as on a Consul server, whatever its size. A Consul leader has none of Rollcall's limits. */
+/**
+ * A committed command has the same effect as on a Consul server, whatever its size. A Consul leader
+ * has none of Rollcall's limits.
+ */
 import { describe, expect, test } from "vitest";
 import {
   CONFIG_ENTRIES,

@@ -224,8 +224,9 @@ test("a transaction changes nothing, or has the same result as its operations on
         entries.map(({ Key, Value, Session, LockIndex }) => [Key, Value, Session, LockIndex]);
       // Single operations have other indexes, so these compare differently.
       const comparesIndexes = ops.some(({ KV }) => KV?.Verb.endsWith("cas"));
-      if (!comparesIndexes)
+      if (!comparesIndexes) {
         expect(bare(after)).toEqual(bare(oneByOne.store.snapshot().kv.rows.values()));
+      }
     }),
   );
 });

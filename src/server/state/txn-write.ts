@@ -1,9 +1,10 @@
 /**
- * Log command 8 Txn: operations on keys, nodes, services and checks, applied in order. Each sees the changes of the ones
- * before it. Either all of them take effect or none (Consul: agent/consul/state/txn.go).
+ * Log command 8 Txn: operations on keys, nodes, services and checks, applied in order. Each sees
+ * the changes of the ones before it. Either all of them take effect or none (Consul:
+ * agent/consul/state/txn.go).
  *
- * A failed operation does not end the transaction: the others still run, so that the response lists every error. Then
- * all changes are rolled back.
+ * A failed operation does not end the transaction: the others still run, so that the response lists
+ * every error. Then all changes are rolled back.
  */
 import { RollcallError, refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
@@ -43,9 +44,11 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
     OpIndex++;
     try {
       if (op.KV === null) for (const result of applyOtherOp(tx, op)) Results.push(result);
-      else
-        for (const KV of applyKvOp(tx, op.KV))
+      else {
+        for (const KV of applyKvOp(tx, op.KV)) {
           Results.push({ KV, Node: null, Service: null, Check: null });
+        }
+      }
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;
       Errors.push({ OpIndex, What: error.message });
@@ -63,11 +66,12 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
 const NO_RESULT: TxnResult = { KV: null, Node: null, Service: null, Check: null };
 
 function applyOtherOp(tx: WriteTx, op: TxnOp): readonly TxnResult[] {
-  if (op.Node !== null)
+  if (op.Node !== null) {
     return applyNodeOp(tx.ofPeer(op.Node.Node.PeerName), op.Node).map((Node) => ({
       ...NO_RESULT,
       Node,
     }));
+  }
   if (op.Service !== null) {
     return applyServiceOp(tx.ofPeer(op.Service.Service.PeerName), op.Service).map((Service) => ({
       ...NO_RESULT,
@@ -96,7 +100,8 @@ function applyInternalOp(tx: WriteTx, { Intention, Session }: TxnOp): void {
 type KvOperation = (tx: WriteTx, wanted: DirEntry) => readonly DirEntry[];
 
 /**
- * Returns an operation that applies a KVS command and returns the resulting entry without its value.
+ * Returns an operation that applies a KVS command and returns the resulting entry without its
+ * value.
  *
  * @param errorText for a command whose condition is not met
  */
@@ -174,8 +179,8 @@ type ServiceOp = NonNullable<TxnOp["Service"]>;
 type CheckOp = NonNullable<TxnOp["Check"]>;
 
 /**
- * A catalog record of a transaction, and the functions behind its verbs. `cas` and `delete-cas` compare ModifyIndex, where
- * 0 means that the record must not exist.
+ * A catalog record of a transaction, and the functions behind its verbs. `cas` and `delete-cas`
+ * compare ModifyIndex, where 0 means that the record must not exist.
  */
 interface CatalogRecord<R extends { readonly ModifyIndex: number }> {
   /** For error texts: `service "web" on node "n1"`. */
@@ -230,7 +235,10 @@ function applyServiceOp(
   });
 }
 
-/** Returns the error of any operation on a check without a node or an ID. Consul 1.8 refuses only to store such a check. */
+/**
+ * Returns the error of any operation on a check without a node or an ID. Consul 1.8 refuses only to
+ * store such a check.
+ */
 export const faultOfCheckKey = ({ Node, CheckID }: HealthCheck): string | undefined =>
   Node === "" || CheckID === ""
     ? "failed health check lookup: index error: object is missing a value for this index"
@@ -284,7 +292,10 @@ function applyVerb<R extends { readonly ModifyIndex: number }>(
   }
 }
 
-/** Consul drops the error of this write, and commits the rest of the transaction. The write fails before it changes anything. */
+/**
+ * Consul drops the error of this write, and commits the rest of the transaction. The write fails
+ * before it changes anything.
+ */
 function setIfValid<R extends { readonly ModifyIndex: number }>(
   target: CatalogRecord<R>,
 ): readonly R[] {

@@ -1,9 +1,9 @@
 /**
- * Tracks which reads depend on which parts of the state. A read records its dependencies. A write invalidates the
- * dependencies that it changed, and the registry calls every watch on them once.
+ * Tracks which reads depend on which parts of the state. A read records its dependencies. A write
+ * invalidates the dependencies that it changed, and the registry calls every watch on them once.
  *
- * Each row of the index table is a dependency, under Consul's name ("nodes", "service.web"). The functions below name
- * smaller parts, such as one key.
+ * Each row of the index table is a dependency, under Consul's name ("nodes", "service.web"). The
+ * functions below name smaller parts, such as one key.
  */
 import { PrefixTree, type PrefixNode } from "./prefix-tree.ts";
 
@@ -24,7 +24,11 @@ export const dependency = {
   changes: (): string => "recorded changes",
   /** Any change of an imported catalog. */
   imported: (): string => "imported catalogs",
-  /** The same dependency in the catalog that was imported from a peer. @param peer folded */
+  /**
+   * The same dependency in the catalog that was imported from a peer.
+   *
+   * @param peer folded
+   */
   ofPeer: (peer: string, name: string): string => `peer\0${peer}\0${name}`,
   nodeSessions: (node: string): string => `sessions of node\0${node}`,
 };
@@ -38,7 +42,10 @@ export interface Watch {
   readonly dependencies: readonly string[];
   /** Called once, after which the registry has removed the watch. */
   expire(): void;
-  /** Called once, when all watches that the same change affects have expired: whoever wakes may read any of them again. */
+  /**
+   * Called once, when all watches that the same change affects have expired: whoever wakes may read
+   * any of them again.
+   */
   wake(): void;
 }
 
@@ -90,7 +97,10 @@ export class WatchRegistry {
     for (const watch of found) watch.wake();
   }
 
-  /** Adds what a change of these KV keys invalidates, if it is watched: the keys themselves and their prefixes. */
+  /**
+   * Adds what a change of these KV keys invalidates, if it is watched: the keys themselves and
+   * their prefixes.
+   */
   addDependenciesOfKeys(keys: readonly string[], to: Set<string>): void {
     for (const key of keys) {
       const name = dependency.key(key);

@@ -1,6 +1,7 @@
 /**
- * The write transaction of one command: all of its changes or none. Every change of a table goes through it and is
- * recorded, so that a failed command can be rolled back. Only a commit invalidates cached results.
+ * The write transaction of one command: all of its changes or none. Every change of a table goes
+ * through it and is recorded, so that a failed command can be rolled back. Only a commit
+ * invalidates cached results.
  */
 import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { foldCase } from "./keys.ts";
@@ -9,7 +10,10 @@ import { TABLES, tablesOfPeer, type OpaqueTableName, type Tables } from "./table
 import type { ValueArena } from "./kv/value-arena.ts";
 import { dependency, type WatchRegistry } from "./watch-registry.ts";
 
-/** A key that cannot be locked for a while, because its holder's session was invalidated (Consul's `LockDelay`). */
+/**
+ * A key that cannot be locked for a while, because its holder's session was invalidated (Consul's
+ * `LockDelay`).
+ */
 export interface LockDelay {
   readonly key: string;
   readonly delayNs: number;
@@ -76,7 +80,11 @@ export class WriteTx {
     this.#changed = imported === undefined ? new Set() : imported.local.#changed;
   }
 
-  /** Returns the same transaction on the catalog of a peer. Its changes wake no local query. @param peer "" for the local catalog */
+  /**
+   * Returns the same transaction on the catalog of a peer. Its changes wake no local query.
+   *
+   * @param peer "" for the local catalog
+   */
   ofPeer(peer = ""): WriteTx {
     const { local, values, index } = this;
     if (peer === "") return local;
@@ -132,7 +140,10 @@ export class WriteTx {
     }
   }
 
-  /** Stores an opaque record with its CreateIndex and ModifyIndex, and bumps its row of the index table. */
+  /**
+   * Stores an opaque record with its CreateIndex and ModifyIndex, and bumps its row of the index
+   * table.
+   */
   putOpaque(name: OpaqueTableName, record: OpaqueRecord, index: number = this.index): void {
     const table = this.tables[name];
     this.put(table, {

@@ -1,4 +1,7 @@
-/** Answers a question from the merged rows of all servers. A record is "unused" only if no use of it can be missing. */
+/**
+ * Answers a question from the merged rows of all servers. A record is "unused" only if no use of it
+ * can be missing.
+ */
 import type { Authorizer } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import { formatTime, timeAt } from "../../go/index.ts";
@@ -18,7 +21,10 @@ import { UnseenUses, type UnseenUseSources } from "./unseen-uses.ts";
 import { dayOf, daysBefore, kindAndName, mergeUses, RESOLUTION_MS } from "./usage-table.ts";
 import type { LastUse, Row, UsageTable } from "./usage-table.ts";
 
-/** Bounds the memory of one report, because a list of keys has a verdict for each group. A longer list is refused, never cut. */
+/**
+ * Bounds the memory of one report, because a list of keys has a verdict for each group. A longer
+ * list is refused, never cut.
+ */
 const LISTED_KEYS_MAX = 100_000;
 
 const MERGED = "A server has merged rows to save memory, so a use of this name may be missing.";
@@ -42,14 +48,19 @@ export function concerns(
   if (Question !== "service" && Question !== "key" && Question !== "graph") return true;
   const [kind, name] = kindAndName(row.subject);
   if (kind === "other") return name === (Question === "key" ? "key" : "service");
-  if (Question !== "key")
+  if (Question !== "key") {
     return kind === "service" && (Question === "graph" || foldCase(name) === foldCase(Name));
+  }
   const group = keyGroupOf(Name);
   if (kind === "prefix" && group.startsWith(name)) return true;
   return (kind === "key" || kind === "prefix") && name.startsWith(group);
 }
 
-/** The caller may wait at each step. @param authorizer undefined if access control is disabled */
+/**
+ * The caller may wait at each step.
+ *
+ * @param authorizer undefined if access control is disabled
+ */
 export const buildReport = (
   query: UsageRequest,
   sources: ReportSources,
@@ -62,11 +73,15 @@ const minuteOf = (wallMs: number): string =>
 const later = (a: Row | undefined, b: Row | undefined): Row | undefined =>
   a === undefined || (b !== undefined && b.lastMs > a.lastMs) ? b : a;
 
-/** The leader also records the calls that other servers forward, but without their agent. Drops these rows if that server has recorded them too. */
+/**
+ * The leader also records the calls that other servers forward, but without their agent. Drops
+ * these rows if that server has recorded them too.
+ */
 function withoutRepeats(rows: readonly Row[]): readonly Row[] {
   const namedMs = new Map<string, number>();
-  for (const { agent, subject, lastMs } of rows)
+  for (const { agent, subject, lastMs } of rows) {
     if (agent !== "") namedMs.set(subject, Math.max(lastMs, namedMs.get(subject) ?? 0));
+  }
   return rows.filter(
     ({ agent, subject, lastMs }) =>
       agent !== "" || lastMs > (namedMs.get(subject) ?? 0) + RESOLUTION_MS,
@@ -79,11 +94,17 @@ class ReportBuilder {
   readonly #viewer: RowViewer;
   readonly #unseen: UnseenUses;
   readonly #gaps: string[];
-  /** The latest rows, by their subject and by `token ACCESSOR`. Services and accessors are in lowercase. */
+  /**
+   * The latest rows, by their subject and by `token ACCESSOR`. Services and accessors are in
+   * lowercase.
+   */
   readonly #latest = new Map<string, Row>();
   /** The lengths of the names of the subjects `prefix …`. */
   readonly #prefixLengths = new Set<number>();
-  /** The uses or the edges, by their JSON. Rows that differ only in what the caller may not see become one. */
+  /**
+   * The uses or the edges, by their JSON. Rows that differ only in what the caller may not see
+   * become one.
+   */
   readonly #shown = new Map<string, LastUse>();
 
   constructor(query: UsageRequest, sources: ReportSources, authorizer: Authorizer | undefined) {
@@ -124,8 +145,9 @@ class ReportBuilder {
         yield;
       }
     }
-    if (Question === "graph" && this.#isInPeriod(this.#latest.get("other service")))
+    if (Question === "graph" && this.#isInPeriod(this.#latest.get("other service"))) {
       this.#gaps.push("A server has merged rows to save memory, so edges may be missing.");
+    }
     const shown = [...this.#shown].toSorted(([, a], [, b]) => b.lastMs - a.lastMs);
     return {
       Verdicts:
@@ -164,7 +186,10 @@ class ReportBuilder {
     return Math.ceil(this.#query.PeriodMs / DAY_MS);
   }
 
-  /** A row can be one step of `RESOLUTION_MS` older than its last call, and another for each of a wrong clock and `withoutRepeats`. */
+  /**
+   * A row can be one step of `RESOLUTION_MS` older than its last call, and another for each of a
+   * wrong clock and `withoutRepeats`.
+   */
   #isInPeriod(use: LastUse | undefined): boolean {
     const startMs = this.#sources.nowMs - this.#query.PeriodMs;
     return use !== undefined && use.lastMs + 3 * RESOLUTION_MS >= startMs;
@@ -180,8 +205,9 @@ class ReportBuilder {
     const [kind, name] = kindAndName(row.subject);
     if (kind === "prefix") this.#prefixLengths.add(name.length);
     const subject = kind === "service" ? foldCase(row.subject) : row.subject;
-    for (const key of [subject, `token ${foldCase(row.accessor)}`])
+    for (const key of [subject, `token ${foldCase(row.accessor)}`]) {
       this.#latest.set(key, later(this.#latest.get(key), row) ?? row);
+    }
   }
 
   #show(row: Row): void {
@@ -191,7 +217,10 @@ class ReportBuilder {
     this.#shown.set(key, mergeUses(this.#shown.get(key) ?? row, row));
   }
 
-  /** @param unseenUse a method of `UnseenUses`. It can be expensive, and is called only for a record without a use. */
+  /**
+   * @param unseenUse a method of `UnseenUses`. It can be expensive, and is called only for a record
+   *   without a use.
+   */
   #verdict(
     Kind: UsageKind,
     Name: string,
@@ -223,8 +252,9 @@ class ReportBuilder {
     const { Name } = this.#query;
     const { acl } = this.#sources.view();
     const unseen = this.#unseen;
-    if (kind === "service")
+    if (kind === "service") {
       return this.#verdict(kind, Name, "", last, () => unseen.ofService(Name));
+    }
     if (kind === "key") {
       const group = keyGroupOf(Name);
       return this.#verdict(kind, group, "", last, () => unseen.ofPrefix(Name, group));
@@ -285,18 +315,21 @@ class ReportBuilder {
         | undefined;
       if (key === undefined) return;
       const group = keyGroupOf(key);
-      // Continues at the end of a folder. Only keys with the greatest character follow there, and they are visited one by one.
+      // Continues at the end of a folder. Only keys with the greatest character follow there, and
+      // they are visited one by one.
       const isFolder = key !== group;
       after = isFolder && !key.startsWith(`${group}\u{10FFFF}`) ? `${group}\u{10FFFF}` : key;
       if (group === previous || this.#viewer.subject(`key ${group}`) === HIDDEN) continue;
       previous = group;
       let last = this.#latest.get(`key ${group}`);
-      for (const length of this.#prefixLengths)
+      for (const length of this.#prefixLengths) {
         last = later(last, this.#latest.get(`prefix ${group.slice(0, length)}`));
+      }
       const ofKeys = (): string =>
         group.endsWith("/") ? this.#unseen.ofPrefix(group) : this.#unseen.ofKey(group);
-      if (verdicts.push(this.#verdict("key", group, "", last, ofKeys)) > countMax)
+      if (verdicts.push(this.#verdict("key", group, "", last, ofKeys)) > countMax) {
         throw refused(`The list has more than ${LISTED_KEYS_MAX} groups of keys. Select a prefix`);
+      }
     }
   }
 }

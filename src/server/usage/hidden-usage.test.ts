@@ -1,6 +1,7 @@
 /**
- * A report tells a token nothing that it may not read. Two clusters differ only in what a random policy hides, and both must give that token
- * equal reports (noninterference: Goguen and Meseguer, 1982). `POLICIES` sets the number of policies.
+ * A report tells a token nothing that it may not read. Two clusters differ only in what a random
+ * policy hides, and both must give that token equal reports (noninterference: Goguen and Meseguer,
+ * 1982). `POLICIES` sets the number of policies.
  */
 import { expect, test } from "vitest";
 import {
@@ -50,7 +51,10 @@ function drawRules(random: SimRandom): string {
   return [...lines, random.chance(0.5) ? 'acl = "read"' : ""].join("\n");
 }
 
-/** Returns the reports for all questions. With `isAltered`, each hidden name is another one, and there are more hidden records and uses. */
+/**
+ * Returns the reports for all questions. With `isAltered`, each hidden name is another one, and
+ * there are more hidden records and uses.
+ */
 function reportsOf(
   seed: number,
   authorizer: Authorizer,
@@ -115,9 +119,11 @@ function reportsOf(
     };
   });
   // With `acl:read`, the caller may know when a token was used, whatever for.
-  for (const kind of hidesTokens ? (["service", "key"] as const) : [])
-    for (const name of hiddenOf(kind))
+  for (const kind of hidesTokens ? (["service", "key"] as const) : []) {
+    for (const name of hiddenOf(kind)) {
       rows.push({ ...(rows[0] as Row), subject: `${kind} ${name}`, lastMs: NOW_MS });
+    }
+  }
   const servers = [{ name: draw("node"), problem: pick(random, ["", "", "does not answer"]) }];
 
   const questions: (readonly [UsageRequest["Question"], string])[] = [
@@ -153,9 +159,11 @@ function reportsOf(
         createAuthorizer(policiesOfToken(store.view().acl, token, "dc1"), "deny"),
     };
     const steps = buildReport(query, { ...sources, view: () => store.view() }, authorizer);
-    for (let step = steps.next(); ; step = steps.next())
-      if (step.done === true)
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) {
         return `${Question} ${Name}: ${JSON.stringify(step.value, (_, value: unknown) => (typeof value === "bigint" ? `${value}` : value))}`;
+      }
+    }
   });
 }
 
@@ -202,8 +210,9 @@ test("a policy without tokens is unknown if there are other datacenters", () => 
     const access = { requiresKeyList: false, authorizerOf: () => undefined };
     const view = () => store.view();
     const steps = buildReport(query, { ...sources, ...times, ...access, view }, undefined);
-    for (let step = steps.next(); ; step = steps.next())
+    for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) return step.value.Verdicts?.[0]?.Verdict;
+    }
   });
   expect(verdicts).toEqual(["unused", "unknown"]);
 });

@@ -1,4 +1,7 @@
-/** Describes rows as far as a caller may see them: a subject needs its read permission, a token `acl:read`, and an agent `node:read`. */
+/**
+ * Describes rows as far as a caller may see them: a subject needs its read permission, a token
+ * `acl:read`, and an agent `node:read`.
+ */
 import type { Authorizer } from "../../acl/index.ts";
 import { CONSUL_SERVICE, foldCase, type Use, type UsageEdge } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
@@ -74,7 +77,9 @@ export class RowViewer {
     };
   }
 
-  /** Returns undefined for a service that the caller may not read, and for one that looks up itself. */
+  /**
+   * Returns undefined for a service that the caller may not read, and for one that looks up itself.
+   */
   edge(row: Row): Pick<UsageEdge, "FromKind" | "From" | "To"> | undefined {
     const [, To] = kindAndName(row.subject);
     if (!this.mayRead("service", To)) return undefined;

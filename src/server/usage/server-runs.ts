@@ -1,9 +1,11 @@
 /**
- * Decides whether a table is complete. A run is the time from the start of a server to its stop. Each server tells the others of its run
- * when it starts, and passes on the runs that it knows. So the cluster notices a run whose rows were lost, even if that server is gone.
+ * Decides whether a table is complete. A run is the time from the start of a server to its stop.
+ * Each server tells the others of its run when it starts, and passes on the runs that it knows. So
+ * the cluster notices a run whose rows were lost, even if that server is gone.
  *
- * The rows of a run are complete if the run still answers, or if it has stopped in order and its rows are in the table. Any other run is
- * a gap. Each period ends now, so only the end of a gap matters.
+ * The rows of a run are complete if the run still answers, or if it has stopped in order and its
+ * rows are in the table. Any other run is a gap. Each period ends now, so only the end of a gap
+ * matters.
  */
 
 /** Servers save their tables, and note which servers still exist, this often. */
@@ -23,7 +25,8 @@ export interface Run {
    * - `open`: it has been announced, and may not have stopped.
    * - `saved`: it has stopped, and the table has all its rows.
    * - `silent`: it stands for a server that cannot record, such as Consul.
-   * - `unannounced`: it stands for a server that was seen before any of its runs. It is no gap if such a run becomes known.
+   * - `unannounced`: it stands for a server that was seen before any of its runs. It is no gap if
+   *   such a run becomes known.
    */
   readonly state: "open" | "saved" | "silent" | "unannounced";
 }
@@ -57,11 +60,15 @@ export class ServerRuns implements KnownRuns {
     this.#runs.set(run.id, { ...run, startMs, seenMs: Math.max(run.seenMs, known.seenMs), state });
   }
 
-  /** @param rows whether the table has also received the rows of the sender. Without them, its saved runs are not complete here. */
+  /**
+   * @param rows whether the table has also received the rows of the sender. Without them, its saved
+   *   runs are not complete here.
+   */
   merge({ runs, floorMs }: KnownRuns, rows: "with rows" | "without rows"): void {
     this.floorMs = Math.max(this.floorMs, floorMs);
-    for (const run of runs)
+    for (const run of runs) {
       this.add(run.state === "saved" && rows === "without rows" ? { ...run, state: "open" } : run);
+    }
     for (const { id, startMs } of this.runs.slice(0, -RUNS_MAX)) {
       const run = this.#runs.get(id) as Run;
       this.floorMs = Math.max(this.floorMs, startMs, this.#endOf(run));
@@ -84,7 +91,11 @@ export class ServerRuns implements KnownRuns {
     this.add({ ...(this.latestOf(serverId) ?? this.#runs.get(id) ?? first), seenMs: nowMs });
   }
 
-  /** Returns the runs that may lack rows, each with the latest time of such a row. @param answering the IDs of the runs that have sent their rows */
+  /**
+   * Returns the runs that may lack rows, each with the latest time of such a row.
+   *
+   * @param answering the IDs of the runs that have sent their rows
+   */
   gaps(answering: ReadonlySet<string>): readonly (Run & { readonly endMs: number })[] {
     const { runs } = this;
     const isAnnounced = ({ serverId, startMs }: Run): boolean =>
@@ -103,8 +114,9 @@ export class ServerRuns implements KnownRuns {
   #endOf({ serverId, startMs, seenMs }: Run): number {
     let nextMs = Infinity;
     for (const other of this.#runs.values()) {
-      if (isReal(other) && other.serverId === serverId && other.startMs > startMs)
+      if (isReal(other) && other.serverId === serverId && other.startMs > startMs) {
         nextMs = Math.min(nextMs, other.startMs);
+      }
     }
     return nextMs === Infinity ? seenMs + SAVE_INTERVAL_MS : nextMs;
   }

@@ -1,8 +1,9 @@
 /**
  * The record of usage on one server: its table, its file, and its exchange with the other servers.
  *
- * A server tells the others of its run when it starts, and copies their rows if it has no file. When it stops, it saves its rows, and also
- * hands them to another server, because it may never return. A report merges the rows of all servers.
+ * A server tells the others of its run when it starts, and copies their rows if it has no file.
+ * When it stops, it saves its rows, and also hands them to another server, because it may never
+ * return. A report merges the rows of all servers.
  */
 import { join } from "node:path";
 import type { ResolvedToken } from "../../acl/index.ts";
@@ -78,14 +79,20 @@ export class ServerUsage implements AsyncDisposable {
   readonly #withTable = sequence();
   /** Each report has a copy of the rows of all servers, so only one is built at a time. */
   readonly #withReport = sequence();
-  /** The last report that each caller has requested, by the accessor ID of its token, until that report is finished. */
+  /**
+   * The last report that each caller has requested, by the accessor ID of its token, until that
+   * report is finished.
+   */
   readonly #lastReports = new Map<string, Promise<UsageReport>>();
   readonly #withDisk = sequence();
   /** The IDs of the other servers that have not left the pool. */
   readonly #present = new Set<string>();
   /** The IDs of the servers that know of this run. */
   readonly #informed = new Set<string>();
-  /** The IDs of the servers whose rows were copied. Undefined if this server has started with its own rows. */
+  /**
+   * The IDs of the servers whose rows were copied. Undefined if this server has started with its
+   * own rows.
+   */
   #copied: Set<string> | undefined = new Set();
   readonly #stopped = new AbortController();
   #run: Run;
@@ -119,8 +126,9 @@ export class ServerUsage implements AsyncDisposable {
     this.#run = { ...this.#run, id: `${startMs}-${this.#run.id}`, startMs, seenMs: startMs };
     this.#runs.add(this.#run);
     // A file without this run would look complete after a crash.
-    if (this.#path !== undefined && !(await this.#save()))
+    if (this.#path !== undefined && !(await this.#save())) {
       await platform.disk.remove(this.#path).catch((error) => this.#warn("delete", error));
+    }
     this.#saveTimer = every(platform.clock, SAVE_INTERVAL_MS, () => {
       this.#informed.clear();
       this.#noteServers();
@@ -142,7 +150,10 @@ export class ServerUsage implements AsyncDisposable {
     this.#informSoon();
   }
 
-  /** Announces this run, if that is still due. It needs the token of the servers, so call it when the leader or the condition changes. */
+  /**
+   * Announces this run, if that is still due. It needs the token of the servers, so call it when
+   * the leader or the condition changes.
+   */
   announce(): void {
     this.#informSoon();
   }
@@ -160,7 +171,10 @@ export class ServerUsage implements AsyncDisposable {
     await this.#withTable(() => this.#read(Table, this.#table, this.#runs));
   }
 
-  /** Each token has at most one report in the common queue, so that the requests of one token cannot keep the others waiting. */
+  /**
+   * Each token has at most one report in the common queue, so that the requests of one token cannot
+   * keep the others waiting.
+   */
   report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport> {
     const accessor = caller?.accessor ?? "";
     const enqueue = (): Promise<UsageReport> => this.#enqueueReport(query, signal, caller);
@@ -182,8 +196,9 @@ export class ServerUsage implements AsyncDisposable {
       const [table, runs, answering] = [new UsageTable(), new ServerRuns(), new Set<string>()];
       /** By the ID of each server. The problem is "" if the server has sent its rows. */
       const servers = new Map<string, Readonly<{ name: string; problem: string }>>();
-      for (const id of raftIds())
+      for (const id of raftIds()) {
         servers.set(id, { name: id, problem: "is not in the gossip pool" });
+      }
       const ask = async (id: string, name: string, fetch: () => Promise<string>): Promise<void> => {
         const askedMs = this.#nowMs;
         let problem = "";
@@ -192,8 +207,9 @@ export class ServerUsage implements AsyncDisposable {
           const answeredMs = this.#nowMs;
           const { runId, nowMs } = await this.#read(text, table, runs);
           answering.add(runId);
-          if (nowMs < askedMs - RESOLUTION_MS || nowMs > answeredMs + RESOLUTION_MS)
+          if (nowMs < askedMs - RESOLUTION_MS || nowMs > answeredMs + RESOLUTION_MS) {
             problem = "has a clock that differs by more than a minute";
+          }
           if (runId === "") problem = "has usage.enabled = false";
         } catch (error) {
           const fields = { server: name, error: messageOf(error) };
@@ -289,7 +305,11 @@ export class ServerUsage implements AsyncDisposable {
     return [...lines, this.#summary()];
   }
 
-  /** Adds the rows of a text, and then its runs. @throws {Error} if the text is invalid */
+  /**
+   * Adds the rows of a text, and then its runs.
+   *
+   * @throws {Error} if the text is invalid
+   */
   async #read(text: string, table: UsageTable, runs: ServerRuns): Promise<Summary> {
     const { summary, lines } = decodeTable(text);
     for (const rows of lines) {
@@ -311,7 +331,8 @@ export class ServerUsage implements AsyncDisposable {
       return await call();
     } catch (error) {
       if (!(error instanceof RollcallError && error.code === "request/forbidden")) throw error;
-      // Each election replaces the token of the servers, and the other server may have applied that first.
+      // Each election replaces the token of the servers, and the other server may have applied that
+      // first.
       await pause(platform.clock, TOKEN_DELAY_MS, this.#stopped.signal);
       return call();
     }
@@ -322,11 +343,15 @@ export class ServerUsage implements AsyncDisposable {
     this.#runs.add({ id: `silent ${id}`, serverId: id, name, ...times, state: "silent" });
   }
 
-  /** Notes that the servers of the cluster may still receive calls, also those that this one cannot reach. */
+  /**
+   * Notes that the servers of the cluster may still receive calls, also those that this one cannot
+   * reach.
+   */
   #noteServers(): void {
     const { servers, raftIds } = this.#options;
-    for (const server of [...servers(), ...raftIds().map((id) => ({ id, name: id }))])
+    for (const server of [...servers(), ...raftIds().map((id) => ({ id, name: id }))]) {
       this.#runs.markSeen(server, this.#nowMs);
+    }
   }
 
   /** Tells the other servers of this run, and repeats that until each has answered. */
@@ -364,7 +389,10 @@ export class ServerUsage implements AsyncDisposable {
     return true;
   }
 
-  /** Sends the rows to the first server that takes them. The runs go last, because they say that the rows are complete. */
+  /**
+   * Sends the rows to the first server that takes them. The runs go last, because they say that the
+   * rows are complete.
+   */
   async #handOver(lines: readonly string[]): Promise<void> {
     const withoutRuns = encodeSummary({ runs: [], floorMs: 0, runId: "", nowMs: 0 });
     const texts = lines.map((line, at) =>

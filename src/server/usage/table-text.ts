@@ -1,6 +1,7 @@
 /**
- * A table as text, in its file and between servers. Each line is JSON, so that a server can do other work between two lines. All lines
- * but the last have rows. The last line has the `Summary`, so a text that was cut off is invalid.
+ * A table as text, in its file and between servers. Each line is JSON, so that a server can do
+ * other work between two lines. All lines but the last have rows. The last line has the `Summary`,
+ * so a text that was cut off is invalid.
  */
 import type { KnownRuns, Run } from "./server-runs.ts";
 import type { Row } from "./usage-table.ts";
@@ -43,8 +44,9 @@ export function decodeTable(text: string): { summary: Summary; lines: Iterable<r
     summary.format !== FORMAT ||
     typeof summary.floorMs !== "number" ||
     !summary.runs.every(isRun)
-  )
+  ) {
     throw new Error("the table of usage is incomplete, or has another format");
+  }
   return { summary, lines: decodeRows(lines) };
 }
 

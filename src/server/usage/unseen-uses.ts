@@ -1,4 +1,7 @@
-/** Finds the reasons why a record may be in use although no server has received a call for it. Each method returns "" if there is none. */
+/**
+ * Finds the reasons why a record may be in use although no server has received a call for it. Each
+ * method returns "" if there is none.
+ */
 import type { Authorizer } from "../../acl/index.ts";
 import { foldCase, type AclToken } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
@@ -62,7 +65,10 @@ export class UnseenUses {
     return this.#sources.hasOtherDatacenters && !token.Local ? TOKEN_ELSEWHERE : "";
   }
 
-  /** @param isDeletedTokenUsed whether the period has a use by a deleted token. The rows do not tell which policies such a token had. */
+  /**
+   * @param isDeletedTokenUsed whether the period has a use by a deleted token. The rows do not tell
+   *   which policies such a token had.
+   */
   ofPolicy(id: string, tokens: readonly AclToken[], isDeletedTokenUsed: boolean): string {
     if (this.#sources.view().acl.policy(id) === undefined) return NOT_FOUND;
     if (isDeletedTokenUsed) return DELETED_TOKEN;

@@ -11,7 +11,10 @@ import { RESOLUTION_MS, UsageTable } from "./usage-table.ts";
 
 const MIDNIGHT_MS = 20_000 * DAY_MS;
 
-/** Returns a store with one key, and a function that reads that key at a time of the day and returns the last use of its row. */
+/**
+ * Returns a store with one key, and a function that reads that key at a time of the day and returns
+ * the last use of its row.
+ */
 function setUp() {
   const [store, table] = [new Store(), new UsageTable()];
   store.apply(1, kvs("set", "app/config/port"));

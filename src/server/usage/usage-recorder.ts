@@ -1,4 +1,7 @@
-/** Turns the calls that a server receives into rows. Unknown tokens, denied calls and names that do not exist create none. */
+/**
+ * Turns the calls that a server receives into rows. Unknown tokens, denied calls and names that do
+ * not exist create none.
+ */
 import type { Authorizer, ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import type { PreparedQuery } from "../../model/index.ts";
@@ -15,10 +18,16 @@ const LOCAL_SOURCES: ReadonlySet<string> = new Set(["", "127.0.0.1", "::1"]);
 /** Without an authorizer, each call that has not failed is allowed. */
 type Caller = Pick<ResolvedToken, "accessor"> & { readonly authorizer?: Authorizer };
 const WITHOUT_ACLS: Caller = { accessor: "" };
-/** A secondary datacenter without token replication would have to ask the primary one for each accessor. */
+/**
+ * A secondary datacenter without token replication would have to ask the primary one for each
+ * accessor.
+ */
 const UNRESOLVED: Caller = { accessor: MANY };
 
-/** Returns whether the rules allow the name of a subject. A token can also read single keys of a group for which this is false. */
+/**
+ * Returns whether the rules allow the name of a subject. A token can also read single keys of a
+ * group for which this is false.
+ */
 function mayRead(authorizer: Authorizer, subject: string): boolean {
   const resource = subject.startsWith("service ") ? "service" : "key";
   return authorizer.allows(resource, subject.slice(subject.indexOf(" ") + 1), "read");
@@ -35,7 +44,10 @@ interface UsageRecorderOptions {
 }
 
 export class UsageRecorder implements UsageSink {
-  /** The rows of the calls that wait now have this `watchRound`. Rows from other servers have 0 or 1. */
+  /**
+   * The rows of the calls that wait now have this `watchRound`. Rows from other servers have 0 or
+   * 1.
+   */
   round = 2;
   readonly #options: UsageRecorderOptions;
   readonly #waiting = new Set<UsingCall>();
@@ -109,9 +121,10 @@ export class UsageRecorder implements UsageSink {
   }
 
   /**
-   * Updates a row that was already used today, which is the usual case. Returns false if the call needs all checks of a new row.
-   * It does not search the state for the subject, because that search would be a third of the cost of recording. So the calls for a
-   * deleted subject still count until the end of the day.
+   * Updates a row that was already used today, which is the usual case. Returns false if the call
+   * needs all checks of a new row. It does not search the state for the subject, because that
+   * search would be a third of the cost of recording. So the calls for a deleted subject still
+   * count until the end of the day.
    */
   #renew(call: UsingCall, use: LastUse, subject: string, authorizer?: Authorizer): boolean {
     const nowMs = Math.floor(this.#options.clock.wallMs());

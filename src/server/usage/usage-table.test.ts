@@ -23,8 +23,9 @@ const namesOf = (table: UsageTable, accessor: string): string[] =>
 
 test("keeps one bit for each of the last 90 days, in any order of the uses", () => {
   const table = new UsageTable();
-  for (const daysAgo of [3, 200, 0, 90, 89, 3])
+  for (const daysAgo of [3, 200, 0, 90, 89, 3]) {
     table.add(row("t", "node a", "service web", daysAgo));
+  }
   expect(table.rowsOf("t")).toMatchObject([{ lastMs: NOW_MS, days: (1n << 89n) | 0b1001n }]);
 });
 
@@ -46,8 +47,9 @@ test("a token keeps its last use without any memory, and after 90 days", () => {
   const [full, old] = [new UsageTable(0), new UsageTable()];
   for (const table of [full, old]) table.add(row("t", "node a", "service web", 400));
   Array.from(old.expire(NOW_MS, () => false));
-  for (const table of [full, old])
+  for (const table of [full, old]) {
     expect(table.rowsOf("t")).toEqual([row("t", "*", "other service", 400)]);
+  }
 });
 
 test("the deleted tokens that were used last keep their rows, and the others become one", () => {
@@ -61,7 +63,8 @@ test("the deleted tokens that were used last keep their rows, and the others bec
 test("the fleet of R14 with 2,000 agents fits the share of a server with 1 GiB", () => {
   const shareBytes = testMemory(256 * MIB).cache("usage");
   const table = new UsageTable(shareBytes);
-  // Each agent has its own token, calls without a subject, and watches one popular service and three others.
+  // Each agent has its own token, calls without a subject, and watches one popular service and
+  // three others.
   for (let at = 0; at < 2000; at += 1) {
     const subjects = [
       "",

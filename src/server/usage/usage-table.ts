@@ -1,8 +1,9 @@
 /**
  * The last uses, in bounded memory: one row for each token, agent and subject.
  *
- * The table never deletes a use. It merges rows into ones that say less: the agents of a token into `MANY`, and its subjects into
- * "other service", "other key" and "other query". So each token keeps its last use, and a report can tell which subjects may be missing.
+ * The table never deletes a use. It merges rows into ones that say less: the agents of a token into
+ * `MANY`, and its subjects into "other service", "other key" and "other query". So each token keeps
+ * its last use, and a report can tell which subjects may be missing.
  */
 import { DAY_MS, USAGE_DAYS } from "../../model/index.ts";
 
@@ -19,16 +20,26 @@ export const VISIT = "visit ";
 /** Measured on Node 24, without the characters of the names. */
 const ROW_BYTES = 224;
 const AGENT_BYTES = 288;
-/** A token with only merged rows. The share does not include these, because their number is that of the tokens in the state. */
+/**
+ * A token with only merged rows. The share does not include these, because their number is that of
+ * the tokens in the state.
+ */
 const TOKEN_BYTES = 1024;
-/** A full table is merged down to this part of its share, so that not each new row causes a merge. */
+/**
+ * A full table is merged down to this part of its share, so that not each new row causes a merge.
+ */
 const MERGED_RATIO = 0.95;
-/** The part of the share in which deleted tokens keep their own rows. Logins create and delete tokens all the time. */
+/**
+ * The part of the share in which deleted tokens keep their own rows. Logins create and delete
+ * tokens all the time.
+ */
 const DELETED_RATIO = 0.25;
 
 export interface LastUse {
   lastMs: number;
-  /** Bit N is set if there was a use N days before the day of `lastMs`. Days begin at midnight UTC. */
+  /**
+   * Bit N is set if there was a use N days before the day of `lastMs`. Days begin at midnight UTC.
+   */
   days: bigint;
   isDns: boolean;
   /** The last round of `UsageRecorder` in which a call was waiting; 0 for none. */
@@ -78,7 +89,10 @@ const withoutDetails = (row: Row): Row => ({
   subject: otherSubjectOf(row.subject),
 });
 
-/** A part of a text would keep the whole request in memory. The copy is no slice either, because V8 compares slices slowly. */
+/**
+ * A part of a text would keep the whole request in memory. The copy is no slice either, because V8
+ * compares slices slowly.
+ */
 const copyOf = (text: string): string => JSON.parse(JSON.stringify(text)) as string;
 
 export class UsageTable {
@@ -109,32 +123,39 @@ export class UsageTable {
     );
   }
 
-  /** Merges the rows that no period can include, and those of the deleted tokens that do not fit. The caller may wait at each step. */
+  /**
+   * Merges the rows that no period can include, and those of the deleted tokens that do not fit.
+   * The caller may wait at each step.
+   */
   *expire(nowMs: number, isDeleted: (accessor: string) => boolean): Generator<void, void> {
     const isExpired = ({ lastMs }: LastUse): boolean => lastMs < nowMs - (USAGE_DAYS + 1) * DAY_MS;
     const deleted: { readonly accessor: string; readonly lastMs: number }[] = [];
     for (const accessor of this.accessors()) {
       const rows = this.rowsOf(accessor);
-      if (rows.some(isExpired))
+      if (rows.some(isExpired)) {
         this.#rewrite(accessor, (row) => (isExpired(row) ? withoutDetails(row) : row));
-      if (accessor !== "" && accessor !== MANY && isDeleted(accessor))
+      }
+      if (accessor !== "" && accessor !== MANY && isDeleted(accessor)) {
         deleted.push({ accessor, lastMs: rows.reduce((ms, row) => Math.max(ms, row.lastMs), 0) });
+      }
       yield;
     }
     let deletedBytes = 0;
     for (const { accessor, lastMs } of deleted.toSorted((a, b) => b.lastMs - a.lastMs)) {
       deletedBytes += TOKEN_BYTES + (this.#tokens.get(accessor)?.sizeBytes ?? 0);
       const isOld = lastMs < nowMs - USAGE_DAYS * DAY_MS;
-      if (isOld || deletedBytes > DELETED_RATIO * this.#maxBytes)
+      if (isOld || deletedBytes > DELETED_RATIO * this.#maxBytes) {
         this.#rewrite(accessor, (row) => ({ ...row, accessor: MANY }));
+      }
       yield;
     }
   }
 
   #put({ accessor, agent, subject, lastMs, days, isDns, watchRound }: Row): void {
     let token = this.#tokens.get(accessor);
-    if (token === undefined)
+    if (token === undefined) {
       this.#tokens.set(accessor, (token = { byAgent: new Map(), sizeBytes: 0 }));
+    }
     let addedBytes = 0;
     let uses = token.byAgent.get(agent);
     if (uses === undefined) {
@@ -159,7 +180,10 @@ export class UsageTable {
     for (const row of rows) this.#put(change(row));
   }
 
-  /** Starts with the token that has the most rows, so that one caller cannot displace the rows of another. */
+  /**
+   * Starts with the token that has the most rows, so that one caller cannot displace the rows of
+   * another.
+   */
   #mergeLargest(): void {
     const sizeOf = (accessor = ""): number => this.#tokens.get(accessor)?.sizeBytes ?? 0;
     const largestFirst = this.accessors().toSorted((a, b) => sizeOf(b) - sizeOf(a));

@@ -1,13 +1,16 @@
 /**
- * Compares the replicated state of all servers once. Any Rollcall server can coordinate this, even under a Consul leader.
+ * Compares the replicated state of all servers once. Any Rollcall server can coordinate this, even
+ * under a Consul leader.
  *
  * 1. All Rollcall servers start to record their changes, and report their indexes.
  * 2. Each server hashes its state as it was at the highest of these indexes.
  * 3. The coordinator compares each state with its own, and reads the records of the pages that differ.
- * 4. The coordinator compares a stale snapshot of each Consul server with its own state at the index of that snapshot.
+ * 4. The coordinator compares a stale snapshot of each Consul server with its own state at the index
+ *    of that snapshot.
  *
- * Consul servers cannot be read at a chosen index, so they cannot be compared with each other directly. Two servers therefore
- * count as equal if they differ from the coordinator in the same way.
+ * Consul servers cannot be read at a chosen index, so they cannot be compared with each other
+ * directly. Two servers therefore count as equal if they differ from the coordinator in the same
+ * way.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import type { ReplicaRequest, SkipsType, TableHashes } from "../../model/index.ts";
@@ -54,35 +57,48 @@ export interface CompareRequest {
 export interface ComparedServer {
   readonly server: VerifiedServer;
   readonly index: number;
-  /** The first record in which this server differs from the first compared server; undefined if their states are equal. */
+  /**
+   * The first record in which this server differs from the first compared server; undefined if
+   * their states are equal.
+   */
   readonly difference: Difference | undefined;
   /**
-   * A text that is the same for servers with equal states. The state whose text a majority of the voters shares counts as
-   * correct. Undefined for a Consul server whose difference cannot be judged, for example because its snapshots leave out auth
-   * methods.
+   * A text that is the same for servers with equal states. The state whose text a majority of the
+   * voters shares counts as correct. Undefined for a Consul server whose difference cannot be
+   * judged, for example because its snapshots leave out auth methods.
    */
   readonly group: string | undefined;
-  /** The hashes of the server's tables. Undefined for a Consul server, because it is compared at another index. */
+  /**
+   * The hashes of the server's tables. Undefined for a Consul server, because it is compared at
+   * another index.
+   */
   readonly tables: readonly TableHashes[] | undefined;
 }
 
 export interface Comparison {
   /** The Raft index at which the Rollcall servers were compared. */
   readonly index: number;
-  /** The servers that could be compared. The server that runs the comparison is the first, unless it has no usable state. */
+  /**
+   * The servers that could be compared. The server that runs the comparison is the first, unless it
+   * has no usable state.
+   */
   readonly compared: readonly ComparedServer[];
   readonly failures: readonly { readonly server: VerifiedServer; readonly error: string }[];
 }
 
 export const CALL_TIMEOUT = { timeoutMs: 10_000 } as const;
 /**
- * How many times a snapshot is requested from a Consul server. This server can reconstruct its own state only from the Raft index
- * at which the comparison began. A snapshot of a lagging Consul server can be older than that, so it is requested again.
+ * How many times a snapshot is requested from a Consul server. This server can reconstruct its own
+ * state only from the Raft index at which the comparison began. A snapshot of a lagging Consul
+ * server can be older than that, so it is requested again.
  */
 const SNAPSHOT_ATTEMPTS = 3;
 const SNAPSHOT_DELAY_MS = 300;
 
-/** A Rollcall server that has started to record its changes, and so can hash its state at any index from `firstIndex` on. */
+/**
+ * A Rollcall server that has started to record its changes, and so can hash its state at any index
+ * from `firstIndex` on.
+ */
 interface Replica {
   readonly server: VerifiedServer;
   readonly firstIndex: number;
@@ -95,7 +111,10 @@ export async function compareServers(
 ): Promise<Comparison> {
   const { scheduler } = options;
   const failures: Comparison["failures"][number][] = [];
-  /** Runs a step for all servers. Returns the results of those that succeed, and adds the others to `failures`. */
+  /**
+   * Runs a step for all servers. Returns the results of those that succeed, and adds the others to
+   * `failures`.
+   */
   const forAll = async <T extends Pick<Replica, "server">, R>(
     all: readonly T[],
     run: (one: T) => Promise<R>,
@@ -128,9 +147,10 @@ export async function compareServers(
   const compared = await forAll(hashed, async ({ server, state }): Promise<ComparedServer> => {
     const base = hashed[0]?.state ?? state;
     const { tables } = state;
-    // Without Consul servers, all states were hashed at the same Raft index, so two states are equal exactly if their hashes are
-    // equal. `group`, which must be the same for servers with equal states, is then a hash of these hashes. With Consul servers,
-    // it describes how the records differ from the first server's, which takes extra RPC calls.
+    // Without Consul servers, all states were hashed at the same Raft index, so two states are
+    // equal exactly if their hashes are equal. `group`, which must be the same for servers with
+    // equal states, is then a hash of these hashes. With Consul servers, it describes how the
+    // records differ from the first server's, which takes extra RPC calls.
     const group =
       consuls.length === 0
         ? hashOf(tables.map(({ Name, Pages }) => `${Name} ${(Pages ?? []).join()}`).join())
@@ -138,10 +158,12 @@ export async function compareServers(
     return { server, index, difference: await firstDifference(base, state), group, tables };
   });
   for (const server of rollcalls) {
-    // A failure of this call is ignored, because the server also frees the data of the verification after a timeout.
+    // A failure of this call is ignored, because the server also frees the data of the verification
+    // after a timeout.
     options.call(server, "Replica.Close", request, CALL_TIMEOUT).catch(() => {});
   }
-  // Consul servers are compared one at a time, because each comparison needs memory for a whole state.
+  // Consul servers are compared one at a time, because each comparison needs memory for a whole
+  // state.
   for (const server of consuls) {
     const results = await forAll([{ server }], async () => {
       if (compared[0]?.server !== self) throw refused(`${self.name} has no state to compare with`);
@@ -203,9 +225,10 @@ async function compareSnapshot(
       const state = await hashState(content.tables, scheduler, hashing);
       const difference = await firstDifference(own, state);
       const differences = await hashDifferences(own, state, scheduler);
-      // A difference in the `CreateIndex` or `ModifyIndex` of nodes is visible only between this server and a Consul snapshot,
-      // because the other Rollcall servers do not hash these fields. They cannot confirm which side is right, so the difference
-      // is ignored when the servers with equal states are counted.
+      // A difference in the `CreateIndex` or `ModifyIndex` of nodes is visible only between this
+      // server and a Consul snapshot, because the other Rollcall servers do not hash these fields.
+      // They cannot confirm which side is right, so the difference is ignored when the servers with
+      // equal states are counted.
       differences.delete(NODE_INDEXES);
       const isUnclear =
         (difference !== undefined && differences.size === 0) ||

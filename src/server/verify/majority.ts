@@ -1,11 +1,14 @@
-/** Decides which servers of a comparison are wrong: only the servers that differ from a majority of all voters. It does no I/O. */
+/**
+ * Decides which servers of a comparison are wrong: only the servers that differ from a majority of
+ * all voters. It does no I/O.
+ */
 import { ReplicaResult, zeroValue, type Verification } from "../../model/index.ts";
 import type { ComparedServer, Comparison } from "./compare-servers.ts";
 import { hashOf, type Difference } from "./state-hashes.ts";
 
 /**
- * Returns the servers whose state a majority of the voters shares, or an empty list if there is no such majority. Voters that
- * could not be compared count toward the total.
+ * Returns the servers whose state a majority of the voters shares, or an empty list if there is no
+ * such majority. Voters that could not be compared count toward the total.
  */
 function majorityOf({ compared, failures }: Comparison): readonly ComparedServer[] {
   const countVoters = (all: readonly Pick<ComparedServer, "server">[]): number =>
@@ -29,9 +32,9 @@ export function outvotedIn(comparison: Comparison): readonly string[] {
 const OPPOSITE = { missing: "extra", extra: "missing", changed: "changed" } as const;
 
 /**
- * Converts a comparison into the result of `rollcall operator verify`. Each server that differs gets the verdict `no-majority`
- * (it is unknown which side is right). If a majority of the voters contradicts the server, the caller replaces that verdict, for
- * example by `repairing`.
+ * Converts a comparison into the result of `rollcall operator verify`. Each server that differs
+ * gets the verdict `no-majority` (it is unknown which side is right). If a majority of the voters
+ * contradicts the server, the caller replaces that verdict, for example by `repairing`.
  */
 export function verificationOf(comparison: Comparison): Verification {
   const { index, compared, failures } = comparison;
@@ -39,8 +42,9 @@ export function verificationOf(comparison: Comparison): Verification {
   const majority = majorityOf(comparison);
   const [correct] = majority;
   /**
-   * Differences are measured against the first server, so that server has none of its own. If it is not in the majority, its
-   * report shows how it differs from this server: a member of the majority, or else the first server that differs.
+   * Differences are measured against the first server, so that server has none of its own. If it is
+   * not in the majority, its report shows how it differs from this server: a member of the
+   * majority, or else the first server that differs.
    */
   const opponent = correct ?? compared.find(({ difference }) => difference !== undefined);
   const contrast = (one: ComparedServer): [ComparedServer | undefined, Difference | undefined] => {

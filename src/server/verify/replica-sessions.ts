@@ -1,9 +1,9 @@
 /**
  * The part of a verification that runs on each server other than the coordinator.
  *
- * The replies contain the names of keys, but the daily verification has no ACL token that could authorize them. So before it
- * answers, a server calls the coordinator at its address in the Raft configuration, and asks it to confirm the verification's
- * random ID.
+ * The replies contain the names of keys, but the daily verification has no ACL token that could
+ * authorize them. So before it answers, a server calls the coordinator at its address in the Raft
+ * configuration, and asks it to confirm the verification's random ID.
  */
 import { refused } from "../../errors/index.ts";
 import type { RecordHash, ReplicaRequest, TableHashes } from "../../model/index.ts";
@@ -11,13 +11,17 @@ import { hashState, type HashedState } from "./state-hashes.ts";
 import { StateRecording, type RecordingOptions } from "./state-recording.ts";
 
 interface ReplicaSessionsOptions extends RecordingOptions {
-  /** Asks a server whether it coordinates the verification. @throws {RollcallError} if it does not */
+  /**
+   * Asks a server whether it coordinates the verification.
+   *
+   * @throws {RollcallError} if it does not
+   */
   readonly confirm: (request: ReplicaRequest) => Promise<void>;
 }
 
 /**
- * The data that this server keeps while another server compares the states of all servers: the changes applied since that
- * comparison began, and later the hashed copy of the state.
+ * The data that this server keeps while another server compares the states of all servers: the
+ * changes applied since that comparison began, and later the hashed copy of the state.
  */
 interface Session {
   readonly recording: StateRecording;
@@ -26,21 +30,25 @@ interface Session {
 }
 
 /**
- * The first step of a verification makes this server keep every change that it applies in memory. If the server that runs the
- * verification crashes, that list would grow forever. So it is discarded unless that server asks for the hashes of the state
- * within this time.
+ * The first step of a verification makes this server keep every change that it applies in memory.
+ * If the server that runs the verification crashes, that list would grow forever. So it is
+ * discarded unless that server asks for the hashes of the state within this time.
  */
 const RECORDING_TTL_MS = 30_000;
 /**
- * How long a server keeps the copy of its state after the server that runs a verification has asked for its hashes, in case that
- * server never ends the verification. Ten minutes are affordable, because the copy needs memory only for the records that have
- * been replaced in the live state since.
+ * How long a server keeps the copy of its state after the server that runs a verification has asked
+ * for its hashes, in case that server never ends the verification. Ten minutes are affordable,
+ * because the copy needs memory only for the records that have been replaced in the live state
+ * since.
  */
 export const STATE_TTL_MS = 600_000;
 
 export class ReplicaSessions implements Disposable {
   readonly #options: ReplicaSessionsOptions;
-  /** The data that this server keeps for each verification that another server is running, by the ID of the verification. */
+  /**
+   * The data that this server keeps for each verification that another server is running, by the ID
+   * of the verification.
+   */
   readonly #sessions = new Map<string, Session>();
 
   constructor(options: ReplicaSessionsOptions) {
@@ -48,8 +56,9 @@ export class ReplicaSessions implements Disposable {
   }
 
   /**
-   * Starts to record this server's changes, so that `hashes` can later reconstruct the state at the Raft index that the server
-   * that runs the verification chooses.
+   * Starts to record this server's changes, so that `hashes` can later reconstruct the state at the
+   * Raft index that the server that runs the verification chooses.
+   *
    * @returns the lowest index that `hashes` accepts
    */
   async open(request: ReplicaRequest): Promise<number> {

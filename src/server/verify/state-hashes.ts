@@ -1,14 +1,16 @@
 /**
- * Hashes of a state, by table and by page of records, and the search for the first record in which two states differ.
+ * Hashes of a state, by table and by page of records, and the search for the first record in which
+ * two states differ.
  *
- * A record must have the same hash whether a server has applied its commands or restored it from a snapshot of Rollcall or
- * Consul. So the hash leaves out what snapshots do not preserve: the order of maps, empty fields, and the localities of nodes. It
- * also ignores two things in which correct Consul servers differ from Rollcall: the indexes for blocking queries, which Consul
- * raises at other writes, and the upper and lower case of the node name in a check or coordinate, which Consul keeps as it was
- * written.
+ * A record must have the same hash whether a server has applied its commands or restored it from a
+ * snapshot of Rollcall or Consul. So the hash leaves out what snapshots do not preserve: the order
+ * of maps, empty fields, and the localities of nodes. It also ignores two things in which correct
+ * Consul servers differ from Rollcall: the indexes for blocking queries, which Consul raises at
+ * other writes, and the upper and lower case of the node name in a check or coordinate, which
+ * Consul keeps as it was written.
  *
- * Servers of different releases compare these hashes during an upgrade. Do not change how they are computed, or correct servers
- * are reported as different.
+ * Servers of different releases compare these hashes during an upgrade. Do not change how they are
+ * computed, or correct servers are reported as different.
  */
 import { createHash } from "node:crypto";
 import { compareKeys } from "../../go/index.ts";
@@ -19,7 +21,10 @@ import { indexRow, type Tables } from "../state/index.ts";
 /** The state of a server at one index. */
 export interface HashedState {
   readonly tables: readonly TableHashes[];
-  /** Returns the hash of each record in one page (a group of successive records) of a table; none if there is no such page. */
+  /**
+   * Returns the hash of each record in one page (a group of successive records) of a table; none if
+   * there is no such page.
+   */
   records(table: string, page: number): Promise<readonly RecordHash[]>;
 }
 
@@ -27,18 +32,21 @@ type Row = readonly [key: string, record: unknown];
 interface ComparedTable {
   /** Returns the rows from a key on, in the order of their keys. */
   readonly rowsFrom: (key: string) => Iterable<Row>;
-  /** Returns the part of a record that is compared; undefined if the record is not compared at all. */
+  /**
+   * Returns the part of a record that is compared; undefined if the record is not compared at all.
+   */
   readonly contentOf?: (row: Row) => unknown;
   /**
-   * Returns the name under which a record appears in reports. The default is the record's key, so tables whose keys are secrets,
-   * such as session IDs, must set this.
+   * Returns the name under which a record appears in reports. The default is the record's key, so
+   * tables whose keys are secrets, such as session IDs, must set this.
    */
   readonly nameOf?: (row: Row) => string;
 }
 
 /**
- * Most rows of the table `indexes` serve only blocking queries, and are not compared. These two rows are compared, because the
- * results of later commands depend on them: the index of the ACL bootstrap, and the serial number of the CA.
+ * Most rows of the table `indexes` serve only blocking queries, and are not compared. These two
+ * rows are compared, because the results of later commands depend on them: the index of the ACL
+ * bootstrap, and the serial number of the CA.
  */
 const COUNTERS: ReadonlySet<string> = new Set([indexRow.aclBootstrap, indexRow.caSerial]);
 const NO_INDEXES = { CreateIndex: 0, ModifyIndex: 0 };
@@ -49,7 +57,8 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
   nodes: { contentOf: ([, node]) => ({ ...(node as object), Locality: null, ...NO_INDEXES }) },
   checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
   coordinates: { contentOf: ([key, coordinate]) => ({ ...(coordinate as object), Node: key }) },
-  // Consul 1.16.4 changes the field `Hash` of `proxy-defaults` when it restores a snapshot, so that field is not compared.
+  // Consul 1.16.4 changes the field `Hash` of `proxy-defaults` when it restores a snapshot, so that
+  // field is not compared.
   configEntries: {
     contentOf: ([key, entry]) =>
       key.startsWith("proxy-defaults") ? { ...(entry as object), Hash: 0 } : entry,
@@ -62,8 +71,9 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
 
 export interface HashOptions {
   /**
-   * Also hashes the `CreateIndex` and `ModifyIndex` of catalog nodes, as the table `NODE_INDEXES`. Use it only if this server
-   * hashes both compared states itself, because other servers leave that table out.
+   * Also hashes the `CreateIndex` and `ModifyIndex` of catalog nodes, as the table `NODE_INDEXES`.
+   * Use it only if this server hashes both compared states itself, because other servers leave that
+   * table out.
    */
   readonly hasNodeIndexes?: boolean;
 }
@@ -71,8 +81,9 @@ export interface HashOptions {
 export const NODE_INDEXES = "indexes of nodes";
 
 /**
- * The tables that the previous release compares, in its order. Servers also compare the names and the order of their tables, so a
- * newer table would make them differ from that release. A newer table therefore comes after these, and only if it has records.
+ * The tables that the previous release compares, in its order. Servers also compare the names and
+ * the order of their tables, so a newer table would make them differ from that release. A newer
+ * table therefore comes after these, and only if it has records.
  */
 const ALWAYS_COMPARED =
   `nodes services checks kv tombstones sessions preparedQueries coordinates autopilot
@@ -110,8 +121,8 @@ const nodeIndexesOf = ({ nodes }: Tables): ComparedTable => ({
 });
 
 /**
- * Records are hashed in groups, called pages. A page ends when it has this many records, or `PAGE_CHARS` characters. Hashing one
- * page takes about a millisecond.
+ * Records are hashed in groups, called pages. A page ends when it has this many records, or
+ * `PAGE_CHARS` characters. Hashing one page takes about a millisecond.
  */
 const PAGE_RECORDS = 256;
 const PAGE_CHARS = 256 * 1024;
@@ -136,8 +147,11 @@ function* pagesOf({ rowsFrom, contentOf }: ComparedTable, firstKey: string): Gen
 }
 
 /**
- * Returns a text that is the same for equal values, whatever the order of their fields. Go's zero values give "".
- * @param keepsEmpty keeps fields with empty values. Metadata needs this, because a key with an empty value differs from no key.
+ * Returns a text that is the same for equal values, whatever the order of their fields. Go's zero
+ * values give "".
+ *
+ * @param keepsEmpty keeps fields with empty values. Metadata needs this, because a key with an
+ *   empty value differs from no key.
  */
 function canonicalText(value: unknown, keepsEmpty = false): string {
   if (!value) return "";
@@ -164,7 +178,9 @@ export const hashOf = (text: string): string =>
 const SHOWN_KEY_CHARS = 512;
 const shownKey = ([key]: Row): string => key.slice(0, SHOWN_KEY_CHARS).replaceAll("\0", "/");
 
-/** Hashes a state, and yields to the scheduler between pages. The tables must not change meanwhile. */
+/**
+ * Hashes a state, and yields to the scheduler between pages. The tables must not change meanwhile.
+ */
 export async function hashState(
   state: Tables,
   scheduler: Scheduler,
@@ -208,7 +224,10 @@ const pagesIn = ({ tables }: HashedState, table: string): readonly string[] =>
 const tablesOfBoth = (one: HashedState, other: HashedState): ReadonlySet<string> =>
   new Set([...one.tables, ...other.tables].map(({ Name }) => Name));
 
-/** Returns, for each table that differs, a hash of the records that only one of the states has. Equal records do not affect it. */
+/**
+ * Returns, for each table that differs, a hash of the records that only one of the states has.
+ * Equal records do not affect it.
+ */
 export async function hashDifferences(
   one: HashedState,
   other: HashedState,
@@ -235,7 +254,9 @@ export async function hashDifferences(
   return differences;
 }
 
-/** Returns the first record of `actual` that differs from `expected`; undefined if they are equal. */
+/**
+ * Returns the first record of `actual` that differs from `expected`; undefined if they are equal.
+ */
 export async function firstDifference(
   expected: HashedState,
   actual: HashedState,
@@ -243,8 +264,9 @@ export async function firstDifference(
   for (const Table of tablesOfBoth(expected, actual)) {
     const page = mismatchOf(pagesIn(expected, Table), pagesIn(actual, Table));
     if (page === undefined) continue;
-    // Records are hashed in groups (pages), and `page` is the first page whose hashes differ. All earlier pages are equal, so
-    // this page starts at the same position in both tables, and its records can be compared one by one.
+    // Records are hashed in groups (pages), and `page` is the first page whose hashes differ. All
+    // earlier pages are equal, so this page starts at the same position in both tables, and its
+    // records can be compared one by one.
     const [wanted, found] = [
       await expected.records(Table, page),
       await actual.records(Table, page),
@@ -257,8 +279,8 @@ export async function firstDifference(
 }
 
 /**
- * Describes the first mismatch of two sorted lists of records. If the keys differ, the record with the lower key is the one that
- * the other state lacks.
+ * Describes the first mismatch of two sorted lists of records. If the keys differ, the record with
+ * the lower key is the one that the other state lacks.
  */
 function describeMismatch(
   wanted: RecordHash | undefined,

@@ -1,8 +1,9 @@
 /**
  * Reconstructs the state of a server at an index that is chosen later.
  *
- * Servers apply the log at different moments. So each server first starts to record its changes, and the servers then agree on an
- * index that all recordings contain. This needs no log command, and so also works under a Consul leader.
+ * Servers apply the log at different moments. So each server first starts to record its changes,
+ * and the servers then agree on an index that all recordings contain. This needs no log command,
+ * and so also works under a Consul leader.
  */
 import { refused } from "../../errors/index.ts";
 import { paced, pause, type Clock, type Scheduler } from "../../platform/index.ts";
@@ -41,7 +42,8 @@ function requireState({ condition }: RecordingOptions): void {
 
 export class StateRecording implements Disposable {
   /**
-   * The Raft index of the state when the recording started. `stateAt` can reconstruct the state at this index or any later index.
+   * The Raft index of the state when the recording started. `stateAt` can reconstruct the state at
+   * this index or any later index.
    */
   readonly firstIndex: number;
   readonly #options: RecordingOptions;
@@ -52,8 +54,8 @@ export class StateRecording implements Disposable {
   #liveTables: Tables | undefined;
 
   /**
-   * @throws {RollcallError} `request/refused` if this server's state cannot be used, for example because it is damaged or has not
-   * caught up since its start
+   * @throws {RollcallError} `request/refused` if this server's state cannot be used, for example
+   *   because it is damaged or has not caught up since its start
    */
   constructor(options: RecordingOptions) {
     const { store } = options;
@@ -72,8 +74,11 @@ export class StateRecording implements Disposable {
   }
 
   /**
-   * Waits until the server has applied the index, ends the recording, and returns the state as it was at that index.
-   * @throws {RollcallError} `request/refused` if it does not reach the index in time, or the recording has ended
+   * Waits until the server has applied the index, ends the recording, and returns the state as it
+   * was at that index.
+   *
+   * @throws {RollcallError} `request/refused` if it does not reach the index in time, or the
+   *   recording has ended
    */
   async stateAt(index: number): Promise<Tables> {
     const { clock, scheduler, appliedIndex } = this.#options;

@@ -1,4 +1,7 @@
-/** Verdicts in clusters of any programs. sim/scenarios/replicas.test.ts has complete servers that repair themselves. */
+/**
+ * Verdicts in clusters of any programs. sim/scenarios/replicas.test.ts has complete servers that
+ * repair themselves.
+ */
 import { expect, test } from "vitest";
 import { refused } from "../../errors/index.ts";
 import type { ReplicaRequest } from "../../model/index.ts";
@@ -10,7 +13,10 @@ import { writeArchive } from "../snapshot/index.ts";
 import { encodeSnapshot, Store } from "../state/index.ts";
 import { Verifier } from "./verifier.ts";
 
-/** Pauses end at once, and sessions never expire. The compression of archives cannot run in virtual time. */
+/**
+ * Pauses end at once, and sessions never expire. The compression of archives cannot run in virtual
+ * time.
+ */
 const clock = {
   now: () => 0,
   after(delayMs: number, fire: () => void) {
@@ -33,8 +39,8 @@ function snapshotOf(store: Store) {
 }
 
 /**
- * @param layout one word for each server, of which the first coordinates: `rollcall`, `consul` or `1.8`, with any of
- *   `+KEY` (an extra key), `/down`, `/nonvoter` and `/damaged`
+ * @param layout one word for each server, of which the first coordinates: `rollcall`, `consul` or
+ *   `1.8`, with any of `+KEY` (an extra key), `/down`, `/nonvoter` and `/damaged`
  */
 function createCluster(layout: string) {
   const marked: string[] = [];

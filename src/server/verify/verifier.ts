@@ -1,6 +1,6 @@
 /**
- * Compares the state of all servers, on request and daily, and tells a server that differs from a majority of the voters to
- * repair itself.
+ * Compares the state of all servers, on request and daily, and tells a server that differs from a
+ * majority of the voters to repair itself.
  *
  * Similar checks: etcd's corruption detection, CockroachDB's consistency checker.
  */
@@ -34,20 +34,21 @@ export interface VerifierOptions extends CompareOptions {
 }
 
 /**
- * The time from a leader's election to its first comparison of all servers' states. If it waited the usual day, a cluster whose
- * leader changes more often would never be verified.
+ * The time from a leader's election to its first comparison of all servers' states. If it waited
+ * the usual day, a cluster whose leader changes more often would never be verified.
  */
 const FIRST_DELAY_MS = 600_000;
 const INTERVAL_MS = 24 * 3_600_000;
 /**
- * The reason that a server reports after a verification has found its state to be wrong. Callers without ACL permissions can read
- * it, so it does not name the key or record that differs.
+ * The reason that a server reports after a verification has found its state to be wrong. Callers
+ * without ACL permissions can read it, so it does not name the key or record that differs.
  */
 const DAMAGE_REASON = "its state differs from that of a majority of the voters";
 
 /**
- * Before a server obeys a request to repair its state, it asks the sender to confirm the request's ID with this prefix. Without
- * the prefix, any server could forge such a request with the ID of a running comparison, which all servers know.
+ * Before a server obeys a request to repair its state, it asks the sender to confirm the request's
+ * ID with this prefix. Without the prefix, any server could forge such a request with the ID of a
+ * running comparison, which all servers know.
  */
 const repairId = (id: string): string => `repair ${id}`;
 
@@ -56,17 +57,26 @@ export class Verifier implements Disposable {
   readonly #sessions: ReplicaSessions;
   readonly #stopped = new AbortController();
   #running: Promise<Verification> | undefined;
-  /** The IDs of this server's running comparisons and repairs. Other servers ask it to confirm an ID before they act on a request. */
+  /**
+   * The IDs of this server's running comparisons and repairs. Other servers ask it to confirm an ID
+   * before they act on a request.
+   */
   readonly #openIds = new Set<string>();
-  /** For each server whose state differed in its last comparison, what was done about it, such as `repairing`. By server ID. */
+  /**
+   * For each server whose state differed in its last comparison, what was done about it, such as
+   * `repairing`. By server ID.
+   */
   readonly #verdicts = new Map<string, string>();
   /**
-   * The records, as table and name, whose difference has already made this server repair itself since its start. A repair
-   * evidently does not help if the same record differs again, so it is not repeated.
+   * The records, as table and name, whose difference has already made this server repair itself
+   * since its start. A repair evidently does not help if the same record differs again, so it is
+   * not repeated.
    */
   readonly #repairedRecords = new Set<string>();
   #unverifiedCount = 0;
-  /** The handlers of the RPC methods `Replica.*`, which other servers call during a verification. */
+  /**
+   * The handlers of the RPC methods `Replica.*`, which other servers call during a verification.
+   */
   readonly hooks: ReplicaHooks;
 
   constructor(options: VerifierOptions) {
@@ -91,12 +101,18 @@ export class Verifier implements Disposable {
     };
   }
 
-  /** Returns whether a server differed from a majority in its last comparison, and is not repairing itself. */
+  /**
+   * Returns whether a server differed from a majority in its last comparison, and is not repairing
+   * itself.
+   */
   isWrong(id: string): boolean {
     return this.isDifferent(id) && this.#verdicts.get(id) !== "no-majority";
   }
 
-  /** Returns whether a server differed from any other server in its last comparison, and is not repairing itself. */
+  /**
+   * Returns whether a server differed from any other server in its last comparison, and is not
+   * repairing itself.
+   */
   isDifferent(id: string): boolean {
     return (this.#verdicts.get(id) ?? "repairing") !== "repairing";
   }
@@ -107,7 +123,9 @@ export class Verifier implements Disposable {
   }
 
   /**
-   * Compares all servers, starts repairs, and logs the result. Concurrent callers share one verification.
+   * Compares all servers, starts repairs, and logs the result. Concurrent callers share one
+   * verification.
+   *
    * @param token the ACL token with which the snapshots of Consul servers are requested
    */
   verify(token: string): Promise<Verification> {
@@ -119,8 +137,9 @@ export class Verifier implements Disposable {
   }
 
   /**
-   * Compares the states of all servers daily until the returned value is disposed. Discards the results of earlier verifications,
-   * because servers may have been replaced while another server was the leader.
+   * Compares the states of all servers daily until the returned value is disposed. Discards the
+   * results of earlier verifications, because servers may have been replaced while another server
+   * was the leader.
    */
   startDaily(token: () => string): Disposable {
     const { clock, logger, otherServers } = this.#options;
@@ -153,8 +172,9 @@ export class Verifier implements Disposable {
     let comparison = await compare();
     let outvoted = outvotedIn(comparison);
     if (outvoted.length > 0 && others.some(({ runsConsul }) => runsConsul)) {
-      // Consul servers are compared later than the Rollcall servers. If a write removes a difference in between, the wrong side
-      // can appear to be the majority. So a server counts as wrong only if a second comparison agrees.
+      // Consul servers are compared later than the Rollcall servers. If a write removes a
+      // difference in between, the wrong side can appear to be the majority. So a server counts as
+      // wrong only if a second comparison agrees.
       comparison = await compare();
       const again = outvotedIn(comparison);
       outvoted = outvoted.filter((id) => again.includes(id));
@@ -181,8 +201,8 @@ export class Verifier implements Disposable {
   async #requestRepair(server: VerifiedServer, { Table, Record }: ReplicaResult): Promise<Verdict> {
     const { call, logger, self } = this.#options;
     if (server.runsConsul) return "replace";
-    // A server accepts a request to repair itself from anyone who knows the request's random ID. So each repair gets a new ID,
-    // which only that server receives.
+    // A server accepts a request to repair itself from anyone who knows the request's random ID. So
+    // each repair gets a new ID, which only that server receives.
     const request = { ...this.#newRequest(), Table, Record };
     this.#openIds.add(repairId(request.ID));
     try {
@@ -200,13 +220,17 @@ export class Verifier implements Disposable {
     }
   }
 
-  /** Starts the repair of this server. Returns false, and does nothing, if the same record still differs after an earlier repair. */
+  /**
+   * Starts the repair of this server. Returns false, and does nothing, if the same record still
+   * differs after an earlier repair.
+   */
   #repair({ Table, Record }: ReplicaRequest): boolean {
     const { logger, markDamaged } = this.#options;
     const record = `${Table} ${Record}`;
     if (this.#repairedRecords.has(record)) return false;
     this.#repairedRecords.add(record);
-    // Marking the server as damaged starts the repair. `markDamaged` is not awaited, because it never resolves if the disk hangs.
+    // Marking the server as damaged starts the repair. `markDamaged` is not awaited, because it
+    // never resolves if the disk hangs.
     markDamaged(DAMAGE_REASON).catch((error: unknown) =>
       logger.error("Cannot mark this server as damaged", { error: messageOf(error) }),
     );

@@ -1,4 +1,7 @@
-/** A token, policy or role: what it grants and where it is used, and its editor with a diff before each save. */
+/**
+ * A token, policy or role: what it grants and where it is used, and its editor with a diff before
+ * each save.
+ */
 import type { ACLPolicyInput, ACLRoleInput, ACLTokenInput, Client } from "@rollcall/client";
 import { useEffect, useRef, useState } from "preact/hooks";
 import {

@@ -1,4 +1,7 @@
-/** The permissions of tokens: a check with the deciding rule, and the lists of tokens, policies and roles. */
+/**
+ * The permissions of tokens: a check with the deciding rule, and the lists of tokens, policies and
+ * roles.
+ */
 import type {
   ACLExplanation,
   ACLPolicyListStub,
@@ -345,7 +348,10 @@ const COLUMNS: Readonly<Record<AccessKind, readonly Column[]>> = {
   roles: ["Role", "Permissions", "Description"],
 };
 
-/** The first step for the roles. The other lists are never empty, because they have built-in records. */
+/**
+ * The first step for the roles. The other lists are never empty, because they have built-in
+ * records.
+ */
 function FirstRole() {
   return (
     <FirstStep

@@ -38,7 +38,9 @@ const coversWindow = ({ changes, next }: RecordedChanges): boolean =>
   next === "" ||
   parseTimeMs(changes.at(-1)?.Time ?? "") < startOf(windowOf(queryValue("since", "1h")));
 
-/** The servers cannot search for a text, so the text filter needs all changes of the selected time. */
+/**
+ * The servers cannot search for a text, so the text filter needs all changes of the selected time.
+ */
 const needsOlder = (loaded: RecordedChanges & { readonly pageCount: number }): boolean =>
   queryValue("filter").trim() !== "" &&
   loaded.pageCount < SEARCHED_PAGES_MAX &&
@@ -69,8 +71,9 @@ export function ChangesPage({ dc }: { readonly dc: string }) {
     (error === undefined && last.current
       ? { ...last.current, changes: [], next: "loading" }
       : undefined);
-  if (last.current !== undefined)
+  if (last.current !== undefined) {
     return <ChangeList {...{ dc, loadOlder, isSearching }} recorded={last.current} />;
+  }
   if (error === undefined) return <Loading title="Changes" />;
   return <Failure title="The changes cannot be shown" error={error} needs="`node:read`" />;
 }

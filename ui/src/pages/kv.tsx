@@ -117,11 +117,16 @@ function Folder({ dc, folder, opened }: FolderProps) {
   );
 }
 
-/** Returns the verdicts for the filter "unused". @param period "" if that filter is off */
+/**
+ * Returns the verdicts for the filter "unused".
+ *
+ * @param period "" if that filter is off
+ */
 function useKeyVerdicts(folder: string, period: string) {
   const list = useUsage(period === "" ? undefined : { question: "keys", name: folder, period });
-  // The list silently omits each group that the token may not read completely, so a top-level folder in use could seem unused.
-  // The servers give a report on all keys only if they hide no group. Its short period keeps that report small.
+  // The list silently omits each group that the token may not read completely, so a top-level
+  // folder in use could seem unused. The servers give a report on all keys only if they hide no
+  // group. Its short period keeps that report small.
   const needsAllKeys = period !== "" && folder === "" && agentSettings.hasAcls;
   const allKeys = useUsage(needsAllKeys ? { question: "key", period: "1s" } : undefined);
   const usage = needsAllKeys && allKeys === undefined ? undefined : list;

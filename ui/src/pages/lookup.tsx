@@ -289,7 +289,10 @@ function Question({ label, value, options, choose }: QuestionProps) {
   );
 }
 
-/** A name without instances: a typing error, a service of another datacenter, or one that the token may not see. */
+/**
+ * A name without instances: a typing error, a service of another datacenter, or one that the token
+ * may not see.
+ */
 function Unknown({ request: { service, dc } }: { readonly request: LookupRequest }) {
   const names = [...(overview.value?.all.keys() ?? [])];
   const similar = similarNames(service, names);

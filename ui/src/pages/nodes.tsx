@@ -37,8 +37,9 @@ export function NodesPage() {
     if (error === undefined) return <Loading title="Nodes" />;
     return <Failure title="The nodes cannot be shown" error={error} needs="`node:read`" />;
   }
-  if (nodes.length === 0)
+  if (nodes.length === 0) {
     return <NothingVisible title="No nodes are visible" needs="`node:read`" />;
+  }
   return (
     <>
       <h1>{nodesTitle(nodes)}</h1>

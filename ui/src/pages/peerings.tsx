@@ -1,4 +1,6 @@
-/** The peerings with other clusters, and one peering with the services that it imports and exports. */
+/**
+ * The peerings with other clusters, and one peering with the services that it imports and exports.
+ */
 import type { Peering, ServiceSummary } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";

@@ -49,7 +49,10 @@ export function ServersPage() {
 /** The list of members is large in a large cluster. */
 const MEMBERS_EVERY_MS = 15_000;
 
-/** Returns the members, whose tags name their program. Of other datacenters, only servers know members: their servers. */
+/**
+ * Returns the members, whose tags name their program. Of other datacenters, only servers know
+ * members: their servers.
+ */
 async function readMembers(dc: string) {
   const isLocal = dc === agentSettings.datacenter;
   const answer = await client.peek().call("GET /v1/agent/members", isLocal ? {} : { wan: "1" });

@@ -1,4 +1,6 @@
-/** A service: its instances, what the failing ones have in common, and the actions for one instance. */
+/**
+ * A service: its instances, what the failing ones have in common, and the actions for one instance.
+ */
 import type { CheckServiceNode } from "@rollcall/client";
 import type { ComponentType } from "preact";
 import { useRef, useState } from "preact/hooks";

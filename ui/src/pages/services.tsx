@@ -228,7 +228,9 @@ const ORDERS: Readonly<Record<keyof typeof SORT, (a: ServiceHealth, b: ServiceHe
     size: (a, b) => b.total - a.total || (a.name < b.name ? -1 : 1),
   };
 
-/** All rows in their groups. Sorted once for each change of the catalog, not for each typed letter. */
+/**
+ * All rows in their groups. Sorted once for each change of the catalog, not for each typed letter.
+ */
 function sortedItems(found: Overview, sort: string): readonly Item[] {
   const order = ORDERS[sort as keyof typeof SORT] ?? worstFirst;
   const onFailingNodes = new Set(found.onFailingNodes);

@@ -1,4 +1,7 @@
-/** The tab Timeline: the healthy instances of a service over time, and the changes of the datacenter before a drop. */
+/**
+ * The tab Timeline: the healthy instances of a service over time, and the changes of the datacenter
+ * before a drop.
+ */
 import type { CheckServiceNode } from "@rollcall/client";
 import { parseTimeMs, wallMs } from "../browser.ts";
 import { changeLines, EDIT_KINDS, kindsOf, type ChangeLine } from "../changes.ts";
@@ -142,8 +145,9 @@ function titleOf(
   atMs: number | undefined,
 ): string {
   const when = atMs === undefined ? "Now" : `At ${momentOf(atMs)}`;
-  if (drop !== undefined)
+  if (drop !== undefined) {
     return `${when}, healthy instances fell from ${drop.before} to ${drop.last.healthy}`;
+  }
   const step = steps.findLast((one) => one.atMs <= (atMs ?? Infinity));
   return `${when}: ${step === undefined ? "health unknown" : `${step.healthy} of ${step.total} healthy`}`;
 }

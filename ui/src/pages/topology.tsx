@@ -1,4 +1,7 @@
-/** The tab Topology of a service: its downstreams and upstreams with their health, and whether they may connect. Its lookups follow. */
+/**
+ * The tab Topology of a service: its downstreams and upstreams with their health, and whether they
+ * may connect. Its lookups follow.
+ */
 import { ApiError, type CheckServiceNode } from "@rollcall/client";
 import { agentSettings } from "../agent-settings.ts";
 import { catalog, localHealth } from "../catalog.ts";
@@ -90,14 +93,16 @@ function MeshTopology(subject: Subject) {
   );
   const faultAt = (side: Side, edge: Edge) => faultOf(edge, answers?.get(side + edge.key));
   if (mesh === undefined) {
-    if (error === undefined)
+    if (error === undefined) {
       return (
         <p class="empty detail" aria-busy="true">
           Loading
         </p>
       );
-    if (!isForbidden(error))
+    }
+    if (!isForbidden(error)) {
       return <p class="finding">The topology cannot be shown: {error.message}</p>;
+    }
     const needs = `\`intentions:read\` on \`${service}\``;
     return (
       <div class="empty">
@@ -180,10 +185,12 @@ function lineOf(edge: Edge): NonNullable<GraphEdge["kind"]> {
 }
 
 function emptyText(service: string, kind: string): string {
-  if (kind === "mesh-gateway")
+  if (kind === "mesh-gateway") {
     return "A mesh gateway forwards connections between datacenters and peers. They are in the topologies of their services.";
-  if (kind in KINDS)
+  }
+  if (kind in KINDS) {
     return `This gateway leads to no service. Its config entry of the kind \`${kind}\` sets that up.`;
+  }
   return `${service} is not in the service mesh. To add it, register it with \`connect { sidecar_service {} }\`.`;
 }
 

@@ -1,4 +1,7 @@
-/** Forms for changes that the agent of a node makes: they wait until it has confirmed, or show the command to run there. */
+/**
+ * Forms for changes that the agent of a node makes: they wait until it has confirmed, or show the
+ * command to run there.
+ */
 import { ApiError } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";

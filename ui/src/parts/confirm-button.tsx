@@ -1,4 +1,7 @@
-/** A button for a change that cannot be undone completely. Its dialog names the consequences, and can ask for a name. */
+/**
+ * A button for a change that cannot be undone completely. Its dialog names the consequences, and
+ * can ask for a name.
+ */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { writeObstacle } from "../connection.ts";

@@ -1,4 +1,7 @@
-/** A modal dialog. The browser keeps the focus in it, closes it with Esc, and returns the focus afterwards. */
+/**
+ * A modal dialog. The browser keeps the focus in it, closes it with Esc, and returns the focus
+ * afterwards.
+ */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 

@@ -1,4 +1,7 @@
-/** Says that a service fails open, or offers it while clients get no instance. One click switches it on or off. */
+/**
+ * Says that a service fails open, or offers it while clients get no instance. One click switches it
+ * on or off.
+ */
 import { writeObstacle } from "../connection.ts";
 import { setFailOpen, useFailOpen } from "../fail-open.ts";
 import { useAllowed } from "../permission.ts";

@@ -1,4 +1,7 @@
-/** The controls that filter a list. Their values are in the query string, so that a link shows the same list. */
+/**
+ * The controls that filter a list. Their values are in the query string, so that a link shows the
+ * same list.
+ */
 import { STATUS_WORDS, STATUSES, type Status } from "../../../src/health-rules/index.ts";
 import { queryValue, setQueryValue } from "../location.ts";
 

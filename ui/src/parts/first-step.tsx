@@ -1,10 +1,16 @@
-/** The content of an empty page: what belongs there, a command that creates it, and a link to the manual. */
+/**
+ * The content of an empty page: what belongs there, a command that creates it, and a link to the
+ * manual.
+ */
 import { agentSettings } from "../agent-settings.ts";
 import { commandLine, type CommandTarget } from "../command-line.ts";
 import { datacenter } from "../connection.ts";
 import { Command, withCode } from "./states.tsx";
 
-/** Returns the link to a page of the manual, such as `docs/kv/keys.md` (scripts/build/build-manual.mjs). */
+/**
+ * Returns the link to a page of the manual, such as `docs/kv/keys.md`
+ * (scripts/build/build-manual.mjs).
+ */
 export const manualHref = (source: string): string =>
   source.replace(/^docs/, "manual").replace(".md", ".html");
 
@@ -48,7 +54,10 @@ export function FirstStep({ title, text, command, needs, guide }: FirstStepProps
   );
 }
 
-/** The first step for a command that only an agent of the shown datacenter can run, because agents do not forward it. */
+/**
+ * The first step for a command that only an agent of the shown datacenter can run, because agents
+ * do not forward it.
+ */
 export function LocalFirstStep({
   words,
   ...step

@@ -1,4 +1,7 @@
-/** The heading of a folder of keys, with its actions: create a key, copy, move and delete the folder. */
+/**
+ * The heading of a folder of keys, with its actions: create a key, copy, move and delete the
+ * folder.
+ */
 import { useState } from "preact/hooks";
 import { client, writeObstacle } from "../connection.ts";
 import { copyFolder, createKeys, deleteKeys } from "../kv-changes.ts";
@@ -54,7 +57,8 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
   const [typed, setTyped] = useState("");
   const api = client.value;
   const { value: entries, error } = useLive(`delete ${folder}`, async (options) => {
-    // A plain list of all keys would count as a use of each of them, and a list with a separator does not. No key has this separator.
+    // A plain list of all keys would count as a use of each of them, and a list with a separator
+    // does not. No key has this separator.
     const request = { ...options, path: folder, keys: true, separator: "\u{10FFFF}" };
     const answer = await api.call("GET /v1/kv/:key", request);
     return { ...answer, value: (answer.value ?? []) as readonly string[] };

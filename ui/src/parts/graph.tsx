@@ -1,6 +1,7 @@
 /**
- * A directed graph: cards in columns from left to right, with lines between them. The browser lays out the cards, so texts of
- * any length fit. The lines only repeat what the cards say: screen readers and phones do without them.
+ * A directed graph: cards in columns from left to right, with lines between them. The browser lays
+ * out the cards, so texts of any length fit. The lines only repeat what the cards say: screen
+ * readers and phones do without them.
  */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -110,7 +111,10 @@ function measure(root: HTMLElement): Anchors {
   );
 }
 
-/** Each line turns in the gap before its target. The lines of one card share a vertical part, and those of others have their own. */
+/**
+ * Each line turns in the gap before its target. The lines of one card share a vertical part, and
+ * those of others have their own.
+ */
 function linesOf(edges: readonly GraphEdge[], anchors: Anchors) {
   const degrees = new Map<string, number>();
   for (const key of edges.flatMap(({ from, to }) => [`from ${from}`, `to ${to}`])) {

@@ -1,4 +1,7 @@
-/** Draws the instances of a service over time. Horizontal positions are percentages, so that it fits every width. */
+/**
+ * Draws the instances of a service over time. Horizontal positions are percentages, so that it fits
+ * every width.
+ */
 import type { Drop, HealthStep } from "../health-steps.ts";
 import { dayOf, secondOfDay, timeOfDay } from "../time.ts";
 

@@ -1,4 +1,7 @@
-/** Keeps the order of a list while the pointer or the focus is in it, so that rows do not move under them. */
+/**
+ * Keeps the order of a list while the pointer or the focus is in it, so that rows do not move under
+ * them.
+ */
 import { useRef, useState } from "preact/hooks";
 
 export interface Hold {

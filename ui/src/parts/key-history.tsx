@@ -1,4 +1,7 @@
-/** The earlier versions of a key, which the servers keep: what changed when, and how to return to it. */
+/**
+ * The earlier versions of a key, which the servers keep: what changed when, and how to return to
+ * it.
+ */
 import type { KvEntry, KvVersion } from "@rollcall/client";
 import { useEffect, useState } from "preact/hooks";
 import { parseTimeMs, wallMs } from "../browser.ts";
@@ -8,7 +11,9 @@ import { dayOf, duration, timeOfDay } from "../time.ts";
 import { DiffView } from "./diff-view.tsx";
 
 /**
- * Returns the versions, latest first; none if the servers keep none, or the token may not write the key.
+ * Returns the versions, latest first; none if the servers keep none, or the token may not write the
+ * key.
+ *
  * @param index of the current version: another one loads them again
  */
 export function useVersions(name: string, index: number): readonly KvVersion[] {
@@ -24,13 +29,19 @@ export function useVersions(name: string, index: number): readonly KvVersion[] {
   return versions;
 }
 
-/** @param time as in RFC 3339 @returns `3 min ago` */
+/**
+ * @param time as in RFC 3339
+ * @returns `3 min ago`
+ */
 export const agoText = (time: string): string =>
   `${duration(Math.max(0, wallMs() - parseTimeMs(time)))} ago`;
 
 interface KeyHistoryProps {
   readonly versions: readonly KvVersion[];
-  /** The history lacks some deletions, such as that of an expired key. The first version is then not the current one. */
+  /**
+   * The history lacks some deletions, such as that of an expired key. The first version is then not
+   * the current one.
+   */
   readonly keyExists: boolean;
   /** Opens an earlier version for a review; undefined if the key cannot be written. */
   readonly restore: ((entry: KvEntry) => void) | undefined;

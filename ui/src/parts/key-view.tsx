@@ -121,9 +121,9 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
     if (!(await saveKey(api, name, written, current))) return false;
     const saved = await api.kv.get(name);
     setDraft(id, saved && { text: written, base: saved });
-    if (current !== undefined)
+    if (current !== undefined) {
       sayChanged(`Saved ${name}`, () => restoreValue(api, current, written));
-    else if (saved !== undefined) sayChanged(`Created ${name}`, () => deleteKey(api, saved));
+    } else if (saved !== undefined) sayChanged(`Created ${name}`, () => deleteKey(api, saved));
     return true;
   };
   const obstacle =

@@ -1,6 +1,7 @@
 /**
- * The dependencies of a service as its lookups show them, which needs no service mesh. The graph has only the direct neighbors of
- * one service, because a drawing of hundreds of services is unreadable. Each neighbor says how the graph continues, and links there.
+ * The dependencies of a service as its lookups show them, which needs no service mesh. The graph
+ * has only the direct neighbors of one service, because a drawing of hundreds of services is
+ * unreadable. Each neighbor says how the graph continues, and links there.
  */
 import type { UsageEdge, UsageReport } from "@rollcall/client";
 import { useState } from "preact/hooks";

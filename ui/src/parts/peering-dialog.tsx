@@ -1,4 +1,7 @@
-/** The two halves of a new peering: one cluster generates a token, and the other one establishes the peering with it. */
+/**
+ * The two halves of a new peering: one cluster generates a token, and the other one establishes the
+ * peering with it.
+ */
 import { useState } from "preact/hooks";
 import { client, datacenter, writeObstacle } from "../connection.ts";
 import { Dialog, DialogHeading } from "./dialog.tsx";

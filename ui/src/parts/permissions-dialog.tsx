@@ -1,4 +1,7 @@
-/** The form for the HTTP permissions of an intention. It keeps the fields that it does not show, such as a required JWT. */
+/**
+ * The form for the HTTP permissions of an intention. It keeps the fields that it does not show,
+ * such as a required JWT.
+ */
 import type {
   Intention,
   IntentionHTTPHeaderPermission as Header,

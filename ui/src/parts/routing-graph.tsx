@@ -46,7 +46,10 @@ export function RoutingGraph({ service, dc }: { readonly service: string; readon
   );
 }
 
-/** Reads the instances that proxies connect to. Of a peer, and behind a terminating gateway, those of the service itself decide. */
+/**
+ * Reads the instances that proxies connect to. Of a peer, and behind a terminating gateway, those
+ * of the service itself decide.
+ */
 async function readHealth(
   target: DiscoveryTarget,
   options: ReadOptions,
@@ -97,7 +100,10 @@ function Chain({
     const health = healths.get(ID);
     return typeof health === "object" && health.status === "critical";
   };
-  /** The position of the target that receives the requests, among the first and those of failover; -1: none. */
+  /**
+   * The position of the target that receives the requests, among the first and those of failover;
+   * -1: none.
+   */
   const usedOf = ({ target, failover }: ResolverCard): number =>
     [target, ...failover].findIndex((one) => !isDown(one));
   const card = (id: string, target: DiscoveryTarget, note: string, isFailing: boolean) => ({

@@ -1,5 +1,6 @@
 /**
- * A table that renders only the rows near the visible part of the page. All rows have the same height. The page scrolls, not the table.
+ * A table that renders only the rows near the visible part of the page. All rows have the same
+ * height. The page scrolls, not the table.
  */
 import { cloneElement, type ComponentChildren, type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -10,7 +11,10 @@ import { rowHeightPx } from "../preferences.ts";
 const COMPLETE_MAX = 150;
 /** Rendered rows above and below the visible ones. */
 const MARGIN_ROWS = 15;
-/** More new or removed rows than this are rendered in two steps, of which the first creates at most `CREATED_MAX`. */
+/**
+ * More new or removed rows than this are rendered in two steps, of which the first creates at most
+ * `CREATED_MAX`.
+ */
 const CHANGED_MAX = 12;
 const CREATED_MAX = 4;
 
@@ -20,7 +24,9 @@ const renderedCount = (heightPx: number): number => screenCount(heightPx) + 3 * 
 /** The heading of a column, with a class if it needs one. A column of icons has the heading "". */
 export type Column = string | readonly [heading: string, className: string];
 
-/** The first row of a list. Phones hide it, because their rows have two lines instead of columns. */
+/**
+ * The first row of a list. Phones hide it, because their rows have two lines instead of columns.
+ */
 export function Headings({ columns }: { readonly columns: readonly Column[] }) {
   return (
     <div class="row headings" role="row">
@@ -116,8 +122,9 @@ export function Rows<T>({
 }
 
 /**
- * Renders a very different list in two steps, so that a filter responds within a frame. The first step only changes the cells of the rows
- * on the first screen: creating and removing rows takes several times as long. The second one follows after the paint.
+ * Renders a very different list in two steps, so that a filter responds within a frame. The first
+ * step only changes the cells of the rows on the first screen: creating and removing rows takes
+ * several times as long. The second one follows after the paint.
  */
 function useFirstScreenFirst(
   final: readonly VNode<RowProps>[],

@@ -1,4 +1,7 @@
-/** The sections of the page Servers about a migration from Consul, the backups and the storage quota. */
+/**
+ * The sections of the page Servers about a migration from Consul, the backups and the storage
+ * quota.
+ */
 import type { BackupStatus, Member } from "@rollcall/client";
 import { backupVerdict, quotaVerdict } from "../../../src/health-rules/index.ts";
 import { client, datacenter } from "../connection.ts";

@@ -4,7 +4,10 @@ import { useEffect, useState } from "preact/hooks";
 /** More names would make the browser's list slow. */
 const SHOWN_MAX = 200;
 
-/** Offers the names that contain the text of the field in use, so that the limit hides no name from a user who types it. */
+/**
+ * Offers the names that contain the text of the field in use, so that the limit hides no name from
+ * a user who types it.
+ */
 export function ServiceNames({
   id,
   names,
@@ -18,8 +21,9 @@ export function ServiceNames({
     const follow = ({ target }: Event): void => {
       if (target instanceof HTMLInputElement && target.list?.id === id) setTyped(target.value);
     };
-    for (const type of ["input", "focusin"])
+    for (const type of ["input", "focusin"]) {
       document.addEventListener(type, follow, { signal: stopped.signal });
+    }
     return () => stopped.abort();
   }, [id]);
   const wanted = typed.trim().toLowerCase();

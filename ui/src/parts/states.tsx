@@ -1,4 +1,7 @@
-/** What a page shows instead of its content: while it loads, and after an error, with the cause and the next step. */
+/**
+ * What a page shows instead of its content: while it loads, and after an error, with the cause and
+ * the next step.
+ */
 import { ApiError, NoAnswerError } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
@@ -53,8 +56,9 @@ export function Failure({ title, error, needs }: FailureProps) {
       </Notice>
     );
   }
-  if (error instanceof ApiError && error.status === 403)
+  if (error instanceof ApiError && error.status === 403) {
     return <Denied title={title} needs={needs} />;
+  }
   if (/No path to datacenter/.test(error.message)) {
     return (
       <Notice
@@ -101,7 +105,10 @@ function Denied({ title, needs }: Pick<FailureProps, "title" | "needs">) {
   );
 }
 
-/** An empty list, with access control: the agent leaves out what the token may not read, without saying so. */
+/**
+ * An empty list, with access control: the agent leaves out what the token may not read, without
+ * saying so.
+ */
 export function NothingVisible({ title, needs }: Pick<FailureProps, "title" | "needs">) {
   return (
     <Notice

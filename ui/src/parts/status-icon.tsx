@@ -49,7 +49,10 @@ export function StatusIcon({
 /** More bars are hard to tell apart. */
 const BARS_MAX = 30;
 
-/** Returns the width that `InstanceStrip` needs at most. A bar with its gap has 6 pixels, and a number has up to 40. */
+/**
+ * Returns the width that `InstanceStrip` needs at most. A bar with its gap has 6 pixels, and a
+ * number has up to 40.
+ */
 export const stripWidthPx = ({ total, passing }: Readonly<Record<"total" | "passing", number>>) =>
   total > BARS_MAX ? 6 * Math.min(BARS_MAX, total - passing) + 40 : 6 * total;
 

@@ -1,4 +1,7 @@
-/** The text of a key or a config entry. Its editor shows the difference before each save, and never overwrites another change. */
+/**
+ * The text of a key or a config entry. Its editor shows the difference before each save, and never
+ * overwrites another change.
+ */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { writeObstacle } from "../connection.ts";
 import { setDraft, type Draft, type Version } from "../drafts.ts";
@@ -34,7 +37,10 @@ interface EditorProps {
   readonly draft: Draft;
   /** The stored version; undefined if there is none. */
   readonly current: Version | undefined;
-  /** Writes the text, and updates the draft. Returns false if `current` is no longer the stored version. */
+  /**
+   * Writes the text, and updates the draft. Returns false if `current` is no longer the stored
+   * version.
+   */
   readonly write: (text: string) => Promise<boolean>;
   /** Removes secrets from the text, for the difference. */
   readonly conceal?: (text: string) => string;
@@ -44,7 +50,8 @@ export function TextEditor({ id, noun, name, draft, current, write, conceal }: E
   const [isReviewing, setReviewing] = useState(false);
   const [refusal, setRefusal] = useState("");
   const textArea = useRef<HTMLTextAreaElement>(null);
-  // Browsers ignore the attribute `autofocus` while another element, such as a button, has the focus.
+  // Browsers ignore the attribute `autofocus` while another element, such as a button, has the
+  // focus.
   useEffect(() => textArea.current?.focus(), []);
   const { text, base } = draft;
   const before = base?.text() ?? "";

@@ -1,4 +1,7 @@
-/** The section of the page Servers with the callers that cause the most load. Only two recordings run at a time, so it waits for a click. */
+/**
+ * The section of the page Servers with the callers that cause the most load. Only two recordings
+ * run at a time, so it waits for a click.
+ */
 import type { Top, TopCounts } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { client } from "../connection.ts";

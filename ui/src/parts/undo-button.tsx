@@ -1,4 +1,7 @@
-/** Opens the preview of an undo. The dialog belongs to the address, so that it outlasts the line of a live list. */
+/**
+ * Opens the preview of an undo. The dialog belongs to the address, so that it outlasts the line of
+ * a live list.
+ */
 import { writeObstacle } from "../connection.ts";
 import { queryValue, setQueryValue } from "../location.ts";
 import { lazy } from "./lazy.tsx";

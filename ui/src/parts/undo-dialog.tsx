@@ -1,4 +1,7 @@
-/** The preview of an undo, or the reason why it is refused. The client makes the plan and the writes. */
+/**
+ * The preview of an undo, or the reason why it is refused. The client makes the plan and the
+ * writes.
+ */
 import type { UndoPlan } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { client } from "../connection.ts";

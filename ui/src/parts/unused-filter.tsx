@@ -1,4 +1,7 @@
-/** The filter "unused" of the lists of services, keys and tokens, and the note on the entries whose use is unknown. */
+/**
+ * The filter "unused" of the lists of services, keys and tokens, and the note on the entries whose
+ * use is unknown.
+ */
 import { queryValue } from "../location.ts";
 import type { Usage } from "../read-usage.ts";
 import { PERIODS, periodText, stateOf, type Verdict } from "../usage.ts";
@@ -35,15 +38,17 @@ interface UnknownNoteProps {
 /** Without this note, a short list of unused entries would suggest that all others are in use. */
 export function UnknownNote({ usage, verdicts, noun }: UnknownNoteProps) {
   const isFiltered = unusedPeriod() !== "";
-  if (usage === undefined)
+  if (usage === undefined) {
     return isFiltered ? (
       <p class="usage-note detail" aria-busy="true">
         Asking the servers
       </p>
     ) : null;
+  }
   const counts = new Map<string, number>();
-  for (const { Reason } of verdicts.filter((one) => stateOf(one) === "unknown"))
+  for (const { Reason } of verdicts.filter((one) => stateOf(one) === "unknown")) {
     counts.set(Reason, (counts.get(Reason) ?? 0) + 1);
+  }
   const reasons = [...counts].toSorted(([, a], [, b]) => b - a).slice(0, REASONS_MAX);
   if (reasons.length === 0) return null;
   return (

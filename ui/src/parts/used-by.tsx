@@ -1,4 +1,7 @@
-/** The users of a service, a folder, a token or a policy: as a section of its page, and in short before it is deleted. */
+/**
+ * The users of a service, a folder, a token or a policy: as a section of its page, and in short
+ * before it is deleted.
+ */
 import type { Use, UsageReport } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
@@ -83,7 +86,11 @@ export function UsedBy(record: UsedRecord) {
   );
 }
 
-/** For the dialog that deletes the record. @param usage of `DEFAULT_PERIOD` */
+/**
+ * For the dialog that deletes the record.
+ *
+ * @param usage of `DEFAULT_PERIOD`
+ */
 export function RecentUsers({
   usage,
   ...record
@@ -108,7 +115,10 @@ export function RecentUsers({
   );
 }
 
-/** Returns the accessor ID of the user's token, if there is one. The servers also record the requests of this UI, and a reader must not take these for a program. */
+/**
+ * Returns the accessor ID of the user's token, if there is one. The servers also record the
+ * requests of this UI, and a reader must not take these for a program.
+ */
 const useOwnAccessor = (): string | undefined =>
   useLoaded(
     async () =>
@@ -124,12 +134,13 @@ interface SummaryProps {
 
 function Summary({ record: { question, name }, usage, period }: SummaryProps) {
   const ownId = useOwnAccessor();
-  if (usage === undefined)
+  if (usage === undefined) {
     return (
       <p class="detail" aria-busy="true">
         Asking the servers who has used it
       </p>
     );
+  }
   const { report, failure } = usage;
   const found = report?.Verdicts?.[0];
   const verdict = found ?? (failure === undefined ? NO_VERDICT : unknown(failure));
@@ -162,7 +173,11 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
   );
 }
 
-/** Says since when and by which servers the report was recorded, and what it may lack. @param except a gap that the page shows already */
+/**
+ * Says since when and by which servers the report was recorded, and what it may lack.
+ *
+ * @param except a gap that the page shows already
+ */
 export function Coverage({
   report,
   except = "",

@@ -16,7 +16,10 @@ const authMethods =
       return matches((setting) => names.has(setting.toLowerCase())) ? Name : [];
     });
 
-/** Names the services and nodes that have a passing HTTPS check. The catalog has its URL only in the output. */
+/**
+ * Names the services and nodes that have a passing HTTPS check. The catalog has its URL only in the
+ * output.
+ */
 const httpsChecks = ({ snapshot }: Facts): Set<string> =>
   new Set(
     snapshot.state

@@ -1,4 +1,7 @@
-/** The differences in Envoy's configuration. interop/mesh/xds-comparison/differences.ts has the patterns with which a test accepts each. */
+/**
+ * The differences in Envoy's configuration. interop/mesh/xds-comparison/differences.ts has the
+ * patterns with which a test accepts each.
+ */
 import type { ServiceIntentions } from "../../../model/index.ts";
 import { all, entries, proxies } from "../facts.ts";
 import {

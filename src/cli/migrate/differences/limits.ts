@@ -37,7 +37,10 @@ function exceededLimit(work: () => unknown): LimitName | undefined {
 /** A name can be the reason why its record is listed. */
 const shorten = (name: string): string => (name.length > 100 ? `${name.slice(0, 100)}…` : name);
 
-/** Returns the records that a client could not write again, each with the first limit that it exceeds. */
+/**
+ * Returns the records that a client could not write again, each with the first limit that it
+ * exceeds.
+ */
 const oversizedRecords = oncePer((state: ReadView) => {
   const { acl, configEntries } = state;
   const records = [
@@ -72,7 +75,10 @@ const unwritable = (limit: LimitName): Detection => ({
 
 const MB = 1e6;
 
-/** Returns the quotas of the servers that run Rollcall, and that of a server with the given configuration on this machine. */
+/**
+ * Returns the quotas of the servers that run Rollcall, and that of a server with the given
+ * configuration on this machine.
+ */
 function* usages({ snapshot, cluster, config }: Facts): Iterable<[string, StorageUsage] | Unread> {
   const SizeBytes = snapshot.sizeBytes;
   const unknown = (cluster?.servers ?? []).filter(({ agent }) => !agent?.tags[QUOTA_TAG]);

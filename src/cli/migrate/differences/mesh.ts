@@ -28,8 +28,9 @@ const refusedEntries = ({ snapshot }: Facts): string[] =>
       ["bound-api-gateway", "service-intentions"].includes(entry.Kind) ||
       unsupportedPartOf(entry) ||
       validatePatternsOfEntry(entry)
-    )
+    ) {
       return [];
+    }
     try {
       normalizeConfigEntry(entry);
       return [];

@@ -5,7 +5,10 @@ import type { Find } from "../facts.ts";
 export type Detector = readonly [text: string, find: Find];
 
 export interface Detectors {
-  /** Names what Consul denies and Rollcall allows. That blocks the move, unless `-accept` has the row. */
+  /**
+   * Names what Consul denies and Rollcall allows. That blocks the move, unless `-accept` has the
+   * row.
+   */
   readonly allows?: Detector;
   /** The user must change something. */
   readonly blocker?: Detector;
@@ -24,7 +27,10 @@ export type Detection =
   /** The reason why the check cannot name records. */
   | { readonly noDetector: string };
 
-/** The texts are Markdown. `consul`, `rollcall` and `reason` are whole sentences, without the final period. */
+/**
+ * The texts are Markdown. `consul`, `rollcall` and `reason` are whole sentences, without the final
+ * period.
+ */
 export type Difference = Detection &
   Readonly<Record<"subject" | "consul" | "rollcall" | "reason", string>>;
 

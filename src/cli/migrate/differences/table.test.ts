@@ -1,5 +1,6 @@
 /**
  * Each row of the table has a detector with an example here, or a reason.
+ *
  * @module-tag slow
  */
 import { inspect } from "node:util";
@@ -657,10 +658,11 @@ test.each(CASES.map(([given, ...findings]) => ({ given, findings })))(
       limits = {},
       ...changes
     }: Example = isRecords ? { records: [given].flat() } : given;
-    for (const [name, value] of Object.entries(limits))
+    for (const [name, value] of Object.entries(limits)) {
       vi.spyOn(LIMITS[name as LimitName] as { value: number }, "value", "get").mockReturnValue(
         value,
       );
+    }
     const report = await reportOf({
       ...changes,
       snapshot: await snapshotWith(Buffer.concat(records)),

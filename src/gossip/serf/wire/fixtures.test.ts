@@ -1,4 +1,6 @@
-/** Decodes packets and streams recorded from Serf and Consul, and encodes them to the same bytes. */
+/**
+ * Decodes packets and streams recorded from Serf and Consul, and encodes them to the same bytes.
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import {

@@ -1,9 +1,11 @@
 /**
- * Mutated gossip packets and streams: a decoder returns messages or throws a RollcallError, never exceeds the memory
- * limits, and never accepts a modified encrypted message. Recorded packets are mutated from outside, and inside of
- * checksum and compression to reach the inner decoders.
+ * Mutated gossip packets and streams: a decoder returns messages or throws a RollcallError, never
+ * exceeds the memory limits, and never accepts a modified encrypted message. Recorded packets are
+ * mutated from outside, and inside of checksum and compression to reach the inner decoders.
  *
- * `FUZZ_RUNS=1000000 npx vitest run src/gossip/serf/wire/fuzz.test.ts` runs more inputs, `SEED` selects others.
+ * `FUZZ_RUNS=1000000 npx vitest run src/gossip/serf/wire/fuzz.test.ts` runs more inputs, `SEED`
+ * selects others.
+ *
  * @module-tag fuzz
  */
 import { readFileSync } from "node:fs";

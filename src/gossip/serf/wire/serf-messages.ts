@@ -1,7 +1,8 @@
 /**
- * Messages between Serf nodes (hashicorp/serf 0.9: messages.go), and the encodings inside them: tags, query filters
- * and coordinates. Messages travel in memberlist's user messages, and as the user state of a push/pull. Each is a
- * type byte and a msgpack map. A broadcast is forwarded unchanged, never encoded again.
+ * Messages between Serf nodes (hashicorp/serf 0.9: messages.go), and the encodings inside them:
+ * tags, query filters and coordinates. Messages travel in memberlist's user messages, and as the
+ * user state of a push/pull. Each is a type byte and a msgpack map. A broadcast is forwarded
+ * unchanged, never encoded again.
  */
 import {
   bool,
@@ -170,8 +171,8 @@ export function encodeSerfMessage(message: SerfMessage): Uint8Array {
 }
 
 /**
- * Tags of a member, sent as its metadata: the byte ff and a msgpack map. Metadata of protocol 2 and older has no such
- * byte, and is the value of the tag `role`.
+ * Tags of a member, sent as its metadata: the byte ff and a msgpack map. Metadata of protocol 2 and
+ * older has no such byte, and is the value of the tag `role`.
  */
 export type Tags = Readonly<Record<string, string>>;
 
@@ -180,6 +181,7 @@ const TAGS = codecOf(map(text));
 
 /**
  * Encodes tags as a member's metadata (serf: encodeTags).
+ *
  * @throws {RollcallError} `request/refused`, with Serf's text, if they are too long
  */
 export function encodeTags(tags: Tags): Uint8Array {
@@ -214,7 +216,10 @@ const TAG_BYTE = 1;
 const NODES = codecOf(list(text));
 const TAG = codecOf(struct({ Tag: text, Expr: text }));
 
-/** @throws {RollcallError} `wire/malformed`, also for an unknown kind: then the query is not answered */
+/**
+ * @throws {RollcallError} `wire/malformed`, also for an unknown kind: then the query is not
+ *   answered
+ */
 export function decodeFilter(filter: Uint8Array): QueryFilter {
   const from = new MsgpackReader(filter, 1);
   const [type] = filter;
@@ -249,8 +254,9 @@ export type WireCoordinate = ValueOf<typeof COORDINATE>;
 
 /** @throws {RollcallError} `wire/malformed`, also for another version */
 export function decodeCoordinate(payload: Uint8Array): WireCoordinate {
-  if (payload[0] !== COORDINATE_VERSION)
+  if (payload[0] !== COORDINATE_VERSION) {
     throw malformed(`unknown coordinate version: ${payload[0] ?? "none"}`);
+  }
   return CODEC.read(new MsgpackReader(payload, 1));
 }
 

@@ -74,7 +74,10 @@ export const aclCommand = {
   /** Skips the tokens that have changed since they were read. */
   upgradeTokens: (tokens: readonly AclToken[]): Command =>
     setTokens({ ...PLAIN, CAS: true, Tokens: tokens }),
-  /** Sets global tokens of the primary datacenter. Their policies, roles and auth methods may be missing here. */
+  /**
+   * Sets global tokens of the primary datacenter. Their policies, roles and auth methods may be
+   * missing here.
+   */
   replicateTokens: (tokens: readonly AclToken[]): Command =>
     setTokens({ ...PLAIN, AllowMissingLinks: true, FromReplication: true, Tokens: tokens }),
   setPolicy: (policy: AclPolicy): Command => setPolicies({ Policies: [policy] }),

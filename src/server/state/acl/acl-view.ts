@@ -1,8 +1,8 @@
 /**
  * Reads of ACL records. The state store keeps them as opaque records, which are decoded once.
  *
- * Tokens and roles have links to policies and roles. A read omits the links whose target was deleted, and gives the others
- * the current names.
+ * Tokens and roles have links to policies and roles. A read omits the links whose target was
+ * deleted, and gives the others the current names.
  */
 import {
   AclAuthMethod,
@@ -41,7 +41,9 @@ export class AclView {
     const record = this.#table("aclTokens").get(secretId);
     return record === undefined ? undefined : this.#withCurrentLinks(decodeToken(record));
   }
-  /** Returns the keys of a token's roles and of all its policies, also of those that were deleted. */
+  /**
+   * Returns the keys of a token's roles and of all its policies, also of those that were deleted.
+   */
   linksOfToken(secretId: string): string[] {
     const token = mapped(this.#table("aclTokens").get(secretId), decodeToken);
     const roles = token?.Roles ?? [];
@@ -87,7 +89,11 @@ export class AclView {
   bindingRule(id: string): AclBindingRule | undefined {
     return mapped(this.#table("aclBindingRules").get(foldCase(id)), decodeBindingRule);
   }
-  /** Sorted by ID. @param authMethod "" for the rules of all auth methods */
+  /**
+   * Sorted by ID.
+   *
+   * @param authMethod "" for the rules of all auth methods
+   */
   bindingRules(authMethod = ""): AclBindingRule[] {
     const table = this.#table("aclBindingRules");
     const found =

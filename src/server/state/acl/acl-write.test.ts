@@ -1,4 +1,7 @@
-/** Commands that a leader can propose, and whose effect is easy to get wrong (Consul: agent/consul/state/acl.go). */
+/**
+ * Commands that a leader can propose, and whose effect is easy to get wrong (Consul:
+ * agent/consul/state/acl.go).
+ */
 import { expect, test } from "vitest";
 import {
   ANONYMOUS_ACCESSOR_ID,

@@ -1,11 +1,12 @@
 /**
- * Log commands 4, 11, 17 to 20 and 23 to 28: ACL tokens, policies, roles, binding rules and auth methods (Consul:
- * agent/consul/state/acl.go).
+ * Log commands 4, 11, 17 to 20 and 23 to 28: ACL tokens, policies, roles, binding rules and auth
+ * methods (Consul: agent/consul/state/acl.go).
  *
- * Links to policies and roles are stored with their current names. A legacy token (command 4) has no accessor until a leader
- * upgrades it. Only Consul 1.8 writes that command.
+ * Links to policies and roles are stored with their current names. A legacy token (command 4) has
+ * no accessor until a leader upgrades it. Only Consul 1.8 writes that command.
  *
- * Each version of Consul accepts only its own rules for a built-in policy. This store accepts all, so that it follows any leader.
+ * Each version of Consul accepts only its own rules for a built-in policy. This store accepts all,
+ * so that it follows any leader.
  */
 import { refused } from "../../../errors/index.ts";
 import { goQuote } from "../../../go/index.ts";
@@ -31,7 +32,11 @@ function hashText(token: AclToken): string {
   return decodeGoText(hash, 0, hash.length);
 }
 
-/** Command 4. @returns the secret for a set or a bootstrap; for `bootstrap-init` whether a bootstrap is allowed */
+/**
+ * Command 4.
+ *
+ * @returns the secret for a set or a bootstrap; for `bootstrap-init` whether a bootstrap is allowed
+ */
 export function applyLegacyAcl(tx: WriteTx, request: OpaqueRecord): string | boolean | null {
   const acl = getRecord(request, "ACL");
   const op = getText(request, "Op");
@@ -81,7 +86,9 @@ export function tokenOfLegacy(acl: OpaqueRecord): OpaqueRecord {
     Type: acl["Type"] ?? "",
   };
 }
-/** Go's encoding of the zero time.Time. The byte ff is not valid UTF-8 and is represented as U+DCFF. */
+/**
+ * Go's encoding of the zero time.Time. The byte ff is not valid UTF-8 and is represented as U+DCFF.
+ */
 const ZERO_TIME_TEXT = `\x01${"\0".repeat(12)}\udcff\udcff`;
 
 /** Command 11. */
@@ -134,8 +141,9 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
   const [accessor, secret] = [getText(token, "AccessorID"), getText(token, "SecretID")];
   if (secret === "") throw refused("Missing ACL Token SecretID");
   if (accessor === "" && !options.isLegacy) throw refused("Missing ACL Token AccessorID");
-  if (options.isReplicated && token["Local"] === true)
+  if (options.isReplicated && token["Local"] === true) {
     throw refused("Cannot replicate local tokens");
+  }
   const namesake = table.get(secret);
   const isByLegacySecret = accessor === "" || namesake?.["AccessorID"] === "";
   const known = isByLegacySecret ? namesake : table.index("secondary").get(foldCase(accessor));
@@ -152,8 +160,9 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
   // A secondary datacenter does not have the auth methods of the primary one.
   if (!options.isReplicated) requireAuthMethod(tx, getText(token, "AuthMethod"));
   requireIdentityNames(token, "Token");
-  if (options.requiresPrivileges && !hasPrivileges(tx, token))
+  if (options.requiresPrivileges && !hasPrivileges(tx, token)) {
     throw refused("Token has no privileges");
+  }
   const knownAccessor = getText(known ?? {}, "AccessorID");
   // An update through the legacy API keeps the accessor of an upgraded token.
   const AccessorID = accessor === "" ? knownAccessor : accessor;
@@ -216,8 +225,9 @@ function resolveLinks(
   const [name, noun] = LINKED[field];
   if ((record[field] ?? null) === null) return null;
   return getRecords(record, field).map((link) => {
-    if (getText(link, "ID") === "")
+    if (getText(link, "ID") === "") {
       throw refused(`Encountered a ${noun} linked by Name in the state store`);
+    }
     const target = tx.tables[name].get(foldCase(getText(link, "ID")));
     if (target !== undefined) return { ...link, Name: getText(target, "Name") };
     if (allowsMissingLinks) return link;
@@ -237,8 +247,9 @@ export function applyTokenDelete(tx: WriteTx, request: OpaqueRecord): null {
   for (const accessor of getTexts(request, "TokenIDs")) {
     const token = table.index("secondary").get(foldCase(accessor));
     if (token === undefined) continue;
-    if (accessor === ANONYMOUS_ACCESSOR_ID)
+    if (accessor === ANONYMOUS_ACCESSOR_ID) {
       throw refused("Deletion of the builtin anonymous token is not permitted");
+    }
     tx.deleteOpaque("aclTokens", table.keyOf(token));
   }
   return null;
@@ -295,8 +306,9 @@ function requireIdAndName(
 export function applyPolicyDelete(tx: WriteTx, request: OpaqueRecord): null {
   for (const id of getTexts(request, "PolicyIDs")) {
     const name = storedBuiltInName(tx, id);
-    if (name !== undefined)
+    if (name !== undefined) {
       throw refused(`Deletion of the builtin ${name} policy is not permitted`);
+    }
     tx.deleteOpaque("aclPolicies", foldCase(id));
   }
   return null;
@@ -323,8 +335,9 @@ export function applyBindingRuleSet(tx: WriteTx, request: OpaqueRecord): null {
 
 /** Command 26. */
 export function applyBindingRuleDelete(tx: WriteTx, request: OpaqueRecord): null {
-  for (const id of getTexts(request, "BindingRuleIDs"))
+  for (const id of getTexts(request, "BindingRuleIDs")) {
     tx.deleteOpaque("aclBindingRules", foldCase(id));
+  }
   return null;
 }
 
@@ -339,8 +352,9 @@ export function applyAuthMethodSet(tx: WriteTx, request: OpaqueRecord): null {
 }
 
 /**
- * Command 28: deletes auth methods with their binding rules and the tokens of their logins. A secondary datacenter keeps
- * the replicated tokens of an auth method with the same name in the primary one.
+ * Command 28: deletes auth methods with their binding rules and the tokens of their logins. A
+ * secondary datacenter keeps the replicated tokens of an auth method with the same name in the
+ * primary one.
  */
 export function applyAuthMethodDelete(tx: WriteTx, request: OpaqueRecord): null {
   for (const name of getTexts(request, "AuthMethodNames")) {
@@ -355,8 +369,9 @@ export function applyAuthMethodDelete(tx: WriteTx, request: OpaqueRecord): null 
     const tokens = tx.tables.aclTokens;
     for (const token of tokens.rows.values()) {
       const isOfMethod = foldCase(getText(token, "AuthMethod")) === method;
-      if (isOfMethod && (token["Local"] === true) === isLocal)
+      if (isOfMethod && (token["Local"] === true) === isLocal) {
         tx.deleteOpaque("aclTokens", tokens.keyOf(token));
+      }
     }
     tx.deleteOpaque("aclAuthMethods", method);
   }

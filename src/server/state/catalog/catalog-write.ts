@@ -1,7 +1,7 @@
 /**
- * Log commands 0 Register, 1 Deregister and 6 CoordinateBatchUpdate: nodes, services, checks and coordinates (Consul:
- * agent/consul/state/catalog.go, coordinate.go). A registration writes the node, then its service, then its checks, and
- * skips each that does not change.
+ * Log commands 0 Register, 1 Deregister and 6 CoordinateBatchUpdate: nodes, services, checks and
+ * coordinates (Consul: agent/consul/state/catalog.go, coordinate.go). A registration writes the
+ * node, then its service, then its checks, and skips each that does not change.
  */
 import { RollcallError, refused } from "../../../errors/index.ts";
 import {
@@ -58,7 +58,10 @@ export function register(local: WriteTx, request: RegisterRequest): void {
   }
 }
 
-/** Returns whether the stored instance equals the given one. It then gets no virtual IP, even if its service has none. */
+/**
+ * Returns whether the stored instance equals the given one. It then gets no virtual IP, even if its
+ * service has none.
+ */
 function isRegistered(tx: WriteTx, node: string, given: NodeService): boolean {
   const known = tx.tables.services.get(joinKey(foldCase(node), foldCase(given.ID)))?.Service;
   return known !== undefined && tx.peer === "" && sameRecord(known, withoutAgentState(given));
@@ -125,7 +128,10 @@ function updateNodeSpelling(tx: WriteTx, name: string): void {
   }
 }
 
-/** Returns the registered node with this ID. If it has another name, deletes it first: the node was renamed. */
+/**
+ * Returns the registered node with this ID. If it has another name, deletes it first: the node was
+ * renamed.
+ */
 function replaceRenamedNode(tx: WriteTx, node: Node): Node | undefined {
   if (node.ID === "") return undefined;
   const known = nodeById(tx.tables, node.ID);
@@ -250,7 +256,8 @@ export function putCheck(tx: WriteTx, check: HealthCheck): void {
   });
   tx.bump(indexRow.checks);
   bumpServicesOfCheck(tx, record);
-  // The check moved to another service. Consul does not bump the old one's rows, and its blocking queries miss the change.
+  // The check moved to another service. Consul does not bump the old one's rows, and its blocking
+  // queries miss the change.
   if (known !== undefined && known.ServiceID !== record.ServiceID) bumpServicesOfCheck(tx, known);
 }
 
@@ -266,8 +273,9 @@ export function deleteNode(tx: WriteTx, name: string): void {
   const { tables } = tx;
   if (tables.nodes.get(foldCase(name)) === undefined) return;
   const prefix = joinKey(foldCase(name), "");
-  for (const { Service } of tables.services.rows.values(prefix))
+  for (const { Service } of tables.services.rows.values(prefix)) {
     deleteService(tx, name, Service.ID);
+  }
   for (const { CheckID } of tables.checks.rows.values(prefix)) deleteCheck(tx, name, CheckID);
   deleteCoordinatesOfNode(tx, name);
   destroySessionsOfNode(tx, name);
@@ -299,7 +307,10 @@ function invalidateNames(tx: WriteTx, write: () => void): void {
   if (services.propertyChanges !== before) tx.invalidate(dependency.serviceNames());
 }
 
-/** Deletes a service instance. With the last instance it deletes the service's row of the index table. */
+/**
+ * Deletes a service instance. With the last instance it deletes the service's row of the index
+ * table.
+ */
 function removeInstance(tx: WriteTx, record: ServiceRecord): void {
   const { tables } = tx;
   const { Service } = record;
@@ -335,9 +346,13 @@ function invalidateCheck(tx: WriteTx, check: HealthCheck): void {
   );
 }
 
-/** Health results contain the node and its checks, so their change affects every service on the node. */
+/**
+ * Health results contain the node and its checks, so their change affects every service on the
+ * node.
+ */
 function bumpServicesOfNode(tx: WriteTx, node: string): void {
-  // Once per command, which can change thousands of checks. Services that it adds later have its index anyway.
+  // Once per command, which can change thousands of checks. Services that it adds later have its
+  // index anyway.
   if (tx.nodesWithBumpedServices.has(foldCase(node))) return;
   tx.nodesWithBumpedServices.add(foldCase(node));
   for (const { Service } of tx.tables.services.rows.values(joinKey(foldCase(node), ""))) {

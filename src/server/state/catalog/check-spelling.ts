@@ -1,6 +1,7 @@
 /**
- * Checks whose `ServiceID` differs in case from the ID of their instance. Consul 1.16 cannot delete such an instance: it looks
- * the instance up again for the events of the check, and aborts the command (agent/consul/state/catalog_events.go).
+ * Checks whose `ServiceID` differs in case from the ID of their instance. Consul 1.16 cannot delete
+ * such an instance: it looks the instance up again for the events of the check, and aborts the
+ * command (agent/consul/state/catalog_events.go).
  */
 import type { Command, HealthCheck } from "../../../model/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
@@ -10,13 +11,17 @@ import type { WriteTx } from "../write-tx.ts";
 
 export const MISSING_SERVICE = "Missing service registration";
 
-/** Returns whether Consul aborts the changes of `tx`. Version 1.8, beside which there is no system metadata, has no events. */
+/**
+ * Returns whether Consul aborts the changes of `tx`. Version 1.8, beside which there is no system
+ * metadata, has no events.
+ */
 export function deletesMisspelledInstance(tx: WriteTx): boolean {
   const { nodes, services, checks } = tx.tables;
   if (tx.local.tables.systemMetadata.size === 0) return false;
   if (!tx.changes.some(({ table, next }) => table === services && next === undefined)) return false;
   const instances = recordsBefore<ServiceRecord>(tx, services);
-  // After a change of a node or of its own checks, Consul creates the events from the remaining instances.
+  // After a change of a node or of its own checks, Consul creates the events from the remaining
+  // instances.
   const changedNodes = new Set(
     [...recordsBefore(tx, nodes)].flatMap(([key, node]) => ((node ?? nodes.get(key)) ? [key] : [])),
   );
@@ -39,8 +44,9 @@ function recordsBefore<R>(tx: WriteTx, table: object): ReadonlyMap<string, R | u
 }
 
 /**
- * Returns the commands that a leader proposes before it deletes an instance: each gives a check the spelling of the instance.
- * Deleting the checks instead would make a critical instance pass for a moment.
+ * Returns the commands that a leader proposes before it deletes an instance: each gives a check the
+ * spelling of the instance. Deleting the checks instead would make a critical instance pass for a
+ * moment.
  */
 export function respellCheckCommands(view: ReadView, node: string, id: string): Command[] {
   const ServiceID = view.service(node, id)?.Service.ID;

@@ -31,7 +31,8 @@ function putQuery(tx: WriteTx, query: PreparedQuery): void {
   const { preparedQueries, sessions } = tx.tables;
   if (query.ID === "") throw refused("Missing Query ID");
   const existing = preparedQueries.get(foldCase(query.ID));
-  // A Rollcall leader has validated the template before, in the language of its version. All servers must keep what it has stored.
+  // A Rollcall leader has validated the template before, in the language of its version. All
+  // servers must keep what it has stored.
   if (isTemplate(query) && !tx.isStamped) requireValidTemplate(query);
   requireUniqueName(tx, query);
   requireQuerySession(query, (id) => sessions.get(foldCase(id)) !== undefined);
@@ -43,7 +44,9 @@ function putQuery(tx: WriteTx, query: PreparedQuery): void {
   invalidateQuery(tx, query.ID);
 }
 
-/** @throws {RollcallError} `request/refused` if the query is bound to a session that does not exist */
+/**
+ * @throws {RollcallError} `request/refused` if the query is bound to a session that does not exist
+ */
 export function requireQuerySession(
   { Session }: PreparedQuery,
   exists: (id: string) => boolean,

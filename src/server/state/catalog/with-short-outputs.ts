@@ -1,9 +1,10 @@
 /**
  * Removes from a command what would keep its statuses and coordinates out of a full storage.
  *
- * A status arrives with an output of any length. Refusing the output would hide the failure, and storing it would let a writer fill
- * the memory, so the leader cuts it. Test: "a full storage accepts the status of a check %s, with a short output".
- * One new coordinate must not block its whole batch. Test: "a full storage updates known coordinates, and adds none".
+ * A status arrives with an output of any length. Refusing the output would hide the failure, and
+ * storing it would let a writer fill the memory, so the leader cuts it. Test: "a full storage
+ * accepts the status of a check %s, with a short output". One new coordinate must not block its
+ * whole batch. Test: "a full storage updates known coordinates, and adds none".
  */
 import { sameRecord, type Command, type HealthCheck } from "../../../model/index.ts";
 import { ReadView } from "../read-view.ts";
@@ -26,8 +27,9 @@ function shortenCommand(
   length: number,
 ): Command | undefined {
   const view = new ReadView(tables);
-  if (type === "CoordinateBatchUpdate")
+  if (type === "CoordinateBatchUpdate") {
     return { type, body: (body ?? []).filter((one) => isKnownCoordinate(one, tables)) };
+  }
   if (type === "Txn") {
     const Ops = (body.Ops ?? []).map(({ Check, ...op }) => ({
       ...op,
@@ -44,7 +46,8 @@ function shortenCommand(
     .flat()
     .map((one) => shorten(one, ofPeer, length));
   const request = { ...body, Check: null, Checks };
-  // An agent sends its node with each status, also after the servers have refused a change of that node.
+  // An agent sends its node with each status, also after the servers have refused a change of that
+  // node.
   const node = body.SkipNodeUpdate ? ofPeer.node(body.Node) : undefined;
   if (node === undefined) return { type, body: request };
   const { ID, Address, Datacenter, TaggedAddresses, Meta: NodeMeta, Locality } = node;
@@ -57,8 +60,8 @@ function shortenCommand(
 function shorten(check: HealthCheck, view: ReadView, length: number): HealthCheck {
   const known = view.check(check.Node, check.CheckID);
   if (known === undefined) return check;
-  // The state machine ignores changes of these fields until the status changes, so the stored ones can be shorter.
-  // The tags can be those of a change of the service that the servers have refused.
+  // The state machine ignores changes of these fields until the status changes, so the stored ones
+  // can be shorter. The tags can be those of a change of the service that the servers have refused.
   const { Type, Interval, Timeout, ServiceTags } = known;
   const Output = check.Output.slice(0, length).replace(/[\ud800-\udbff]+$/, "");
   return { ...check, Type, Interval, Timeout, ServiceTags, Output };

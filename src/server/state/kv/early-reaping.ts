@@ -1,8 +1,9 @@
 /**
  * Keeps the index of a prefix from going back when tombstones are reaped early.
  *
- * A tombstone that is reaped early can still be needed: a client may not have seen the deletion yet. So the index of each prefix stays
- * at least that of these tombstones. This bound is not in snapshots, which must equal those of other versions.
+ * A tombstone that is reaped early can still be needed: a client may not have seen the deletion
+ * yet. So the index of each prefix stays at least that of these tombstones. This bound is not in
+ * snapshots, which must equal those of other versions.
  */
 import type { Tables } from "../tables.ts";
 

@@ -55,8 +55,8 @@ export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
 }
 
 /**
- * Returns the highest index of the deleted keys under a prefix. 0 only if the caller may read all keys: it stands for the index
- * of the table, which hidden keys change too.
+ * Returns the highest index of the deleted keys under a prefix. 0 only if the caller may read all
+ * keys: it stands for the index of the table, which hidden keys change too.
  */
 export function indexOfDeletedKeys(
   view: ReadView,

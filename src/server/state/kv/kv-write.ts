@@ -69,7 +69,10 @@ function requireSession(tx: WriteTx, id: string, { mustExist }: { mustExist: boo
   }
 }
 
-/** Does nothing if the entry would not change: ModifyIndex stays the same and no blocking query returns. */
+/**
+ * Does nothing if the entry would not change: ModifyIndex stays the same and no blocking query
+ * returns.
+ */
 function put(tx: WriteTx, wanted: DirEntry, known: DirEntry | undefined, Session: string): void {
   const { Key, Flags, Value, LockIndex, ExpiresAt } = wanted;
   if (
@@ -115,9 +118,9 @@ function deleteTree(tx: WriteTx, prefix: string): void {
 const SEPARATE_RANGES_MAX = 64;
 
 /**
- * Deletes ranges of keys. Each range leaves one tombstone, for the common prefix of its keys, and many ranges one for each top-level
- * folder, or for each first character: a million tombstones would cost more than the keys.
- * The index of other lists under such a tombstone increases too.
+ * Deletes ranges of keys. Each range leaves one tombstone, for the common prefix of its keys, and
+ * many ranges one for each top-level folder, or for each first character: a million tombstones
+ * would cost more than the keys. The index of other lists under such a tombstone increases too.
  */
 export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest): void {
   const isUnchanged = ({ ModifyIndex }: DirEntry): boolean => ModifyIndex <= MaxIndex;
@@ -166,7 +169,10 @@ function putTombstone(tx: WriteTx, key: string): void {
   tx.hasTombstone = true;
 }
 
-/** Deletes the tombstones up to an index. The index of a prefix can decrease then, unless they are reaped early. */
+/**
+ * Deletes the tombstones up to an index. The index of a prefix can decrease then, unless they are
+ * reaped early.
+ */
 export function reapTombstones(tx: WriteTx, { Op, ReapIndex, IsEarly }: TombstoneRequest): void {
   if ((Op as string) !== "reap") {
     throw refused(`Invalid Tombstone operation '${Op}'`);

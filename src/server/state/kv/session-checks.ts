@@ -1,6 +1,7 @@
 /**
- * Checks of type `session` (Consul since version 1.21): passing while their node has a session with the name in
- * `Definition.SessionName`. Servers set their status in the command that creates or deletes the session.
+ * Checks of type `session` (Consul since version 1.21): passing while their node has a session with
+ * the name in `Definition.SessionName`. Servers set their status in the command that creates or
+ * deletes the session.
  */
 import type { HealthCheck, Session } from "../../../model/index.ts";
 import { putCheck } from "../catalog/catalog-write.ts";
@@ -10,12 +11,15 @@ import type { WriteTx } from "../write-tx.ts";
 
 const SHOWN_ID_CHARS = 8;
 
-/** Runs after a command. A check that becomes critical can delete other sessions, whose checks follow. */
+/**
+ * Runs after a command. A check that becomes critical can delete other sessions, whose checks
+ * follow.
+ */
 export function updateSessionChecks(tx: WriteTx): void {
   const { sessions, checks } = tx.tables;
   if (checks.index("bySession").size === 0) return;
-  // A command can end thousands of sessions with one name, which has thousands of checks: they are updated once.
-  // A Set would be slow for long names, which V8 does not hash.
+  // A command can end thousands of sessions with one name, which has thousands of checks: they are
+  // updated once. A Set would be slow for long names, which V8 does not hash.
   const taken = new OrderedMap<true>();
   const takeChecksOf = ({ Node, Name }: Session): readonly HealthCheck[] => {
     const prefix = joinKey(foldCase(Node), Name, "");

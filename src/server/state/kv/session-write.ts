@@ -1,6 +1,6 @@
 /**
- * Log command 3 Session, and the invalidation of sessions when their node is deregistered or one of their checks is
- * deregistered or critical (Consul: agent/consul/state/session.go).
+ * Log command 3 Session, and the invalidation of sessions when their node is deregistered or one of
+ * their checks is deregistered or critical (Consul: agent/consul/state/session.go).
  */
 import { refused } from "../../../errors/index.ts";
 import type { DirEntry, SessionRequest } from "../../../model/index.ts";
@@ -41,8 +41,9 @@ function createSession(tx: WriteTx, { Session: session }: SessionRequest): strin
     const check = tables.checks.get(joinKey(foldCase(session.Node), foldCase(id)));
     if (check === undefined) throw refused(`Missing check '${id}' registration`);
     // The session itself makes a check of type `session` pass.
-    if (check.Status === "critical" && check.Type !== "session")
+    if (check.Status === "critical" && check.Type !== "session") {
       throw refused(`Check '${id}' is in critical state`);
+    }
   }
   tx.put(tables.sessions, {
     ...session,

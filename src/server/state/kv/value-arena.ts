@@ -1,9 +1,11 @@
 /**
- * Stores the values of many keys in few ArrayBuffers. V8 visits every ArrayBuffer after a full collection, and the next minor one waits
- * for that: freeing 62,000 after a restore blocked a leader for 160 ms.
+ * Stores the values of many keys in few ArrayBuffers. V8 visits every ArrayBuffer after a full
+ * collection, and the next minor one waits for that: freeing 62,000 after a restore blocked a
+ * leader for 160 ms.
  *
- * One value keeps its whole chunk in memory. So large chunks contain only the values of a snapshot, and those of keys that raise the
- * highest number of keys. Writing or creating the same keys again uses no further chunks.
+ * One value keeps its whole chunk in memory. So large chunks contain only the values of a snapshot,
+ * and those of keys that raise the highest number of keys. Writing or creating the same keys again
+ * uses no further chunks.
  */
 import type { DirEntry } from "../../../model/index.ts";
 import { ByteArena, KEPT_FIELDS } from "../../../msgpack/index.ts";
@@ -18,7 +20,9 @@ export class ValueArena {
   #highestKeyCount = 0;
 
   /**
-   * Returns a copy for the table. The value itself can be a view into a much larger request or log entry.
+   * Returns a copy for the table. The value itself can be a view into a much larger request or log
+   * entry.
+   *
    * @param keyCount the number of keys after creating this key; 0 for an update
    */
   copy(value: Uint8Array | null, keyCount: number): Uint8Array | null {
@@ -33,7 +37,10 @@ export class ValueArena {
   }
 }
 
-/** Returns an entry for the table. V8 stores the fields of a literal in one object, and those of a copy in two larger ones. */
+/**
+ * Returns an entry for the table. V8 stores the fields of a literal in one object, and those of a
+ * copy in two larger ones.
+ */
 export function compactEntry(
   given: DirEntry,
   { Value, Session, CreateIndex, ModifyIndex }: Omit<DirEntry, "LockIndex" | "Key" | "Flags">,

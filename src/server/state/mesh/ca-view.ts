@@ -1,4 +1,7 @@
-/** Reads of the mesh's certificate authority: its configuration, its keys and the roots that services trust. */
+/**
+ * Reads of the mesh's certificate authority: its configuration, its keys and the roots that
+ * services trust.
+ */
 import { CaConfiguration, CaProviderState, CaRoot, type CaRoots } from "../../../model/index.ts";
 import { recordDecoder } from "../record-decoder.ts";
 import { CA_CONFIG_KEY, indexRow, type Tables } from "../tables.ts";

@@ -8,7 +8,10 @@ import type { WriteTx } from "../write-tx.ts";
 const ROOTS = "connect-ca-roots";
 const PROVIDER = "connect-ca-builtin";
 
-/** @returns for conditional operations whether they were applied; for `increment-provider-serial` the serial number */
+/**
+ * @returns for conditional operations whether they were applied; for `increment-provider-serial`
+ *   the serial number
+ */
 export function applyConnectCa(tx: WriteTx, request: OpaqueRecord): boolean | number | null {
   const op = getText(request, "Op");
   switch (op) {
@@ -31,7 +34,11 @@ export function applyConnectCa(tx: WriteTx, request: OpaqueRecord): boolean | nu
   }
 }
 
-/** Changes nothing. @returns the index of a new certificate */
+/**
+ * Changes nothing.
+ *
+ * @returns the index of a new certificate
+ */
 export function applyConnectCaLeaf(tx: WriteTx, request: OpaqueRecord): number {
   const op = getText(request, "Op");
   if (op !== "increment-index") throw refused(`Invalid CA operation '${op}'`);
@@ -56,7 +63,10 @@ function setRootsAndConfig(tx: WriteTx, request: OpaqueRecord): boolean {
   return areRootsSet && compareAndSetCaConfig(tx, config, tx.index + 1);
 }
 
-/** Returns whether the leader is Consul 1.8: a leader stores the key under the ID of its version before it sets the roots. */
+/**
+ * Returns whether the leader is Consul 1.8: a leader stores the key under the ID of its version
+ * before it sets the roots.
+ */
 function hasLegacyKey(tx: WriteTx, config: OpaqueRecord): boolean {
   const settings = getRecord(config, "Config");
   const key = {

@@ -21,7 +21,10 @@ const intentionRequest = commandBuilder(
   struct("IntentionRequest", { Datacenter: text(), Op: text(), Mutation: IntentionMutation }),
 );
 
-/** Always writes `Datacenter`, as Consul does: the previous release applies a command without that field by an older rule. */
+/**
+ * Always writes `Datacenter`, as Consul does: the previous release applies a command without that
+ * field by an older rule.
+ */
 export const intentionCommand = (
   Op: "create" | "update" | "upsert" | "delete",
   Mutation: IntentionMutation,
@@ -32,12 +35,16 @@ const federationStateRequest = commandBuilder("FederationState", FederationState
 export const federationStateCommand = (Op: "upsert" | "delete", State: FederationState): Command =>
   federationStateRequest({ Datacenter: "", Op, State, Token: "" });
 
-/** Without it, the state machine of Consul 1.16.4 takes the new protocol for TCP, and refuses the entry if a router needs it. */
+/**
+ * Without it, the state machine of Consul 1.16.4 takes the new protocol for TCP, and refuses the
+ * entry if a router needs it.
+ */
 const protocolField = (entry: ConfigEntry): OpaqueRecord =>
   "Config" in entry ? { Protocol: globalProtocolOf(entry) ?? "" } : {};
 
 /**
- * @param op `upsert-cas` writes the entry only if the stored one has its `ModifyIndex`, or does not exist with 0
+ * @param op `upsert-cas` writes the entry only if the stored one has its `ModifyIndex`, or does not
+ *   exist with 0
  * @param isValidated false: the state machine validates the change against the other entries
  */
 export function configEntryCommand(
@@ -49,11 +56,15 @@ export function configEntryCommand(
   const Entry =
     op === "delete" ? { Kind, Name } : { ...recordOfEntry(entry), ...protocolField(entry) };
   const Datacenter = isValidated ? "" : "local";
-  // The body has no `Token`, because the previous release applies a command with that field by an older rule.
+  // The body has no `Token`, because the previous release applies a command with that field by an
+  // older rule.
   return { type: "ConfigEntry", body: { Datacenter, Entry, Op: op } };
 }
 
-/** Replaces the status of an entry, unless the entry has changed meanwhile. It keeps its hash, and the fields of later versions. */
+/**
+ * Replaces the status of an entry, unless the entry has changed meanwhile. It keeps its hash, and
+ * the fields of later versions.
+ */
 export function entryStatusCommand<E extends ApiGateway | HttpRoute | TcpRoute>(
   entry: E,
   status: E["Status"],

@@ -1,6 +1,7 @@
 /**
- * Reads of config entries. The state store keeps them as opaque records, which are decoded once. Before the migration of
- * intentions, the entries of kind `service-intentions` follow from the table of Consul 1.8.
+ * Reads of config entries. The state store keeps them as opaque records, which are decoded once.
+ * Before the migration of intentions, the entries of kind `service-intentions` follow from the
+ * table of Consul 1.8.
  */
 import { derivedEntriesOf, derivedEntryOf } from "../../../connect/intentions/index.ts";
 import type {
@@ -47,13 +48,18 @@ export class ConfigEntryView {
     return found as unknown as readonly ConfigEntryOf<K>[];
   }
 
-  /** Returns the number of stored entries. It decodes none, so an entry that this version cannot read is no error. */
+  /**
+   * Returns the number of stored entries. It decodes none, so an entry that this version cannot
+   * read is no error.
+   */
   storedCount(kind: ConfigEntryKind): number {
     this.#addDependency();
     return this.#table.rows.values(joinKey(kind, "")).length;
   }
 
-  /** Returns the stored entries of all kinds that this version supports, sorted by kind and name. */
+  /**
+   * Returns the stored entries of all kinds that this version supports, sorted by kind and name.
+   */
   stored(): readonly ConfigEntry[] {
     return this.#decodeAll("");
   }
@@ -63,7 +69,9 @@ export class ConfigEntryView {
     return new ConfigEntryView(this.#table, undefined, this.#addDependency);
   }
 
-  /** Returns the intentions from which the entries of a kind follow; undefined if these are stored. */
+  /**
+   * Returns the intentions from which the entries of a kind follow; undefined if these are stored.
+   */
   #derivedFrom(kind: string): readonly Intention[] | undefined {
     const isDerived = kind === INTENTIONS && this.#intentions?.origin === "legacy";
     return isDerived ? this.#intentions.all() : undefined;

@@ -1,4 +1,7 @@
-/** Log command 22 as Consul 1.16.4 writes it: an entry of each kind with all fields filled, and one with all fields empty. */
+/**
+ * Log command 22 as Consul 1.16.4 writes it: an entry of each kind with all fields filled, and one
+ * with all fields empty.
+ */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import {
@@ -37,8 +40,9 @@ describe.each(recordings)("$kind with $values fields", ({ kind, bytes, json }) =
     const written = encodeCommand(decodeCommand(bytes) as Command);
     expect(recordIn(written)).toEqual(record);
     // Consul pads the raws of some kinds, and has no `Kind` in others.
-    if (["service-splitter", "bound-api-gateway"].includes(kind))
+    if (["service-splitter", "bound-api-gateway"].includes(kind)) {
       expect(Buffer.from(written)).toEqual(bytes);
+    }
   });
 
   test("has the same fields, JSON and hash as in Consul", () => {

@@ -1,4 +1,7 @@
-/** Log commands 22 ConfigEntry and 30 FederationState (Consul: agent/consul/state/config_entry.go, federation_state.go). */
+/**
+ * Log commands 22 ConfigEntry and 30 FederationState (Consul: agent/consul/state/config_entry.go,
+ * federation_state.go).
+ */
 import { validateLikeConsul } from "../../../connect/config-entries/index.ts";
 import { globalProtocolOf } from "../../../connect/discovery-chain/index.ts";
 import { withCreateTimes } from "../../../connect/intentions/index.ts";
@@ -36,8 +39,9 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
   if (
     op.endsWith("-cas") &&
     getIndex(known ?? {}, "ModifyIndex") !== getIndex(entry, "ModifyIndex")
-  )
+  ) {
     return false;
+  }
   if (op.startsWith("delete")) {
     if (known !== undefined) {
       requireValidChange(tx, request);
@@ -47,8 +51,9 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
   }
   const kind = getText(entry, "Kind");
   if (kind === "sameness-group") throw refused("sameness-groups are an enterprise-only feature");
-  if (getText(entry, "Name") === "")
+  if (getText(entry, "Name") === "") {
     throw refused("failed inserting config entry: object missing primary index");
+  }
   requireValidChange(tx, request);
   const keepsStatus = CONTROLLED_KINDS.has(kind) && op !== "upsert-with-status-cas";
   putConfigEntry(
@@ -58,7 +63,10 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
   return true;
 }
 
-/** Copies the protocol of `proxy-defaults` from its `Config`. An entry without a hash is from a cluster with Consul 1.8, which has none. */
+/**
+ * Copies the protocol of `proxy-defaults` from its `Config`. An entry without a hash is from a
+ * cluster with Consul 1.8, which has none.
+ */
 function withProtocol(entry: OpaqueRecord): OpaqueRecord {
   if (getText(entry, "Kind") !== "proxy-defaults") return entry;
   const { Protocol: _given, ...others } = entry;
@@ -66,7 +74,10 @@ function withProtocol(entry: OpaqueRecord): OpaqueRecord {
   return { ...others, Protocol: globalProtocolOf({ Config: getRecord(entry, "Config") }) ?? "" };
 }
 
-/** Consul 1.16.4 validates `proxy-defaults` before it copies the protocol: with the `Protocol` of the command, which it leaves empty. */
+/**
+ * Consul 1.16.4 validates `proxy-defaults` before it copies the protocol: with the `Protocol` of
+ * the command, which it leaves empty.
+ */
 function asValidated(entry: OpaqueRecord): OpaqueRecord {
   const { Kind, Protocol: protocol } = entry;
   if (Kind !== "proxy-defaults" || typeof protocol !== "string") return entry;
@@ -74,7 +85,9 @@ function asValidated(entry: OpaqueRecord): OpaqueRecord {
   return isText ? { ...entry, Config: { protocol } } : entry;
 }
 
-/** @throws {RollcallError} `request/refused` if the entry gives a source of intentions another ID */
+/**
+ * @throws {RollcallError} `request/refused` if the entry gives a source of intentions another ID
+ */
 function overStored(tx: WriteTx, entry: OpaqueRecord): OpaqueRecord {
   const table = tx.tables.configEntries;
   const known = table.get(table.keyOf(entry));
@@ -104,9 +117,9 @@ export function deleteConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
 }
 
 /**
- * Refuses a change that contradicts the other entries, as Consul's state machine does: its leader proposes such commands. A Rollcall
- * leader validates before it proposes, with pauses, and shows this by a request without a datacenter. The requests of Consul's
- * controllers have none either.
+ * Refuses a change that contradicts the other entries, as Consul's state machine does: its leader
+ * proposes such commands. A Rollcall leader validates before it proposes, with pauses, and shows
+ * this by a request without a datacenter. The requests of Consul's controllers have none either.
  */
 function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
   const entry = getRecord(request, "Entry");

@@ -1,4 +1,7 @@
-/** Reads of intentions: from the `service-intentions` entries, or before the migration from the table of Consul 1.8. */
+/**
+ * Reads of intentions: from the `service-intentions` entries, or before the migration from the
+ * table of Consul 1.8.
+ */
 import { intentionMatcher, intentionsOf, WILDCARD } from "../../../connect/intentions/index.ts";
 import {
   foldedNamesOf,
@@ -48,7 +51,10 @@ export class IntentionView {
     const record = this.#read("configEntries").index("secondary").get(id);
     return record && decodeEntry(record);
   }
-  /** Returns the stored entries. Before the migration, these are only those of an attempt that did not finish. */
+  /**
+   * Returns the stored entries. Before the migration, these are only those of an attempt that did
+   * not finish.
+   */
   entries(): readonly ServiceIntentions[] {
     return this.#read("configEntries").rows.values(joinKey(KIND, "")).map(decodeEntry);
   }
@@ -64,7 +70,10 @@ export class IntentionView {
       : this.legacyRecords().map(fromLegacyIntention);
   }
 
-  /** Also finds an intention without an ID by the one that agents of Consul 1.8 have received for it. */
+  /**
+   * Also finds an intention without an ID by the one that agents of Consul 1.8 have received for
+   * it.
+   */
   find(id: string): Intention | undefined {
     if (this.origin === "legacy") {
       const record = this.#read("intentions").get(foldCase(id));

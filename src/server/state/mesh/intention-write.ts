@@ -1,4 +1,7 @@
-/** Log command 12 Intention: changes one source of a `service-intentions` entry (Consul: agent/consul/state/intention.go). */
+/**
+ * Log command 12 Intention: changes one source of a `service-intentions` entry (Consul:
+ * agent/consul/state/intention.go).
+ */
 import { mutateIntentions } from "../../../connect/intentions/index.ts";
 import { refused } from "../../../errors/index.ts";
 import { configEntryHash, IntentionMutation, type OpaqueRecord } from "../../../model/index.ts";

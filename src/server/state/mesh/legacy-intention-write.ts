@@ -1,4 +1,7 @@
-/** Writes of the intentions table of Consul 1.8: log command 12 without a mutation, and the operations of transactions. */
+/**
+ * Writes of the intentions table of Consul 1.8: log command 12 without a mutation, and the
+ * operations of transactions.
+ */
 import { refused } from "../../../errors/index.ts";
 import {
   legacyIntentionText,

@@ -1,4 +1,7 @@
-/** Reads of the peerings with other clusters, of their secrets, and of the certificate authorities of the peers. */
+/**
+ * Reads of the peerings with other clusters, of their secrets, and of the certificate authorities
+ * of the peers.
+ */
 import type { Peering, PeeringSecrets, TrustBundle } from "../../../model/index.ts";
 import { foldCase } from "../keys.ts";
 import { indexRow, type Tables } from "../tables.ts";

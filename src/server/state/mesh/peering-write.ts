@@ -1,6 +1,7 @@
 /**
- * Log commands 35 to 40, of peerings, their secrets and their trust bundles, and 42, of resources (Consul:
- * agent/consul/state/peering.go, internal/storage/inmem). Only Consul leaders propose resources.
+ * Log commands 35 to 40, of peerings, their secrets and their trust bundles, and 42, of resources
+ * (Consul: agent/consul/state/peering.go, internal/storage/inmem). Only Consul leaders propose
+ * resources.
  */
 import { refused } from "../../../errors/index.ts";
 import { goQuote } from "../../../go/index.ts";
@@ -85,8 +86,9 @@ const MARKED_FOR_DELETION = "cannot write to peering that is marked for deletion
 export function deletePeering(tx: WriteTx, { Key: name }: PeeringKey): void {
   const known = peeringNamed(tx, name);
   if (known === undefined) return;
-  if (isActivePeering(known))
+  if (isActivePeering(known)) {
     throw refused("cannot delete a peering without first marking for deletion");
+  }
   tx.remove(tx.tables.peerings, foldCase(known.ID));
   tx.bump(indexRow.peerings);
 }

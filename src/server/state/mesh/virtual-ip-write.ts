@@ -1,9 +1,11 @@
 /**
- * Assigns and frees the virtual IPs of services while other commands are applied, and log command 43 UpdateVirtualIP (Consul:
- * agent/consul/state/catalog.go). Every server must assign the same addresses, so the rules are exactly Consul's:
+ * Assigns and frees the virtual IPs of services while other commands are applied, and log command
+ * 43 UpdateVirtualIP (Consul: agent/consul/state/catalog.go). Every server must assign the same
+ * addresses, so the rules are exactly Consul's:
  *
  * - Only the address that was freed last is used again.
- * - An address is freed with the last instance that has the service's name, even if proxies of the service remain.
+ * - An address is freed with the last instance that has the service's name, even if proxies of the
+ *   service remain.
  */
 import { refused } from "../../../errors/index.ts";
 import {
@@ -97,7 +99,10 @@ interface Release {
   readonly replaced?: OpaqueRecord;
 }
 
-/** Frees the address of a service in the catalog of `tx`, unless an instance, a config entry or a terminating gateway needs it. */
+/**
+ * Frees the address of a service in the catalog of `tx`, unless an instance, a config entry or a
+ * terminating gateway needs it.
+ */
 export function releaseVirtualIp(tx: WriteTx, name: string, release: Release = {}): void {
   const { local } = tx;
   const known = local.tables.virtualIps.get(virtualIpKeyOf(tx.peer, name));
@@ -110,7 +115,10 @@ export function releaseVirtualIp(tx: WriteTx, name: string, release: Release = {
   local.bump(indexRow.virtualIps);
 }
 
-/** Returns whether a terminating gateway names the local service, or has included it through its wildcard until this command. */
+/**
+ * Returns whether a terminating gateway names the local service, or has included it through its
+ * wildcard until this command.
+ */
 function isLinked(tx: WriteTx, name: string, { deleted, replaced }: Release): boolean {
   const { services, configEntries } = tx.local.tables;
   const instances =
@@ -146,7 +154,8 @@ const linksOf = (gateway: OpaqueRecord): string =>
 /**
  * Assigns and frees the addresses that follow from a config entry, before it is stored.
  *
- * @returns the tagged addresses that the instances of a terminating gateway get; undefined if they stay the same
+ * @returns the tagged addresses that the instances of a terminating gateway get; undefined if they
+ *   stay the same
  */
 export function assignVirtualIpsOfEntry(
   tx: WriteTx,
@@ -169,15 +178,20 @@ export function assignVirtualIpsOfEntry(
   for (const name of linkedNamesOf(replaced)) {
     const isInMesh = tx.tables.services.index("byMesh").hasPrefix(joinKey(foldCase(name), ""));
     if (!Object.hasOwn(addresses, gatewayVirtualIpTag(name)) && !isInMesh) {
-      // Consul takes the entry in another spelling for another gateway, which still needs the address.
-      if (getText(replaced, "Name") === getText(entry, "Name"))
+      // Consul takes the entry in another spelling for another gateway, which still needs the
+      // address.
+      if (getText(replaced, "Name") === getText(entry, "Name")) {
         releaseVirtualIp(tx, name, { replaced });
+      }
     }
   }
   return addresses;
 }
 
-/** Replaces the manual addresses of a service that has a virtual IP, and takes them from other services. */
+/**
+ * Replaces the manual addresses of a service that has a virtual IP, and takes them from other
+ * services.
+ */
 export function setManualVirtualIps(
   tx: WriteTx,
   { Service, ManualIPs }: ServiceVirtualIp,

@@ -70,8 +70,8 @@ interface Recorded {
   readonly refused?: string;
 }
 /**
- * `text` as rendered by Consul 1.16.4 for the name `p-abc-12`, in a template named `p-`. A text without a result is valid, but
- * Consul's lookup failed.
+ * `text` as rendered by Consul 1.16.4 for the name `p-abc-12`, in a template named `p-`. A text
+ * without a result is valid, but Consul's lookup failed.
  */
 const RECORDED = JSON.parse(
   readFileSync(new URL("../testdata/query-templates.json", import.meta.url), "utf8"),

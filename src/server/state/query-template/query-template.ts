@@ -1,6 +1,6 @@
 /**
- * Prepared query templates: a query that applies to all names with its prefix, and whose texts are rendered from the
- * requested name (Consul docs: "Prepared Query Templates").
+ * Prepared query templates: a query that applies to all names with its prefix, and whose texts are
+ * rendered from the requested name (Consul docs: "Prepared Query Templates").
  */
 import { mapValues } from "../../../collections/index.ts";
 import { RollcallError, refused } from "../../../errors/index.ts";
@@ -17,7 +17,10 @@ import {
 export const isTemplate = ({ Template }: PreparedQuery): boolean => Template.Type !== "";
 
 export interface CompiledQuery {
-  /** @throws {RollcallError} `request/refused` if an expression fails, or the rendered query is too large */
+  /**
+   * @throws {RollcallError} `request/refused` if an expression fails, or the rendered query is too
+   *   large
+   */
   render(name: string): PreparedQuery;
 }
 
@@ -30,7 +33,10 @@ const RENDERED_CHARS = 64 * LIMITS.query_template_size.value;
 /** Weak, because expressions need up to 300 times the memory of their text. */
 const compiled = new WeakMap<PreparedQuery, WeakRef<CompiledQuery>>();
 
-/** @throws {RollcallError} `request/refused` with Consul's text for an invalid template; {LimitError} */
+/**
+ * @throws {RollcallError} `request/refused` with Consul's text for an invalid template;
+ *   {LimitError}
+ */
 export function compileQuery(query: PreparedQuery): CompiledQuery {
   const known = compiled.get(query)?.deref();
   if (known !== undefined) return known;
@@ -41,7 +47,9 @@ export function compileQuery(query: PreparedQuery): CompiledQuery {
 }
 
 /**
- * Decides as the state machine of Consul 1.16 does. A template beyond the limits is valid: its lookups fail.
+ * Decides as the state machine of Consul 1.16 does. A template beyond the limits is valid: its
+ * lookups fail.
+ *
  * @throws {RollcallError} `request/refused` with Consul's text
  */
 export function requireValidTemplate(query: PreparedQuery): void {
@@ -59,8 +67,8 @@ export function requireValidTemplate(query: PreparedQuery): void {
 const PLAIN_PART = /\$\$|\$\{ *(?:(?:name|agent)\.[a-z]+|match\( *(?:0|[1-9][0-9]{0,8}) *\)) *\}/g;
 
 /**
- * Returns whether the query is a template that does more than insert parts of the name. Consul 1.8 and Rollcall 1.1.0 refuse many
- * such templates, and calculate others differently.
+ * Returns whether the query is a template that does more than insert parts of the name. Consul 1.8
+ * and Rollcall 1.1.0 refuse many such templates, and calculate others differently.
  */
 export function hasExpressions(query: PreparedQuery): boolean {
   if (!isTemplate(query)) return false;

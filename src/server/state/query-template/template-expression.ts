@@ -1,6 +1,6 @@
 /**
- * The interpolation language of prepared query templates (hashicorp/hil): texts with `${…}`, parsed once and rendered for
- * each name.
+ * The interpolation language of prepared query templates (hashicorp/hil): texts with `${…}`, parsed
+ * once and rendered for each name.
  *
  *     text       = { plain | "$$" | "${" expression "}" }
  *     expression = chain [ "?" expression ":" expression ]
@@ -9,8 +9,8 @@
  *                | name "(" [ expressions ] ")" | "(" expression ")"
  *     string     = '"' text '"', with \" \\ and \n
  *
- * This is the language of Consul 1.16. It evaluates all operands, also both results of a condition. Values and operators are in
- * template-value.ts.
+ * This is the language of Consul 1.16. It evaluates all operands, also both results of a condition.
+ * Values and operators are in template-value.ts.
  */
 import { refused, type RollcallError } from "../../../errors/index.ts";
 import { parseInt64 } from "../../../go/index.ts";
@@ -61,8 +61,8 @@ export function parseTemplate(text: string): TextTemplate {
 }
 
 /**
- * @throws {RollcallError} `request/refused` for a name that is not in the scope, for an invalid number, and for a text that is too
- *   long
+ * @throws {RollcallError} `request/refused` for a name that is not in the scope, for an invalid
+ *   number, and for a text that is too long
  */
 export function renderTemplate(template: TextTemplate, scope: Scope): string {
   let text = "";
@@ -76,8 +76,9 @@ export function renderTemplate(template: TextTemplate, scope: Scope): string {
 
 function countChars({ length }: string, scope: Scope): void {
   scope.charsLeft -= length;
-  if (scope.charsLeft < 0)
+  if (scope.charsLeft < 0) {
     throw new LimitError("query_template_size", "Rendered query is too large");
+  }
 }
 
 /** An operand counts like a result, because a conversion or a comparison reads its whole text. */
@@ -99,8 +100,9 @@ function evaluate(expression: Expression, scope: Scope): Value {
     case "variable": {
       const { name } = expression;
       const value = Object.hasOwn(scope.variables, name) ? scope.variables[name] : undefined;
-      if (value === undefined)
+      if (value === undefined) {
         throw refused(`${at(expression.at)}: unknown variable accessed: ${name}`);
+      }
       return { kind: "text", value };
     }
     case "index": {
@@ -263,15 +265,17 @@ class Parser {
       if (!this.#consume(")")) throw syntaxError();
       return inner;
     }
-    if (this.#consume('"'))
+    if (this.#consume('"')) {
       return { kind: "text", parts: this.#parseNested(() => this.#parseParts('"')), at: position };
+    }
     const number = this.#match(/[0-9]+(?:\.[0-9]+)?/y);
     if (number !== undefined) return { kind: "literal", value: numberValue(number), at: position };
     // An asterisk belongs to a name only after a dot.
     const name = this.#match(/[\p{L}_][\p{L}\p{M}\p{N}_.-]*(?:(?<=\.)\*[\w.*]*)?/uy);
     if (name === undefined) throw syntaxError();
-    if (name === "true" || name === "false")
+    if (name === "true" || name === "false") {
       return { kind: "literal", value: { kind: "bool", value: name === "true" }, at: position };
+    }
     if (this.#consume("(")) return { kind: "call", name, args: this.#parseArgs(), at: position };
     const target: Expression = { kind: "variable", name, at: position };
     const bracket = this.#position();
@@ -293,8 +297,9 @@ class Parser {
   }
 
   #parseNested<T>(parse: () => T): T {
-    if (this.#depth === DEPTH_MAX)
+    if (this.#depth === DEPTH_MAX) {
       throw new LimitError("query_template_size", "parse error: syntax is nested too deeply");
+    }
     this.#depth += 1;
     const parsed = parse();
     this.#depth -= 1;
@@ -320,7 +325,10 @@ class Parser {
     return found;
   }
 
-  /** Returns where the next token starts. Line and column start at 1. The parser never goes back, so the line start is cached. */
+  /**
+   * Returns where the next token starts. Line and column start at 1. The parser never goes back, so
+   * the line start is cached.
+   */
   #position(): Position {
     this.#skipBlanks();
     while (this.#lineEnd < this.#at) {

@@ -1,6 +1,6 @@
 /**
- * Values of the expressions in prepared query templates, and their operators: Go's int64 and float64, booleans and texts.
- * An operator converts both operands to one kind.
+ * Values of the expressions in prepared query templates, and their operators: Go's int64 and
+ * float64, booleans and texts. An operator converts both operands to one kind.
  */
 import { refused } from "../../../errors/index.ts";
 import { goQuote, INT64_MAX, parseBool, parseInt64, type Parsed } from "../../../go/index.ts";
@@ -18,7 +18,8 @@ const INT_MIN = -(2n ** 63n);
 
 /**
  * @param position of the calculation, for the error text
- * @throws {RollcallError} `request/refused` for an operand that cannot be converted, and for an impossible calculation
+ * @throws {RollcallError} `request/refused` for an operand that cannot be converted, and for an
+ *   impossible calculation
  */
 export function calculate(operator: Operator, left: Value, right: Value, position: string): Value {
   const operandsAs = (kind: Value["kind"]) =>
@@ -34,15 +35,20 @@ export function calculate(operator: Operator, left: Value, right: Value, positio
   const [a, b] = operandsAs(left.kind === "float" || right.kind === "float" ? "float" : "int");
   if (isOrdering(operator)) return { kind: "bool", value: ORDERINGS[operator](a, b) };
   if (typeof a === "bigint" && typeof b === "bigint") {
-    if (b === 0n && (operator === "/" || operator === "%"))
+    if (b === 0n && (operator === "/" || operator === "%")) {
       throw refused("__builtin_IntMath: divide by zero");
+    }
     return { kind: "int", value: BigInt.asIntN(64, INTS[operator](a, b)) };
   }
   if (operator === "%") throw refused(`${position}: modulo cannot be used with floats`);
   return { kind: "float", value: FLOATS[operator](Number(a), Number(b)) };
 }
 
-/** Returns one of two values, in the kind of the first that is not a text. @throws {RollcallError} like `convert` */
+/**
+ * Returns one of two values, in the kind of the first that is not a text.
+ *
+ * @throws {RollcallError} like `convert`
+ */
 export function choose(condition: Value, ifTrue: Value, ifFalse: Value, position: string): Value {
   const isTrue = convert(condition, "bool", position).value;
   const { kind } = ifTrue.kind === "text" ? ifFalse : ifTrue;
@@ -73,7 +79,10 @@ const FLOATS: Readonly<Record<Exclude<Arithmetic, "%">, (a: number, b: number) =
   "/": (a, b) => a / b,
 };
 
-/** @throws {RollcallError} `request/refused` between booleans and numbers, and with Go's text for a text that is not of this kind */
+/**
+ * @throws {RollcallError} `request/refused` between booleans and numbers, and with Go's text for a
+ *   text that is not of this kind
+ */
 export function convert(from: Value, kind: Value["kind"], position: string): Value {
   if (from.kind === kind) return from;
   if (kind === "text") return { kind, value: textOf(from) };

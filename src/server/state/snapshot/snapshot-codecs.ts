@@ -1,4 +1,6 @@
-/** The codecs of the records whose form in a snapshot is not plain msgpack of their form in a table. */
+/**
+ * The codecs of the records whose form in a snapshot is not plain msgpack of their form in a table.
+ */
 import {
   CONFIG_ENTRY_REQUEST,
   CoordinateBatch,
@@ -23,7 +25,9 @@ export interface RecordCodec<R> {
   write(into: MsgpackWriter, record: R): void;
 }
 
-/** Remains of a deleted key, or of a deleted tree under its prefix, so that indexes never decrease. */
+/**
+ * Remains of a deleted key, or of a deleted tree under its prefix, so that indexes never decrease.
+ */
 export interface TombstoneRecord {
   readonly Key: string;
   readonly Index: number;

@@ -1,6 +1,6 @@
 /**
- * Restores the state from a snapshot (Consul: agent/consul/fsm). Records may span slices. The result is a new state, so an
- * invalid snapshot leaves the store unchanged.
+ * Restores the state from a snapshot (Consul: agent/consul/fsm). Records may span slices. The
+ * result is a new state, so an invalid snapshot leaves the store unchanged.
  */
 import { RollcallError } from "../../../errors/index.ts";
 import type { HealthCheck, RegisterRequest, SkipsType } from "../../../model/index.ts";
@@ -35,10 +35,16 @@ import { VALUE_CHUNK_BYTES } from "../kv/value-arena.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** While V8 marks a large heap, it adds 5 ms for each 64 KB of new objects. Decoding 64 KB in one step would then take 50 ms. */
+/**
+ * While V8 marks a large heap, it adds 5 ms for each 64 KB of new objects. Decoding 64 KB in one
+ * step would then take 50 ms.
+ */
 const STEP_BYTES = 8192;
 
-/** The memory of the records that `scanSnapshot` holds at a time. Parts of this size die in the young generation. */
+/**
+ * The memory of the records that `scanSnapshot` holds at a time. Parts of this size die in the
+ * young generation.
+ */
 const PART_BYTES = 256 * 1024;
 
 interface DecodeOptions {
@@ -52,7 +58,8 @@ interface DecodeOptions {
 type Slices = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /**
- * @param options.requireRoom gets the estimated memory of the state after each step, and can throw to stop the decoding
+ * @param options.requireRoom gets the estimated memory of the state after each step, and can throw
+ *   to stop the decoding
  * @throws {RollcallError} `wire/malformed`, also for records of an unknown type that is not skipped
  */
 export function decodeSnapshot(
@@ -67,9 +74,12 @@ export function decodeSnapshot(
 }
 
 /**
- * Loads the records as `decodeSnapshot` does, but into small tables that it discards. So it needs no memory for a second state.
- * It refuses the same snapshots, because no reader refuses a record on account of an earlier one.
- * @param visit gets each part of the state. A node is in all parts that have one of its services or checks
+ * Loads the records as `decodeSnapshot` does, but into small tables that it discards. So it needs
+ * no memory for a second state. It refuses the same snapshots, because no reader refuses a record
+ * on account of an earlier one.
+ *
+ * @param visit gets each part of the state. A node is in all parts that have one of its services or
+ *   checks
  */
 export async function scanSnapshot(
   slices: Slices,
@@ -113,7 +123,10 @@ async function readRecords(
   return content;
 }
 
-/** Reads records from a stream of bytes. A record has no length prefix: its end is known only after it was read. */
+/**
+ * Reads records from a stream of bytes. A record has no length prefix: its end is known only after
+ * it was read.
+ */
 export class RecordStream {
   readonly #read: (from: MsgpackReader) => void;
   readonly #copies = new ByteArena(VALUE_CHUNK_BYTES);
@@ -137,7 +150,9 @@ export class RecordStream {
   }
 
   /**
-   * Reads the complete records that start within the next `maxBytes`. Up to twice as many bytes can stay unread until `push` or `end`.
+   * Reads the complete records that start within the next `maxBytes`. Up to twice as many bytes can
+   * stay unread until `push` or `end`.
+   *
    * @returns whether another call can read more
    */
   read(maxBytes = Infinity): boolean {
@@ -161,7 +176,8 @@ export class RecordStream {
         this.#read(from);
         done = from.offset;
       }
-      // The end of a large slice waits for the next one: an attempt to read a truncated record deoptimizes the codecs.
+      // The end of a large slice waits for the next one: an attempt to read a truncated record
+      // deoptimizes the codecs.
       this.#neededBytes = done < bytes.length ? 2 * maxBytes : 1;
     } catch (error) {
       if (!(error instanceof TruncatedError) || isLast) throw error;
@@ -193,7 +209,9 @@ function readRecord(
   read(from, content);
 }
 
-/** Nearly every byte is a msgpack number, so a number means another format, whose end is unknown. */
+/**
+ * Nearly every byte is a msgpack number, so a number means another format, whose end is unknown.
+ */
 function skipRecord(from: MsgpackReader): void {
   const value = codecOf(any).read(from);
   if (typeof value === "string" || (typeof value === "object" && value !== null)) return;
@@ -255,7 +273,10 @@ const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
 
 export const isKnownRecordType = (type: number): boolean => READERS.has(type);
 
-/** Derives the index rows from the newest record. The snapshot's own index table, which follows, overrides them. */
+/**
+ * Derives the index rows from the newest record. The snapshot's own index table, which follows,
+ * overrides them.
+ */
 function raiseIndex({ indexes }: Tables, index: number, ...rows: readonly string[]): void {
   for (const name of rows) if (index > (indexes.get(name) ?? 0)) indexes.set(name, index);
 }
@@ -281,7 +302,10 @@ function putRegistration(content: SnapshotContent, request: RegisterRequest): vo
   }
 }
 
-/** All checks of a service have one list of tags: copies would need more memory than before the restart. */
+/**
+ * All checks of a service have one list of tags: copies would need more memory than before the
+ * restart.
+ */
 function withSharedTags({ services }: Tables, check: HealthCheck): HealthCheck {
   const service = services.get(joinKey(foldCase(check.Node), foldCase(check.ServiceID)))?.Service;
   const shared = service?.Tags ?? null;

@@ -1,6 +1,7 @@
 /**
- * Encodes a snapshot of the state: a stream of records, each of which is a type byte and a msgpack value (Consul:
- * agent/consul/fsm/snapshot_oss.go). The stream is encoded in slices, so that the event loop is never blocked for long.
+ * Encodes a snapshot of the state: a stream of records, each of which is a type byte and a msgpack
+ * value (Consul: agent/consul/fsm/snapshot_oss.go). The stream is encoded in slices, so that the
+ * event loop is never blocked for long.
  */
 import {
   int,
@@ -101,10 +102,16 @@ function* registrationsOf({ nodes, services, checks }: Tables): Generator<WriteR
   }
 }
 
-/** Characters of a node's record that the registrations of its services and checks repeat, as in Consul. */
+/**
+ * Characters of a node's record that the registrations of its services and checks repeat, as in
+ * Consul.
+ */
 const NODE_MAX_CHARS = 4096;
 
-/** Omits the metadata and addresses of a large node: it can have megabytes of them, and thousands of checks. */
+/**
+ * Omits the metadata and addresses of a large node: it can have megabytes of them, and thousands of
+ * checks.
+ */
 function repeatedRegistrationOf(node: Node): RegisterRequest {
   if (JSON.stringify(node).length <= NODE_MAX_CHARS) return registrationOf(node);
   const small = { ...node, TaggedAddresses: null, Meta: null, Locality: null };

@@ -1,13 +1,17 @@
 /**
- * The names of index rows in snapshots. Consul 1.16 has the rows of the catalog once for each peer, as `peer.NAME:ROW`, where `~` is
- * the local cluster. The state store has one index table for each catalog, with the names of Consul 1.8.
+ * The names of index rows in snapshots. Consul 1.16 has the rows of the catalog once for each peer,
+ * as `peer.NAME:ROW`, where `~` is the local cluster. The state store has one index table for each
+ * catalog, with the names of Consul 1.8.
  */
 import { foldCase } from "../keys.ts";
 import { indexRow, tablesOfPeer, type Tables } from "../tables.ts";
 
 const OF_PEER = /^peer\.([^:]*):(.*)$/s;
 const OF_CATALOG = /^(nodes$|services$|checks$|service\.|service_kind\.|service_last_extinction$)/;
-/** The store does not update these rows, so it must not write them back: a Consul server derives them from the records. */
+/**
+ * The store does not update these rows, so it must not write them back: a Consul server derives
+ * them from the records.
+ */
 const DERIVED =
   /^(node\.|node_last_extinction$|kind_service_names|mesh-topology$|service-virtual-ips\.)/;
 
@@ -24,7 +28,9 @@ export function* indexRowsOf(tables: Tables): Generator<readonly [name: string, 
   }
 }
 
-/** Sets a row to a value from a snapshot, which overrides the one that was derived from the records. */
+/**
+ * Sets a row to a value from a snapshot, which overrides the one that was derived from the records.
+ */
 export function restoreIndexRow(tables: Tables, name: string, value: number): void {
   const [, peer, row = name] = OF_PEER.exec(name) ?? [];
   if (DERIVED.test(row)) return;

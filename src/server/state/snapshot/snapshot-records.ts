@@ -1,4 +1,7 @@
-/** The records of a snapshot as JSON, without the state that they restore: for `snapshot inspect`, `snapshot decode` and `migrate check`. */
+/**
+ * The records of a snapshot as JSON, without the state that they restore: for `snapshot inspect`,
+ * `snapshot decode` and `migrate check`.
+ */
 import {
   CONFIG_ENTRY_REQUEST,
   AutopilotConfig,
@@ -32,7 +35,10 @@ export interface SnapshotRecord {
   toJson(): string;
 }
 
-/** Consul's names, by type byte (`requestTypeStrings`). `Census` is from Consul 1.22, and cannot be restored. */
+/**
+ * Consul's names, by type byte (`requestTypeStrings`). `Census` is from Consul 1.22, and cannot be
+ * restored.
+ */
 const TYPE_NAMES: Readonly<Record<number, string>> = {
   0: "Register",
   1: "Deregister",
@@ -81,6 +87,7 @@ const FORMATS: ReadonlyMap<number, Format> = new Map<number, Format>([
 
 /**
  * Returns a sink for the state of a snapshot, which calls `visit` for each record.
+ *
  * @throws {RollcallError} `wire/malformed`
  */
 export function snapshotRecords(visit: (record: SnapshotRecord) => void): {

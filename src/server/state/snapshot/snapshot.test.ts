@@ -61,14 +61,14 @@ function recordsIn(bytes: Uint8Array): Backup {
     const type = from.peek();
     from.offset += 1;
     if (type === 22) records.push({ type, value: plain(CONFIG_ENTRY_REQUEST.read(from)) });
-    else if (type === 29)
+    else if (type === 29) {
       records.push({
         type,
         value: {
           ChunkMap: plain(Object.fromEntries(readChunkingState(from) as Map<never, never>)),
         },
       });
-    else records.push({ type, value: plain(readAny(from)) });
+    } else records.push({ type, value: plain(readAny(from)) });
   }
   return { header, records };
 }
@@ -229,7 +229,8 @@ test.each(["service-defaults", "proxy-defaults"])(
   { tags: "slow" },
   async (Kind) => {
     const Meta = { 10_000: "", 10_001: "", 10_002: "", 10_003: "" };
-    // The record in a snapshot is a few bytes shorter than the command, so no limit may depend on its length.
+    // The record in a snapshot is a few bytes shorter than the command, so no limit may depend on
+    // its length.
     for (let length = 600; length >= 0; length -= 1) {
       const Entry = {
         Kind,

@@ -1,4 +1,7 @@
-/** Opens a TCP connection to an instance of the service that the argument names. This works for any protocol. */
+/**
+ * Opens a TCP connection to an instance of the service that the argument names. This works for any
+ * protocol.
+ */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { Client } from "@rollcall/client";

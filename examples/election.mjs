@@ -1,4 +1,7 @@
-/** Takes part in a leader election: `node election.mjs NAME`. Start several instances; one of them leads. */
+/**
+ * Takes part in a leader election: `node election.mjs NAME`. Start several instances; one of them
+ * leads.
+ */
 import { once } from "node:events";
 import { Client } from "@rollcall/client";
 

@@ -1,4 +1,7 @@
-/** A gRPC server that registers itself, and a client that calls it by its name. The messages are plain text. */
+/**
+ * A gRPC server that registers itself, and a client that calls it by its name. The messages are
+ * plain text.
+ */
 import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
 import { Client } from "@rollcall/client";

@@ -91,9 +91,9 @@ export function parsePolicy(rules: string, syntax: RuleSyntax = "current"): Poli
   const isAcl = ({ resource }: { resource: ClusterResource }): boolean => resource === "acl";
   return {
     rules: [
-      ...levels.filter((rule) => isAcl(rule)).flatMap(validateClusterRule),
-      ...namedRules.map(validateNamedRule),
-      ...levels.filter((rule) => !isAcl(rule)).flatMap(validateClusterRule),
+      ...levels.filter((rule) => isAcl(rule)).flatMap(parseClusterRule),
+      ...namedRules.map(parseNamedRule),
+      ...levels.filter((rule) => !isAcl(rule)).flatMap(parseClusterRule),
     ],
   };
 }
@@ -162,7 +162,7 @@ function bodiesOf(name: string, body: Value, path: string): readonly MapValue[] 
 }
 
 /** Ignores a level that is not in lower case, such as `operator = "READ"`, like Consul. */
-function validateClusterRule(raw: { resource: ClusterResource; level: string }): Rule[] {
+function parseClusterRule(raw: { resource: ClusterResource; level: string }): Rule[] {
   const { resource } = raw;
   if (raw.level === "") return [];
   const level = levelOf(raw.level, resource);
@@ -170,7 +170,7 @@ function validateClusterRule(raw: { resource: ClusterResource; level: string }):
   return level === raw.level ? [{ resource, level }] : [];
 }
 
-function validateNamedRule(raw: RawRule): Rule {
+function parseNamedRule(raw: RawRule): Rule {
   const { resource, match, keyword } = raw.block;
   const level = levelOf(raw.policy, resource);
   if (level === undefined) throw refused(`Invalid ${keyword} policy: ${goStruct(raw)}`);

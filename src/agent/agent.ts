@@ -31,7 +31,7 @@ import { checkDnsAccess, type DnsAccess } from "./dns-access.ts";
 import { startGrpcListeners } from "./mesh/grpc-listeners.ts";
 import { CollectorMetrics, DiskGauge, readGauges } from "./gauges.ts";
 import type { PoolName } from "./pools/gossip-pool.ts";
-import { recordLastSeen, validateLastSeen } from "./start/last-seen.ts";
+import { recordLastSeen, requireRecentlySeen } from "./start/last-seen.ts";
 import { restoreRegistrations } from "./local/load-registrations.ts";
 import { LocalState } from "./local/local-state.ts";
 import { FILE_FORMATS } from "./local/registration-codec.ts";
@@ -51,7 +51,7 @@ import { CertificateMonitor, loadTls, TlsConfigurator, tlsWarnings } from "../tl
 import { CallRecorder } from "../top/index.ts";
 import { dumpMetrics, keyMetrics, metricsNaming, sendMetrics } from "./telemetry/index.ts";
 import { withNewToken, withPersistedTokens } from "./tokens.ts";
-import { validateStart } from "./start/validate-start.ts";
+import { requireStartable } from "./start/validate-start.ts";
 import { Watches } from "./watches/index.ts";
 import {
   createCore,
@@ -110,7 +110,7 @@ export async function startAgent(options: StartAgentOptions): Promise<Agent> {
 async function start(given: StartAgentOptions, scope: DisposableScope): Promise<Agent> {
   const { platform, onFailure, serverRules } = given;
   const logger = given.logger.named("agent");
-  for (const warning of await validateStart(platform, given.loaded.config)) logger.warn(warning);
+  for (const warning of await requireStartable(platform, given.loaded.config)) logger.warn(warning);
   warnAboutOpenFiles(platform, logger, given.loaded.config.limits.httpMaxConnsPerClient);
   const { devMode, dataDir, server: isServer } = given.loaded.config;
   // Loaded before the agent joins a pool: loading blocks the event loop, and members must answer
@@ -118,7 +118,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const serverModule = isServer ? await loadServer() : undefined;
   const { config: loadedConfig } = given.loaded;
   const isDurableServer = isServer && !devMode;
-  if (isDurableServer) await validateLastSeen(platform, logger, loadedConfig);
+  if (isDurableServer) await requireRecentlySeen(platform, logger, loadedConfig);
   const importConsulData = devMode
     ? undefined
     : await serverModule?.prepareImport({ ...given, logger, config: loadedConfig });
@@ -341,7 +341,7 @@ async function lockDataDir(
 }
 
 /**
- * This is not part of `validateStart`, which can run on another machine. Consul refuses to start
+ * This is not part of `requireStartable`, which can run on another machine. Consul refuses to start
  * instead.
  */
 function warnAboutOpenFiles({ host }: Platform, logger: Logger, maxPerClient: number): void {

@@ -2,4 +2,4 @@ export { startAgent } from "./agent.ts";
 export type { Agent } from "./agent.ts";
 export type { StartAgentOptions } from "./start/core.ts";
 export { loadServer } from "./role.ts";
-export { validateStart } from "./start/validate-start.ts";
+export { requireStartable } from "./start/validate-start.ts";

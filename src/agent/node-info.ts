@@ -31,7 +31,7 @@ const readIdFile = async (disk: Disk, dataDir: string): Promise<string> =>
  */
 export async function readNodeId(disk: Disk, source: NodeIdSource): Promise<string | undefined> {
   const { nodeId, dataDir } = source;
-  if (nodeId !== "") return validateNodeId(nodeId, "specified NodeID is invalid");
+  if (nodeId !== "") return parseNodeId(nodeId, "specified NodeID is invalid");
   if (dataDir === "") return undefined;
   const ofRaft = hasRaft(source) ? await readRaftNodeId(disk, dataDir) : undefined;
   if (ofRaft !== undefined) return ofRaft;
@@ -42,7 +42,7 @@ export async function readNodeId(disk: Disk, source: NodeIdSource): Promise<stri
   const advice = hasLog
     ? `This server has Raft data: write its ID to the file. "rollcall recover ${dataDir}" lists the IDs of all servers`
     : "Delete the file, and the agent creates a new ID";
-  if (id !== "") return validateNodeId(id, `NodeID in ${path} is invalid`, `. ${advice}`);
+  if (id !== "") return parseNodeId(id, `NodeID in ${path} is invalid`, `. ${advice}`);
   if (!hasLog) return undefined;
   const text = `failed to setup node ID: ${path} is empty or missing. ${advice}`;
   throw invalidConfig(text);
@@ -124,7 +124,7 @@ async function hostNodeId(disk: Disk): Promise<string | undefined> {
 
 const nodeIdPath = (dataDir: string): string => join(dataDir, "node-id");
 
-function validateNodeId(id: string, problem: string, advice = ""): string {
+function parseNodeId(id: string, problem: string, advice = ""): string {
   const fault = validateUuid(id);
   if (fault === undefined) return id.toLowerCase();
   throw invalidConfig(`failed to setup node ID: ${problem}: ${fault}${advice}`);

@@ -10,7 +10,7 @@ import { quotaTag } from "./pools/gossip-pool.ts";
 import { loadTls, type LoadedTls } from "../tls/index.ts";
 import { metricsNaming } from "./telemetry/index.ts";
 import { withPersistedTokens } from "./tokens.ts";
-import { validateReload } from "./start/validate-start.ts";
+import { requireReloadable } from "./start/validate-start.ts";
 import type { Watches } from "./watches/index.ts";
 import type { Core } from "./start/core.ts";
 
@@ -27,7 +27,7 @@ export async function reloadConfig(
     { disk: platform.disk, logger },
     withReloadableKeys(core.config(), next.config),
   );
-  await validateReload(platform, config, async () =>
+  await requireReloadable(platform, config, async () =>
     [...state.services.values()].filter(({ origin }) => origin === "api"),
   );
   const loadedTls = await reloadTls(platform, config);

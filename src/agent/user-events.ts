@@ -72,7 +72,7 @@ export class UserEvents {
    *   for a packet
    */
   async fire(request: UserEventRequest, target: EventTarget): Promise<UserEvent> {
-    validateFilters(request);
+    requireValidFilters(request);
     const ID = createUuid(this.#options.random.bytes(16));
     const event: UserEvent = { ...request, ID, Version: USER_EVENT_VERSION, LTime: 0 };
     const packed = encodeConsulUserEvent({ ...event, Payload: event.Payload ?? NO_PAYLOAD });
@@ -187,7 +187,7 @@ export class UserEvents {
   }
 }
 
-function validateFilters({ NodeFilter, ServiceFilter, TagFilter }: UserEventRequest): void {
+function requireValidFilters({ NodeFilter, ServiceFilter, TagFilter }: UserEventRequest): void {
   if (TagFilter !== "" && ServiceFilter === "") {
     throw refused("Cannot provide tag filter without service filter");
   }

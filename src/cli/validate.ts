@@ -1,5 +1,5 @@
 /** `rollcall validate`: validates configuration files as an agent does at its start. */
-import { validateStart } from "../agent/index.ts";
+import { requireStartable } from "../agent/index.ts";
 import { loadConfigFiles } from "../config/index.ts";
 import { prefixErrors, Failure, type Command } from "./command.ts";
 import { flag } from "./flags.ts";
@@ -30,7 +30,7 @@ Usage: rollcall validate [options] FILE_OR_DIRECTORY...
         platform,
         ...(format === "" ? {} : { format }),
       });
-      return [...loaded.warnings, ...(await validateStart(platform, loaded.config))];
+      return [...loaded.warnings, ...(await requireStartable(platform, loaded.config))];
     };
     const warnings = await prefixErrors("Config validation failed", validated());
     if (flags.bool("quiet")) return 0;

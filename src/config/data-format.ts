@@ -36,7 +36,7 @@ const pathOf = (dataDir: string): string => join(dataDir, "data-format");
  * @throws {RollcallError} `config/invalid` if the files are too new or too old for this program, or
  *   their format is unknown; `disk/failed`
  */
-export async function validateDataFormat(disk: Disk, dataDir: string): Promise<boolean> {
+export async function requireSupportedDataFormat(disk: Disk, dataDir: string): Promise<boolean> {
   const bytes = await disk.read(pathOf(dataDir));
   if (bytes === undefined) return false;
   const stored = parseFormat(bytes);
@@ -64,10 +64,10 @@ export async function validateDataFormat(disk: Disk, dataDir: string): Promise<b
 /**
  * Writes the current format, unless the directory has it. The caller holds the lock.
  *
- * @throws like `validateDataFormat`
+ * @throws like `requireSupportedDataFormat`
  */
 export async function recordDataFormat(disk: Disk, dataDir: string): Promise<void> {
-  if (await validateDataFormat(disk, dataDir)) return;
+  if (await requireSupportedDataFormat(disk, dataDir)) return;
   const stored: StoredFormat = { format: FORMAT, written_by: VERSION };
   await disk.replace(pathOf(dataDir), withChecksum(JSON.stringify(stored)));
 }

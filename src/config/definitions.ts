@@ -252,7 +252,7 @@ export function serviceDefinition(block: PlainMap, findings: Diagnostics): Servi
         }
       : null,
   };
-  validate(definition, findings);
+  reportServiceProblem(definition, findings);
   return definition;
 }
 
@@ -316,7 +316,7 @@ function serviceFieldsOf(
   };
 }
 
-function validate(definition: ServiceDefinition, { errors }: Diagnostics): void {
+function reportServiceProblem(definition: ServiceDefinition, { errors }: Diagnostics): void {
   const problem = validateServiceDefinition(definition);
   if (problem === undefined) return;
   const { Name } = definition;

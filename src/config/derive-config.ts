@@ -115,7 +115,7 @@ export async function deriveConfig({
       putAt(copied, `gossip.${pool}.${field}` as RuntimePath, value);
     }
   }
-  validateFilterRules(settings, findings);
+  warnAboutFilterRules(settings, findings);
   if (findings.errors.length > 0) throw combineErrors(findings.errors);
   return {
     config: { ...copied, ...derived } as RuntimeConfig,
@@ -292,7 +292,7 @@ function deriveReplications(settings: Settings): KvReplication[] {
     }));
 }
 
-function validateFilterRules(settings: Settings, { warnings }: Diagnostics): void {
+function warnAboutFilterRules(settings: Settings, { warnings }: Diagnostics): void {
   for (const rule of settings.texts("telemetry.prefix_filter")) {
     if (rule === "") warnings.push("Cannot have empty filter rule in prefix_filter");
     else if (!/^[+-]/.test(rule)) {

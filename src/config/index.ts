@@ -1,6 +1,6 @@
 export { agentFlags } from "./agent-flags.ts";
 export { parseBackupLocation, type BackupLocation } from "./backup-location.ts";
-export { recordDataFormat, validateDataFormat } from "./data-format.ts";
+export { recordDataFormat, requireSupportedDataFormat } from "./data-format.ts";
 export { Flags, parseFlags, type FlagSpec } from "./flags.ts";
 export type { BlockFields } from "./keys/block-fields.ts";
 export { keyRow, KEYS } from "./keys/table.ts";

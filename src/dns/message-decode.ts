@@ -149,14 +149,14 @@ function readClientSubnet(options: Uint8Array): Uint8Array | undefined {
     const end = at + 4 + u16(options, at + 2);
     if (end > options.length) throw malformed("option data is cut off");
     if (u16(options, at) === OPTION_CLIENT_SUBNET) {
-      found ??= validateSubnet(options.slice(at + 4, end));
+      found ??= requireValidSubnet(options.slice(at + 4, end));
     }
     at = end;
   }
   return found;
 }
 
-function validateSubnet(data: Uint8Array): Uint8Array {
+function requireValidSubnet(data: Uint8Array): Uint8Array {
   const bitsMax = data.length < 4 ? undefined : SUBNET_BITS_MAX.get(u16(data, 0));
   const sourceBits = data[2] ?? 0;
   if (bitsMax === undefined || sourceBits > bitsMax || (data[3] ?? 0) > bitsMax) {

@@ -359,9 +359,11 @@ function addressRecords({ bytes, answers }: RecursorResponse): ResourceRecord[] 
     const { ttlS, dataAt, end } = span;
     switch (span.type) {
       case RECORD_TYPES.A.code:
-        return [{ name, type: "A", ttlS, data: validateSize(bytes.slice(dataAt, end), 4) }];
+        return [{ name, type: "A", ttlS, data: requireAddressSize(bytes.slice(dataAt, end), 4) }];
       case RECORD_TYPES.AAAA.code:
-        return [{ name, type: "AAAA", ttlS, data: validateSize(bytes.slice(dataAt, end), 16) }];
+        return [
+          { name, type: "AAAA", ttlS, data: requireAddressSize(bytes.slice(dataAt, end), 16) },
+        ];
       case RECORD_TYPES.CNAME.code: {
         const { name: data, next } = readName(bytes, dataAt);
         if (next !== end) throw malformed("CNAME does not match its length");
@@ -373,7 +375,7 @@ function addressRecords({ bytes, answers }: RecursorResponse): ResourceRecord[] 
   });
 }
 
-function validateSize(address: Uint8Array, sizeBytes: number): Uint8Array {
+function requireAddressSize(address: Uint8Array, sizeBytes: number): Uint8Array {
   if (address.length !== sizeBytes) throw malformed("address has a wrong length");
   return address;
 }

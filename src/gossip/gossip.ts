@@ -34,7 +34,7 @@ import { admissionCheck, MembershipDriver } from "./membership-driver.ts";
 import { WrapPolicy } from "./wrap-policy.ts";
 
 /** @throws {RollcallError} `config/invalid` */
-export function validateMemberName(name: string): void {
+export function requireValidMemberName(name: string): void {
   if (name === "") throw invalidConfig("a member needs a name");
   if (name.length <= NAME_MAX_CHARS) return;
   const text = `the name of a member has more than ${NAME_MAX_CHARS} characters`;
@@ -49,7 +49,7 @@ export function validateMemberName(name: string): void {
  */
 export async function startGossip(options: GossipOptions): Promise<Gossip> {
   const { network } = options.platform;
-  validateMemberName(options.name);
+  requireValidMemberName(options.name);
   if (options.vsn.length !== VSN_BYTES) throw invalidConfig("vsn must have six bytes");
   // Packets that arrive during construction are dropped.
   let node: GossipNode | undefined;

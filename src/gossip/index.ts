@@ -3,7 +3,7 @@
  * call `startGossip` with a delegate. Read membership.ts for the rules, gossip.ts for how the
  * components work together.
  */
-export { startGossip, validateMemberName } from "./gossip.ts";
+export { startGossip, requireValidMemberName } from "./gossip.ts";
 export {
   LAN_PROFILE,
   LOCAL_PROFILE,

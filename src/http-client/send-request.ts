@@ -55,7 +55,7 @@ export async function sendRequest(
   request: OutgoingRequest,
   { tls: tlsOptions, scheduler, permitted, ...options }: SendOptions,
 ): Promise<HttpResponse> {
-  validateRequest(request);
+  requireSendable(request);
   const { url, method, headers, host, body, ignoresProxy = false } = request;
   const { signal } = options;
   const endpoint = endpointOf(url);
@@ -122,7 +122,7 @@ function headersToSend(
 }
 
 /** @throws {Error} if Go's client would refuse to send the request */
-function validateRequest({ url, headers }: OutgoingRequest): void {
+function requireSendable({ url, headers }: OutgoingRequest): void {
   if (url.scheme !== "http" && url.scheme !== "https") {
     throw new Error(`unsupported protocol scheme ${JSON.stringify(url.scheme)}`);
   }

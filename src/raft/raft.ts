@@ -559,7 +559,7 @@ class RaftServer<Result> implements Raft<Result> {
       if (peer === undefined) throw new Error(`unknown address of ${to}`);
       const { index } = this.#core.state.log.snapshot;
       // The newest snapshot may have been set aside.
-      this.#snapshotter.require(index);
+      this.#snapshotter.takeThrough(index);
       if ((this.#options.snapshots.newest?.index ?? 0) < index) await this.#snapshotter.idle();
       const { response, lastIndex } = await sendNewestSnapshot(this.#options, peer, term);
       this.#onResponse(to, { ...sent, lastIndex }, response);
@@ -621,7 +621,7 @@ class RaftServer<Result> implements Raft<Result> {
       if (exists) entries = (await wal.read(from, through, READ_BYTES_MAX)).map(fromWalEntry);
     } catch (error) {
       this.#options.logger.error("failed to read the log", { from, error: messageOf(error) });
-      this.#snapshotter.require(from);
+      this.#snapshotter.takeThrough(from);
     }
     this.#step({ kind: "loaded", to, entries });
   }

@@ -7,7 +7,7 @@
  * beyond it were never acknowledged. Entries that only the lost servers had may have been.
  */
 import { join } from "node:path";
-import { readRaftNodeId, validateDataFormat } from "../config/index.ts";
+import { readRaftNodeId, requireSupportedDataFormat } from "../config/index.ts";
 import { RollcallError, messageOf } from "../errors/index.ts";
 import { noLogger, overlayDisk, type Logger, type Platform } from "../platform/index.ts";
 import {
@@ -73,7 +73,7 @@ export async function inspectDataDir(
   dataDir: string,
 ): Promise<DataDirInspection> {
   const disk = overlayDisk(platform.disk);
-  await validateDataFormat(disk, dataDir);
+  await requireSupportedDataFormat(disk, dataDir);
   const idFile = await disk.read(join(dataDir, "node-id"));
   const nodeId =
     (await readRaftNodeId(disk, dataDir)) ??

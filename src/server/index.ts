@@ -1,5 +1,5 @@
-export { validateAutoConfig } from "./start/auto-config-context.ts";
-export { validateCaConfig } from "./start/ca-context.ts";
+export { requireValidAutoConfig } from "./start/auto-config-context.ts";
+export { requireValidCaConfig } from "./start/ca-context.ts";
 export type { Consensus } from "./consensus/consensus.ts";
 export type { AnswerDns } from "./dataplane/index.ts";
 export type { ServerPool } from "./server-pool.ts";

@@ -66,7 +66,7 @@ export function prepareService(
 
 function toService(definition: ServiceDefinition): NodeService {
   const TaggedAddresses = withDefaultTaggedAddresses(definition);
-  validateTaggedAddresses(TaggedAddresses);
+  requireValidTaggedAddresses(TaggedAddresses);
   return {
     Kind: definition.Kind,
     ID: definition.ID === "" ? definition.Name : definition.ID,
@@ -114,7 +114,7 @@ export function withDefaultTaggedAddresses({
   return { [`lan_ipv${version}`]: own, [`wan_ipv${version}`]: own, ...TaggedAddresses };
 }
 
-function validateTaggedAddresses(addresses: NodeService["TaggedAddresses"]): void {
+function requireValidTaggedAddresses(addresses: NodeService["TaggedAddresses"]): void {
   if (addresses === null) return;
   for (const [name, { Address }] of Object.entries(addresses)) {
     const version = /^(?:lan|wan)_ipv([46])$/.exec(name)?.[1];

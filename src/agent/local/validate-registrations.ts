@@ -19,7 +19,7 @@ const NO_RUNNERS = { start: () => {}, stop: () => {}, ttlSetter: () => undefined
  *   them.
  * @throws {RollcallError} `config/invalid`, with the text of the real registration
  */
-export async function validateRegistrations(
+export async function requireValidRegistrations(
   platform: Platform,
   config: RuntimeConfig,
   registered: () => Promise<readonly PersistedService[]>,

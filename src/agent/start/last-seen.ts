@@ -28,7 +28,7 @@ const pathOf = ({ dataDir }: RuntimeConfig): string => join(dataDir, "server_met
 /**
  * @throws {RollcallError} `config/invalid` if the server was stopped for too long; `disk/failed`
  */
-export async function validateLastSeen(
+export async function requireRecentlySeen(
   platform: Platform,
   logger: Logger,
   config: RuntimeConfig,

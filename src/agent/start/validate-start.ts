@@ -7,11 +7,11 @@
  * run on another machine than the agent.
  */
 import { join } from "node:path";
-import { validateDataFormat, type RuntimeConfig } from "../../config/index.ts";
+import { requireSupportedDataFormat, type RuntimeConfig } from "../../config/index.ts";
 import { extensionsOfEntry, parseBootstrapEntries } from "../../connect/config-entries/index.ts";
 import { parseSettings } from "../../dns/index.ts";
 import { invalidConfig, messageOf, RollcallError } from "../../errors/index.ts";
-import { validateMemberName } from "../../gossip/index.ts";
+import { requireValidMemberName } from "../../gossip/index.ts";
 import { encodeTags } from "../../gossip/serf/wire/index.ts";
 import { discoveryWarnings } from "../pools/discover-addresses.ts";
 import { noLogger, type Disk, type Platform } from "../../platform/index.ts";
@@ -19,7 +19,7 @@ import { poolNodeName, poolsOf, poolTags } from "../pools/gossip-pool.ts";
 import { readKeyring } from "../pools/keyring-file.ts";
 import type { PersistedService } from "../local/registration-codec.ts";
 import { readStoredServices } from "../local/disk-registration-store.ts";
-import { validateRegistrations } from "../local/validate-registrations.ts";
+import { requireValidRegistrations } from "../local/validate-registrations.ts";
 import { readNodeId } from "../node-info.ts";
 import { telemetryWarnings } from "../telemetry/index.ts";
 import { loadTls } from "../../tls/index.ts";
@@ -30,32 +30,32 @@ import { parseWatches } from "../watches/index.ts";
  *
  * @throws {RollcallError} `config/invalid`, or another code with the text of the failed start
  */
-export async function validateStart(
+export async function requireStartable(
   platform: Platform,
   config: RuntimeConfig,
 ): Promise<readonly string[]> {
   const { disk } = platform;
   const dataDir = config.devMode ? "" : config.dataDir;
   // First: the files of a newer format would cause misleading errors.
-  if (dataDir !== "") await ifReadable(validateDataFormat(disk, dataDir));
+  if (dataDir !== "") await ifReadable(requireSupportedDataFormat(disk, dataDir));
   if (dataDir !== "" && config.server) await ifReadable(refuseHcpSettings(disk, dataDir));
   const nodeId = await ifReadable(readNodeId(disk, config));
   await ifReadable(loadTls(disk, config.tls));
   if (config.autoConfig.authorization !== undefined) {
-    const { validateAutoConfig } = await import("../../server/index.ts");
-    await validateAutoConfig(config);
+    const { requireValidAutoConfig } = await import("../../server/index.ts");
+    await requireValidAutoConfig(config);
   }
   const { caProvider, caConfig } = config.connect;
   if (config.server && (caProvider !== "consul" || Object.keys(caConfig).length > 0)) {
-    const { validateCaConfig } = await import("../../server/index.ts");
-    await validateCaConfig(config);
+    const { requireValidCaConfig } = await import("../../server/index.ts");
+    await requireValidCaConfig(config);
   }
   for (const pool of poolsOf(config)) {
     await ifReadable(readKeyring(disk, noLogger, config, pool));
-    validateMemberName(poolNodeName(config, pool));
+    requireValidMemberName(poolNodeName(config, pool));
     encodeTags(poolTags(config, nodeId ?? UNKNOWN_ID, pool, platform.host));
   }
-  await validateReload(platform, config, () => readStoredServices(disk, dataDir));
+  await requireReloadable(platform, config, () => readStoredServices(disk, dataDir));
   return [...(await discoveryWarnings(config)), ...telemetryWarnings(config.telemetry)];
 }
 
@@ -66,15 +66,15 @@ export async function validateStart(
  *   checks can belong to them
  * @throws {RollcallError} `config/invalid`
  */
-export async function validateReload(
+export async function requireReloadable(
   platform: Platform,
   config: RuntimeConfig,
   readApiServices: () => Promise<readonly PersistedService[]>,
 ): Promise<void> {
   parseSettings(config);
   parseWatches(config);
-  await validateBootstrapEntries(config);
-  await validateRegistrations(platform, config, readApiServices);
+  await requireValidBootstrapEntries(config);
+  await requireValidRegistrations(platform, config, readApiServices);
 }
 
 /**
@@ -90,7 +90,7 @@ async function refuseHcpSettings(disk: Disk, dataDir: string): Promise<void> {
   );
 }
 
-async function validateBootstrapEntries({ bootstrapEntries }: RuntimeConfig): Promise<void> {
+async function requireValidBootstrapEntries({ bootstrapEntries }: RuntimeConfig): Promise<void> {
   const lists = parseBootstrapEntries(bootstrapEntries).map(extensionsOfEntry);
   for (const [index, extensions] of lists.entries()) {
     if (extensions.length === 0) continue;

@@ -1,5 +1,5 @@
 /** `rollcall migrate check`: tells whether and how a datacenter can move from Consul. */
-import { validateStart } from "../../agent/index.ts";
+import { requireStartable } from "../../agent/index.ts";
 import { loadConfig, type RuntimeConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { createApiClient } from "../api/api-client.ts";
@@ -85,7 +85,7 @@ async function checkConfig({ args, platform }: CommandContext): Promise<Facts["c
     const argv = args.map((path) => `-config-dir=${path}`);
     const { config, warnings } = await loadConfig({ platform, argv, received: USUAL_FLAGS });
     settings = config;
-    const all = [...warnings, ...(await validateStart(platform, config))];
+    const all = [...warnings, ...(await requireStartable(platform, config))];
     // The warnings about bootstrapping are Consul's too.
     const own = all.filter((text) => !/^bootstrap/i.test(text));
     return { errors: [], warnings: own, settings, memoryLimitBytes };

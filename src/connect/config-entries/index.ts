@@ -9,7 +9,7 @@ export {
   unsupportedPartOf,
 } from "./later-fields.ts";
 export { compileChain, type ConfigEntries, type ConfigEntryChange } from "./entry-change.ts";
-export { validateConfigEntryChange, validateLikeConsul } from "./validate-change.ts";
+export { requireValidEntryChange, requireValidForConsul } from "./validate-change.ts";
 export { hasNewestFields, normalizeConfigEntry, parseBootstrapEntries } from "./validate-entry.ts";
 export { REQUEST_HEADERS_MAX_KB } from "./validate-defaults.ts";
 export { HEADER_NAME, validateHeaderChanges } from "./validate-headers.ts";

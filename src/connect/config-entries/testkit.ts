@@ -3,7 +3,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../model/index.ts";
 import { decodeConfigEntry } from "./decode-entry.ts";
 import type { ConfigEntries, ConfigEntryChange } from "./entry-change.ts";
-import { validateConfigEntryChange } from "./validate-change.ts";
+import { requireValidEntryChange } from "./validate-change.ts";
 import { normalizeConfigEntry } from "./validate-entry.ts";
 
 export class EntryList implements ConfigEntries {
@@ -37,7 +37,7 @@ export class EntryList implements ConfigEntries {
   }
 
   #change(change: ConfigEntryChange): void {
-    for (const _ of validateConfigEntryChange(this, change)) continue;
+    for (const _ of requireValidEntryChange(this, change)) continue;
     const key = `${change.kind}/${change.name}`;
     if (change.next === undefined) this.#entries.delete(key);
     else this.#entries.set(key, change.next);

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { ConfigEntry } from "../../model/index.ts";
 import { decodeConfigEntry } from "./decode-entry.ts";
 import type { ConfigEntries } from "./entry-change.ts";
-import { validateConfigEntryChange } from "./validate-change.ts";
+import { requireValidEntryChange } from "./validate-change.ts";
 
 const entryOf = (fields: object): ConfigEntry => decodeConfigEntry(JSON.stringify(fields));
 
@@ -22,5 +22,5 @@ test("compiles each chain that leads to a changed splitter, with a pause after i
   const Splits = [{ Weight: 100, Service: "web" }];
   const next = entryOf({ Kind: "service-splitter", Name: "split", Splits });
   const change = { kind: "service-splitter", name: "split", next } as const;
-  expect([...validateConfigEntryChange(entries, change)]).toHaveLength(3 * 21);
+  expect([...requireValidEntryChange(entries, change)]).toHaveLength(3 * 21);
 });

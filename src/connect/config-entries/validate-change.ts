@@ -31,7 +31,7 @@ import {
   exportTest,
   requireExportable,
   requireSameTargets,
-  validateExports,
+  requireValidExports,
 } from "./validate-exports.ts";
 
 const REFERENCES_PER_STEP = 10_000;
@@ -46,11 +46,11 @@ const REFERENCES_PER_STEP = 10_000;
  *
  * @throws {RollcallError} `request/refused` with Consul's text
  */
-export function* validateConfigEntryChange(
+export function* requireValidEntryChange(
   entries: ConfigEntries,
   change: ConfigEntryChange,
 ): Generator<void> {
-  yield* validateLikeConsul(entries, change);
+  yield* requireValidForConsul(entries, change);
   const { kind, name } = change;
   if (kind !== "proxy-defaults" && !/^service-(defaults|router|splitter|resolver)$/.test(kind)) {
     return;
@@ -83,13 +83,13 @@ export function* validateConfigEntryChange(
  *
  * @throws {RollcallError} `request/refused` with Consul's text
  */
-export function* validateLikeConsul(
+export function* requireValidForConsul(
   entries: ConfigEntries,
   change: ConfigEntryChange,
 ): Generator<void> {
   requireValidKind(entries, change);
   if (change.kind === "mesh") return;
-  if (change.kind === "exported-services") return yield* validateExports(entries, change);
+  if (change.kind === "exported-services") return yield* requireValidExports(entries, change);
   const { services, gateways, intentions } = yield* dependentsOf(entries, change);
   const { find } = withChange(entries, change);
   const isExported = exportTest(entries, change);

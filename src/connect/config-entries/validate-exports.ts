@@ -76,7 +76,7 @@ export function exportTest(
 }
 
 /** Validates a change of `exported-services`. */
-export function* validateExports(
+export function* requireValidExports(
   entries: ConfigEntries,
   { next }: ConfigEntryChange,
 ): Generator<void> {

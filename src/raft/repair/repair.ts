@@ -191,8 +191,8 @@ export class Repair implements Disposable {
     const { snapshots, wal, disk, directory } = this.#options;
     const { core, snapshotter } = this.#parts;
     for (const stored of snapshots.all) await snapshots.verify(stored);
-    snapshotter.require(core.state.log.snapshot.index);
-    snapshotter.require(await wal.verify());
+    snapshotter.takeThrough(core.state.log.snapshot.index);
+    snapshotter.takeThrough(await wal.verify());
     if (this.damage !== undefined) return;
     const aside = damagedDirectoryOf(directory);
     for (const name of this.#oldFiles) await disk.remove(`${aside}/${name}`);

@@ -52,7 +52,7 @@ export class Snapshotter implements Disposable {
   }
 
   /** Takes a snapshot, now or at the next checks, until one contains this index. */
-  require(index: Index): void {
+  takeThrough(index: Index): void {
     this.#requiredIndex = Math.max(this.#requiredIndex, index);
     if (this.#isRequired && this.#taking === undefined) void this.#takeIfDue();
   }

@@ -222,9 +222,9 @@ export class AgentCache implements Disposable {
     });
     if (known === undefined || !hasSamePermissions(known, caller)) return fetch();
     const { resume } = known;
-    if (resume === undefined) return this.#validate(known, { ...control, maxAgeMs }, fetch);
+    if (resume === undefined) return this.#reuseOrFetch(known, { ...control, maxAgeMs }, fetch);
     const staleIfErrorMs = Math.max(maxAgeMs, control.staleIfErrorMs);
-    return this.#validate(known, { maxAgeMs: 0, staleIfErrorMs }, fetch).finally(resume);
+    return this.#reuseOrFetch(known, { maxAgeMs: 0, staleIfErrorMs }, fetch).finally(resume);
   }
 
   #findSaved(query: CachedQuery, { maxAgeMs, staleIfErrorMs }: CacheControl) {
@@ -307,7 +307,7 @@ export class AgentCache implements Disposable {
   }
 
   /** Returns the result of the entry if it is young enough, or else a new one. */
-  async #validate(
+  async #reuseOrFetch(
     { last, method }: Entry,
     { maxAgeMs, staleIfErrorMs }: CacheControl,
     fetch: () => Promise<CacheResult>,

@@ -29,7 +29,7 @@ import { caCommand, indexRow, type Store } from "../state/index.ts";
 import {
   DEFAULT_CA_CONFIG,
   parseCaSettings,
-  validateCaSettings,
+  requireValidCaSettings,
   valueIn,
   withExplicitKey,
   type CaSettings,
@@ -155,7 +155,7 @@ export class AuthorityState {
     const known = store.view().ca.configuration();
     if (known !== undefined && this.roots.length > 0) return known;
     const { ClusterID, ...given } = { ...DEFAULT_CA_CONFIG, ...initialConfig };
-    validateCaSettings(given);
+    requireValidCaSettings(given);
     const Config = withExplicitKey(given);
     if (known?.Provider === Provider && isSameSetting(known.Config, Config)) {
       return known;

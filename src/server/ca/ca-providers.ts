@@ -4,9 +4,9 @@ import type { CaConfiguration } from "../../model/index.ts";
 import type { AuthorityState, DatacenterOptions } from "./authority-state.ts";
 import { BuiltInProvider } from "./built-in-provider.ts";
 import type { CaProvider } from "./ca-provider.ts";
-import { validateCaSettings } from "./ca-settings.ts";
+import { requireValidCaSettings } from "./ca-settings.ts";
 import { VaultProvider } from "./vault-provider.ts";
-import { validateVaultSettings } from "./vault-settings.ts";
+import { requireValidVaultSettings } from "./vault-settings.ts";
 
 const NEVER = new AbortController().signal;
 
@@ -15,7 +15,7 @@ const NEVER = new AbortController().signal;
  *
  * @throws {RollcallError} `request/refused`
  */
-export function validateProvider({
+export function requireValidProvider({
   Provider,
   Config,
 }: Pick<CaConfiguration, "Provider" | "Config">): void {
@@ -24,8 +24,8 @@ export function validateProvider({
       `could not initialize provider: unknown CA provider "${Provider}": only "consul" and "vault" are supported`,
     );
   }
-  if (Provider === "vault") validateVaultSettings(Config);
-  validateCaSettings(Config);
+  if (Provider === "vault") requireValidVaultSettings(Config);
+  requireValidCaSettings(Config);
 }
 
 /**

@@ -65,7 +65,7 @@ export function parseCaSettings(config: Config): CaSettings {
  *
  * @throws {RollcallError} `request/refused` with Consul's text
  */
-export function validateCaSettings(config: Config): void {
+export function requireValidCaSettings(config: Config): void {
   const { key, privateKey, rootCert } = parseCaSettings(config);
   if (privateKey === "" && rootCert !== "") {
     throw invalid("must provide a private key when providing a root cert");

@@ -28,12 +28,12 @@ import {
   type NewConfiguration,
 } from "./authority-state.ts";
 import type { DatacenterAuthority } from "./ca-provider.ts";
-import { CaProviders, validateProvider } from "./ca-providers.ts";
+import { CaProviders, requireValidProvider } from "./ca-providers.ts";
 import { withExplicitKey } from "./ca-settings.ts";
 import { IntermediateAuthority, type PrimaryAuthority } from "./intermediate-authority.ts";
 import { RootAuthority } from "./root-authority.ts";
 import { SigningLimiter } from "./signing-limiter.ts";
-import { validateVaultChange } from "./vault-settings.ts";
+import { requireValidVaultChange } from "./vault-settings.ts";
 
 export interface CertificateAuthorityOptions extends Omit<AuthorityStateOptions, "isPrimary"> {
   readonly datacenter: string;
@@ -165,7 +165,7 @@ export class CertificateAuthority {
       if (given.ModifyIndex !== 0 && given.ModifyIndex !== current.ModifyIndex) {
         throw refused("ModifyIndex did not match existing");
       }
-      if (next.Provider === "vault") validateVaultChange(next.Config, current, initialConfig);
+      if (next.Provider === "vault") requireValidVaultChange(next.Config, current, initialConfig);
       await this.#ofDatacenter.configure(next);
     });
   }
@@ -275,7 +275,7 @@ function nextConfiguration(current: CaConfiguration, given: NewConfiguration): C
     given.Config?.["PrivateKey"] === REDACTED_SECRET
       ? { ...given.Config, PrivateKey: current.Config?.["PrivateKey"] ?? "" }
       : given.Config;
-  validateProvider({ Provider, Config: settings });
+  requireValidProvider({ Provider, Config: settings });
   const Config = withExplicitKey(settings);
   return { ...current, Provider, Config, State: null, ForceWithoutCrossSigning, ModifyIndex };
 }

@@ -1,4 +1,4 @@
 /** The certificate authority of the service mesh. Loaded at its first use. */
-export { validateProvider } from "./ca-providers.ts";
+export { requireValidProvider } from "./ca-providers.ts";
 export { CertificateAuthority } from "./certificate-authority.ts";
 export type { CertificateAuthorityOptions } from "./certificate-authority.ts";

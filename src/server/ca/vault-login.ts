@@ -91,7 +91,7 @@ const FILE_PARAMS =
  *
  * @throws {RollcallError} `request/refused`
  */
-export function validateLogin(method: AuthMethod): void {
+export function requireValidLogin(method: AuthMethod): void {
   const params = textsOf(method);
   const derivation = derivationOf(method);
   const required = words(derivation?.required ?? LITERAL_TYPES.get(method.type) ?? "");

@@ -26,7 +26,7 @@ import {
 } from "../../discover/testkit.ts";
 import { Store } from "../state/index.ts";
 import { authorityUnderTest, CLUSTER_ID, requestFor, serviceUri, TRUST_DOMAIN } from "./testkit.ts";
-import { validateVaultChange, validateVaultSettings } from "./vault-settings.ts";
+import { requireValidVaultChange, requireValidVaultSettings } from "./vault-settings.ts";
 
 const HOUR_MS = 3_600_000;
 const MOUNTS = { Address: "http://vault:8200", RootPKIPath: "root", IntermediatePKIPath: "dc1/" };
@@ -341,7 +341,7 @@ test.each([
   [login("ldap", {}), "missing 'username' value"],
   [login("jwt", { role: "r" }), "missing 'path' value"],
 ])("refuses %o", (change, error) => {
-  expect(() => validateVaultSettings({ ...MOUNTS, ...change })).toThrow(error);
+  expect(() => requireValidVaultSettings({ ...MOUNTS, ...change })).toThrow(error);
 });
 
 test("the API cannot make a login send any file, or change the key of a root", () => {
@@ -358,7 +358,7 @@ test("the API cannot make a login send any file, or change the key of a root", (
   const change =
     (path: string, PrivateKeyBits = 384) =>
     () =>
-      validateVaultChange(
+      requireValidVaultChange(
         { ...reading(path), PrivateKeyBits },
         current,
         reading("/etc/configured"),
@@ -368,7 +368,7 @@ test("the API cannot make a login send any file, or change the key of a root", (
     expect(change(path)).toThrow(`a login cannot use ${path}`);
   }
   const changeTo = (fields: object) => () =>
-    validateVaultChange({ ...Config, ...fields }, current, null);
+    requireValidVaultChange({ ...Config, ...fields }, current, null);
   for (const fields of [
     { Address: "http://other:8200" },
     login("kubernetes", { role: "r" }),
@@ -392,5 +392,5 @@ test("the API cannot make a login send any file, or change the key of a root", (
 
 test("ignores unknown parameters of an auth method, like Consul", () => {
   const change = login("jwt", { role: "r", path: "/p", remove_jwt_after_reading: true });
-  expect(() => validateVaultSettings({ ...MOUNTS, ...change })).not.toThrow();
+  expect(() => requireValidVaultSettings({ ...MOUNTS, ...change })).not.toThrow();
 });

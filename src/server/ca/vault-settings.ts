@@ -14,7 +14,7 @@ import {
   valueIn,
   type Config,
 } from "./ca-settings.ts";
-import { credentialsOf, validateLogin, type AuthMethod } from "./vault-login.ts";
+import { credentialsOf, requireValidLogin, type AuthMethod } from "./vault-login.ts";
 
 /** A PKI secrets engine. */
 export interface Mount {
@@ -91,7 +91,7 @@ export function parseVaultSettings(
  *
  * @throws {RollcallError} `request/refused`
  */
-export function validateVaultSettings(config: Config): void {
+export function requireValidVaultSettings(config: Config): void {
   const { address, token, authMethod, root, intermediate, tls } = parseVaultSettings(config);
   const isUrl = /^https?:\/\/./.test(address) && parseUrl(address).kind !== "invalid";
   const faults = [
@@ -115,7 +115,7 @@ export function validateVaultSettings(config: Config): void {
   ] as const;
   const [, fault] = faults.find(([isFound]) => isFound) ?? [];
   if (fault !== undefined) throw invalid(fault);
-  if (authMethod !== undefined) validateLogin(authMethod);
+  if (authMethod !== undefined) requireValidLogin(authMethod);
 }
 
 /**
@@ -124,7 +124,11 @@ export function validateVaultSettings(config: Config): void {
  * @param ofFiles `connect.ca_config` of this server
  * @throws {RollcallError} `request/refused`
  */
-export function validateVaultChange(next: Config, current: CaConfiguration, ofFiles: Config): void {
+export function requireValidVaultChange(
+  next: Config,
+  current: CaConfiguration,
+  ofFiles: Config,
+): void {
   const previous = current.Provider === "vault" ? current.Config : null;
   const [stored, given] = [parseVaultSettings(previous), parseVaultSettings(next)];
   const isSameLogin =

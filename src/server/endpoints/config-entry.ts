@@ -7,7 +7,7 @@ import {
   KINDS_OF_CONSUL_1_8,
   normalizeConfigEntry,
   parseBootstrapEntries,
-  validateConfigEntryChange,
+  requireValidEntryChange,
   type ConfigEntryChange,
 } from "../../connect/config-entries/index.ts";
 import { compileDiscoveryChain } from "../../connect/discovery-chain/index.ts";
@@ -158,7 +158,7 @@ async function requireValidChange(
   { store, platform }: WriteContext,
   change: ConfigEntryChange,
 ): Promise<void> {
-  for (const _ of validateConfigEntryChange(store.view().configEntries, change)) {
+  for (const _ of requireValidEntryChange(store.view().configEntries, change)) {
     await platform.scheduler.yield("bulk", "config entries");
   }
 }

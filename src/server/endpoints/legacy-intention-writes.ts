@@ -2,7 +2,7 @@
  * Writes the intentions table of Consul 1.8, until all servers can store `service-intentions`
  * entries. One write runs after the other, since each replaces what the leader has read before.
  */
-import { newestFieldOf, validateLikeConsul } from "../../connect/config-entries/index.ts";
+import { newestFieldOf, requireValidForConsul } from "../../connect/config-entries/index.ts";
 import {
   intentionsOf,
   normalizeIntention,
@@ -147,7 +147,7 @@ function requireStorable({ store }: Context, entry: ServiceIntentions): void {
   );
   if (field !== undefined) throw notMigrated(field);
   const change = { kind: "service-intentions", name: entry.Name, next: entry } as const;
-  Array.from(validateLikeConsul(store.view().configEntries, change));
+  Array.from(requireValidForConsul(store.view().configEntries, change));
 }
 
 const notMigrated = (field: string): Error =>

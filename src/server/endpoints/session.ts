@@ -16,7 +16,7 @@ const SESSION_RESULT = {
 
 export const sessionHandlers: Handlers<"Session"> = {
   "Session.Apply": async (context, { Op, Session: given, Token: token }) => {
-    if (Op === "create") validate(context, given);
+    if (Op === "create") requireValidSession(context, given);
     else if (validateUuidPrefix(given.ID) !== undefined) return given.ID;
     // Any client may destroy an unknown session, and must not fill the log with its other fields.
     const Session = Op === "create" ? withNewId(context, given) : { ...ZERO_SESSION, ID: given.ID };
@@ -52,7 +52,7 @@ export const sessionHandlers: Handlers<"Session"> = {
   },
 };
 
-function validate({ limits }: EndpointContext, session: Session): void {
+function requireValidSession({ limits }: EndpointContext, session: Session): void {
   if (session.Node === "") throw refused("Must provide Node");
   if (!["", "release", "delete"].includes(session.Behavior)) {
     throw refused(`Invalid Behavior setting '${session.Behavior}'`);

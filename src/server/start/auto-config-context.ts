@@ -22,7 +22,7 @@ export interface AutoConfigContextOptions {
  * @throws {RollcallError} `config/invalid` with Consul's text for invalid settings of
  *   `auto_config.authorization.static`
  */
-export async function validateAutoConfig({
+export async function requireValidAutoConfig({
   autoConfig: { authorization },
 }: Pick<RuntimeConfig, "autoConfig">): Promise<void> {
   if (authorization === undefined) return;

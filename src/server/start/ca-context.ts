@@ -83,10 +83,10 @@ export function createCaContext(
  * @throws {RollcallError} `config/invalid` if the certificate authority cannot be created with
  *   `connect.ca_config`
  */
-export async function validateCaConfig({ connect }: RuntimeConfig): Promise<void> {
-  const { validateProvider } = await import("../ca/index.ts");
+export async function requireValidCaConfig({ connect }: RuntimeConfig): Promise<void> {
+  const { requireValidProvider } = await import("../ca/index.ts");
   try {
-    validateProvider({ Provider: connect.caProvider, Config: connect.caConfig });
+    requireValidProvider({ Provider: connect.caProvider, Config: connect.caConfig });
   } catch (error) {
     throw invalidConfig(`connect.ca_config: ${messageOf(error)}`);
   }

@@ -2,7 +2,7 @@
  * Log commands 22 ConfigEntry and 30 FederationState (Consul: agent/consul/state/config_entry.go,
  * federation_state.go).
  */
-import { validateLikeConsul } from "../../../connect/config-entries/index.ts";
+import { requireValidForConsul } from "../../../connect/config-entries/index.ts";
 import { globalProtocolOf } from "../../../connect/discovery-chain/index.ts";
 import { withCreateTimes } from "../../../connect/intentions/index.ts";
 import { refused, RollcallError } from "../../../errors/index.ts";
@@ -133,7 +133,7 @@ function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
       : decodeStoredEntry(asValidated(entry));
     const change = { kind, name: getText(entry, "Name"), next };
     const entries = new ReadView(tx.tables).configEntries.withoutDerived();
-    Array.from(validateLikeConsul(entries, change));
+    Array.from(requireValidForConsul(entries, change));
   } catch (error) {
     // Consul can read entries that this version cannot, such as those with integers above 2^53.
     if (!(error instanceof RollcallError) || error.code !== "wire/malformed") throw error;

@@ -25,8 +25,8 @@ export function assertNotStarved(p50Ms) {
  *
  * - `together()` resolves when each product has called it or has ended, so that their next phases
  *   start at the same moment.
- * - `alone(action)` runs the actions of the products one after the other, for phases that can use up
- *   the machine.
+ * - `alone(action)` runs the actions of the products one after the other, for phases that can
+ *   saturate the machine.
  */
 export async function atSameTime(products, measure) {
   let runningCount = products.length;

@@ -8,8 +8,8 @@
  * - `limitSeconds`: the time after which it counts as failed
  * - `fullRounds`: its number of rounds, if it is not 5
  * - `isOptional`: it runs only if it is named, and the page has only the rows that were measured
- * - `settings`: the defaults of the values that `--set` changes; `description` is then a function of
- *   them
+ * - `settings`: the defaults of the values that `--set` changes; `description` is then a function
+ *   that takes them
  * - `run(context)`, which calls `record` once for each row, product and round;
  *   harness/run-workload.mjs has the context
  */

@@ -3,8 +3,8 @@
  *
  * 1. The tests of the changed folders run once with all switches off. That shows which tests reach
  *    which change.
- * 2. Each change runs alone, with the tests that reach it, the cheapest files first. Most changes are
- *    detected here.
+ * 2. Each change runs alone, with the tests that reach it, the cheapest files first. Most of the
+ *    changes are detected here.
  * 3. All other tests run once, with the switches of all survivors on together. If a test fails, a
  *    bisection finds the change that it detects, and steps 1 and 2 confirm that.
  *

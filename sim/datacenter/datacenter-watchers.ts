@@ -2,14 +2,14 @@
  * Clients with blocking queries: each repeats one query at one agent. The checks:
  *
  * 1. The index of a server's own store does not decrease until the server restarts.
- * 2. A blocking query returns early only with a new index. Installing a snapshot wakes all queries, as
- *    in Consul. A server that is behind forwards stale queries: those return early if the
- *    connection to the leader ends, or the leader restores. A change of the server's condition
+ * 2. A blocking query returns early only with a new index. Installing a snapshot wakes all blocking
+ *    queries, as in Consul. A server that is behind forwards stale queries: those return early if
+ *    the connection to the leader ends, or the leader restores. A change of the server's condition
  *    wakes them too.
  * 3. No change is lost: soon after the last change, every watcher has the current result.
- * 4. A server that has answered a stale query answers all later ones until it restarts, also without a
- *    leader. Only a watcher with a newer state than the server's gets an error, or one whose server
- *    has lost its state.
+ * 4. A server that has answered one stale query answers all later stale queries until it restarts,
+ *    even when that server has no leader. Only a watcher with a newer state than the server's gets
+ *    an error, or one whose server has lost its state.
  */
 import { headerOf } from "../../src/http/testkit.ts";
 import type { SimRandom } from "../../src/platform/sim/index.ts";

@@ -5,8 +5,8 @@
  *
  * 1. No record that Consul 1.8 lacks is committed before that server was upgraded.
  * 2. All servers have the same state at the same index.
- * 3. In the end the gates are open, each service has a virtual IP of its own, and every acknowledged
- *    intention exists.
+ * 3. In the end the feature gates are open, each service has a virtual IP of its own, and every
+ *    acknowledged intention exists.
  */
 import { SYSTEM_METADATA, virtualIpOf } from "../../src/model/index.ts";
 import { SimRandom, type ProcessLifetime } from "../../src/platform/sim/index.ts";

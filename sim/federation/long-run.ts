@@ -4,13 +4,13 @@
  * leader changes, the root of the mesh is rotated, and an operator replaces the certificate files
  * of the servers. The checks:
  *
- * 1. No certificate in use has expired: those of agents, of the port for peers, and of services, with
- *    their intermediates.
+ * 1. No certificate in use has expired: those of agents, of the port for peers, and of services,
+ *    including their intermediates.
  * 2. Everything with a lifetime is gone after it, and not before it, also if that is a third of the
  *    run.
  * 3. Each day has a backup, and only the newest ones are kept.
- * 4. The directories of the agents do not grow. The result has the tables in memory that grow in the
- *    second half of the run.
+ * 4. The directories of the agents do not grow. The result lists the tables in memory that are growing
+ *    in the second half of the run.
  */
 import { X509Certificate } from "node:crypto";
 import { parseTime, wallMsOf } from "../../src/go/index.ts";

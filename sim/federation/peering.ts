@@ -6,8 +6,8 @@
  * 1. No imported record appears in a local result.
  * 2. A datacenter imports only records of the peer itself, and only of services that the peer has
  *    exported to it.
- * 3. After the end of all faults, each imported catalog equals the exports. An operator creates a new
- *    token only where the stored secrets no longer match.
+ * 3. After the end of all faults, each imported catalog equals the exports. An operator generates a
+ *    new token only where the stored secrets no longer match.
  */
 import { dialsPeer, isActivePeering, type CheckServiceNode } from "../../src/model/index.ts";
 import { SimRandom, simPlatform, type SimPlatform } from "../../src/platform/sim/index.ts";

@@ -3,9 +3,9 @@
  * and clients fail. The checks:
  *
  * 1. Once a deletion is acknowledged, no request that reaches the leader succeeds with the token.
- * 2. Neither do stale reads, nor requests that a client agent answers itself, once `acl.token_ttl` has
- *    passed since the deletion and the last fault. During a partition they may, as in Consul: the
- *    agent cannot know of the deletion.
+ * 2. Neither do stale reads, nor requests that a client agent answers without a server, once
+ *    `acl.token_ttl` has passed since the deletion and the last fault. During a partition they may,
+ *    as in Consul: the agent cannot know of the deletion.
  * 3. After its expiration time, no agent accepts a token, whatever the faults.
  */
 import { parseTime, wallMsOf } from "../../src/go/index.ts";

@@ -5,8 +5,8 @@
  * has no effect, nor has `identity`, which applies only to the experimental catalog of Consul 1.17.
  * Unlike Consul:
  *
- * - `DENY` has the same effect as `deny`. In Consul, another rule for the same name overrides levels
- *   in upper case.
+ * - `DENY` acts like `deny`. In Consul, another rule for the same name overrides a level that is in
+ *   upper case.
  * - `acl { }` is refused. In Consul it closes the connection.
  */
 import { refused, RollcallError } from "../errors/index.ts";

@@ -63,7 +63,8 @@ test.each([
   ["tls { defaults { verify_incoming = true } }", true, true], // tls.defaults.verify_incoming
   // tls.https.verify_incoming
   ["tls { defaults { verify_incoming = true } https { verify_incoming = false } }", true, false],
-  ["tls { internal_rpc { verify_incoming = true } }", true, false], // tls.internal_rpc.verify_incoming
+  // tls.internal_rpc.verify_incoming
+  ["tls { internal_rpc { verify_incoming = true } }", true, false],
   ["verify_incoming = true tls { internal_rpc { verify_incoming = false } }", false, true],
 ])(
   "%s: client certificates are required on the RPC port %s, HTTPS port %s",

@@ -150,7 +150,8 @@ test("sends at most 1024 SRV records over TCP, with additional records beyond th
 
 test("sends at most 4096 A records over TCP", async () => {
   const reply = await sendQuery(many(5000), {}, query("web.service.consul", "A"), "tcp");
-  expect(dnsPacket.decode(reply).answers).toHaveLength(4092); // as many as fit into 65,523 bytes, as in Consul
+  // As many answers as fit into 65,523 bytes, as in Consul.
+  expect(dnsPacket.decode(reply).answers).toHaveLength(4092);
 });
 
 test("selects every instance equally often, also as the first answer", async () => {

@@ -3,10 +3,10 @@
  *
  * The rules are Consul's, and apply to all lookups:
  *
- * - UDP without EDNS: 512 bytes, and at most `udp_answer_limit` instances, but never more than 8. If
- *   this limit applies, the size is calculated without compression.
+ * - UDP without EDNS: 512 bytes, and at most `udp_answer_limit` instances, but never more than 8 of
+ *   them. If this limit applies, the size is calculated without compression.
  * - UDP with EDNS: the client's UDP size. TCP: 64 KiB and a fixed number of answers.
- * - Before answers are omitted, the additional section is reduced to one address for each SRV target.
+ * - Before answers are omitted, the additional section is cut to one address per SRV target.
  * - At least one answer is sent, even if it exceeds the limit.
  * - A reply counts as truncated (TC) only if an answer was omitted.
  */

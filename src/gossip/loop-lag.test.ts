@@ -45,7 +45,8 @@ test("a timer late by over half a probe timeout raises the health score once per
   for (const delayMs of [100, 200, 300]) lag.after(delayMs, (stallMs) => fired.push(stallMs));
   await stall(50, 2550);
   expect(lags).toEqual([2500]);
-  expect(awareness.score).toBe(3); // One for the stall, and one for each probe interval that it took.
+  // One point for the stall, and one for each probe interval that it took.
+  expect(awareness.score).toBe(3);
   expect(fired[0]).toBe(2500);
 });
 

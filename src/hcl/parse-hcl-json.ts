@@ -3,7 +3,7 @@
  * JSON:
  *
  * - A repeated key adds a value like a repeated block, so a policy may have two rules for one name.
- * - The document ends with its first object. Missing closing braces and trailing commas are accepted.
+ * - The document ends with its first object. It may lack closing braces, or have trailing commas.
  * - Strings have the escapes of HCL.
  *
  * Policies that Consul has stored may depend on this.

@@ -3,7 +3,7 @@
  *
  * - Cross-site request forgery: a page of another origin sends a write. Browsers mark it with
  *   `Sec-Fetch-Site` and `Origin`, which other clients do not send.
- * - DNS rebinding: a page resolves its own name to 127.0.0.1, so that the browser takes the agent for
+ * - DNS rebinding: a page resolves its own name to 127.0.0.1, so the browser mistakes the agent for
  *   the page's server. The `Host` header contains this name. Writes of browsers are therefore
  *   accepted only for known names, on all listeners. On a loopback address, reads are checked too,
  *   but only with the agent's port: a reverse proxy that forwards the `Host` of its clients

@@ -60,7 +60,7 @@ export interface RequestBodyDoc {
  * Where the records of an operation are. A selector is refused only if Consul refuses it, or if it
  * names other records.
  *
- * - `cluster`: in no scope, or named by an ID that is unique in all scopes. Selectors have no effect.
+ * - `cluster`: in no scope, or named by an ID that is unique in all scopes. Selectors are ignored.
  * - `partition`: in a partition, but in no namespace, such as nodes. Namespaces have no effect.
  * - `namespace`: in a namespace. Selectors must include the local records: `default` or `*`.
  * - `strict`: in a namespace, and Consul's community edition refuses each selector, even `default`.

@@ -4,8 +4,8 @@
  * - Long integers as text. `Object.entries`, `Object.values` and spreads put such keys into a hash
  *   table without a random seed: 32,768 take almost a second.
  * - Short integers as text, for which V8 allocates an array: `{"1023":0,"2575":0}` needs 31 kB.
- * - Texts of more than 16,383 characters, whose hash is their length: 2,000 take nine seconds, in an
- *   object, a Map or a Set.
+ * - Texts of more than 16,383 characters, whose hash is their length: 2,000 such keys take nine
+ *   seconds, in an object, a Map or a Set.
  */
 
 /**

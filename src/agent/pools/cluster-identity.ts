@@ -10,8 +10,8 @@
  * These rules prevent the split of an honest cluster:
  *
  * 1. A server without an ID is admitted: it is new, or runs Consul.
- * 2. A Raft peer is admitted with any ID, and servers take the ID of their leader. So two IDs in one
- *    cluster become one.
+ * 2. A Raft peer is admitted with any ID, and servers take the ID of their leader. So two different
+ *    IDs in one cluster become one.
  * 3. An agent without an ID stays with the cluster that has most live servers. After their loss, it
  *    accepts a rebuilt cluster.
  */

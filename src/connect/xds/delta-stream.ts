@@ -9,16 +9,17 @@
  *
  * 1. Each type has at most one response without an acknowledgment. It bounds what waits for a slow
  *    Envoy.
- * 2. A resource is sent after those that it refers to: listeners and routes wait until all others are
- *    acknowledged, and clusters are removed last. So no request is sent to a missing cluster.
- *    Endpoints do not wait: Envoy acknowledges a cluster only when it has them.
- * 3. A refused resource is sent again only after it has changed. Envoy refuses whole responses, so one
- *    with several resources is sent again in halves: an invalid resource affects only itself.
+ * 2. A resource is sent after the resources that it refers to: listeners and routes wait until the
+ *    other types are acknowledged, and clusters are removed last. So no request is sent to a
+ *    missing cluster. Endpoints do not wait: Envoy acknowledges a cluster only when it has them.
+ * 3. A refused resource is sent again only after it has changed. Envoy refuses whole responses.
+ *    Therefore a response with several resources is sent again in halves: an invalid resource
+ *    affects only itself.
  * 4. A cluster keeps its type of discovery until Envoy requests listeners. A starting Envoy would
  *    otherwise wait forever for the replaced cluster, and open no port.
- * 5. The versions that a reconnected Envoy reports count only when they are complete. Envoy sends one
- *    request for each type that it uses, and marks none as the last. So it first gets an empty
- *    response, whose acknowledgment arrives after all of those requests.
+ * 5. The versions that a reconnected Envoy reports count only when all have arrived. Envoy sends a
+ *    separate request for each type that it uses, and marks none as the last. So it first gets an
+ *    empty response, whose acknowledgment arrives after all of those requests.
  */
 import { entriesOf } from "../../model/index.ts";
 

@@ -4,8 +4,9 @@
  * All errors in an expression are found at compile time. Later, a filter fails only if its regular
  * expressions take too long (regex.ts). Three rules of go-bexpr are unexpected:
  *
- * 1. A selector through a list matches if any element satisfies the operator, also for `!=` and `not`
- *    operators: `Checks.Status != passing` means that at least one check is not passing.
+ * 1. A selector through a list matches if any element satisfies the operator. That is also the rule
+ *    for `!=` and `not` operators: `Checks.Status != passing` means that at least one check is not
+ *    passing.
  * 2. A missing key of a map satisfies `!=`, `not in`, `matches` and `not matches`.
  * 3. Selectors are always validated, even if no record needs them.
  */

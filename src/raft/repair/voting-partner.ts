@@ -5,8 +5,8 @@
  * would prevent all elections, although both voters have each committed entry. The damaged log
  * cannot tell that there were two, so this file does. It is a promise:
  *
- * 1. It is written only once the configuration with two voters is committed. The partner then has all
- *    earlier entries too.
+ * 1. It is written only once the configuration with two voters is committed. At that point, the
+ *    partner has all earlier entries too.
  * 2. It is deleted before this server acknowledges other voters, with which it could commit entries
  *    that the partner lacks.
  *

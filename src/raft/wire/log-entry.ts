@@ -21,8 +21,8 @@ import {
  *
  * - `command`: for the state machine.
  * - `noop`: the first entry of a leader, which commits the entries of earlier terms.
- * - `addPeer`, `removePeer`: until protocol 1. `Data` is `encodePeers` of the new configuration, all
- *   voters.
+ * - `addPeer`, `removePeer`: until protocol 1. `Data` is `encodePeers` of the new configuration,
+ *   whose servers are all voters.
  * - `barrier`: completes once all earlier entries are applied.
  * - `configuration`: `Data` is `encodeConfiguration`. Takes effect when it is appended.
  */

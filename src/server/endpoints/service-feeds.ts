@@ -41,7 +41,7 @@ const ACCESS_CHECK_MS = 5000;
  *   permissions.
  * - `reset`: the subscriber must not continue with its instances, because its permissions or the
  *   history of the service have changed.
- * - `unavailable`: this server no longer has the feed. Blocking queries can continue from its index.
+ * - `unavailable`: this server no longer has the feed. Blocking queries can resume at its index.
  */
 type FeedEnd = "refused" | "reset" | "unavailable";
 

@@ -4,8 +4,8 @@
  *
  * Invariants:
  *
- * 1. Each change is either in its journal exactly once, or inside a range that the journal marks as a
- *    gap. A replay of the log adds only the changes that a journal lacks.
+ * 1. Each change is either in its journal exactly once, or inside a range of Raft indexes that the
+ *    journal marks as a gap. A replay of the log adds only the changes that a journal lacks.
  * 2. An empty journal starts when the server has caught up with a leader. So it never gets a value
  *    that was replaced before this server first ran, or before a purge.
  */

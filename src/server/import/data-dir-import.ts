@@ -9,8 +9,8 @@
  * 3. Link Consul's files into `consul-backup.tmp/`. The snapshots also stay in place: both programs
  *    have one format.
  * 4. Replace `raft.db` by the import record (../consul-data-dir.ts). This commits the import.
- * 5. Rename the backup, replace Consul's files in `wal/` by those of `wal.tmp/`, and mark the record
- *    as complete.
+ * 5. Rename the backup, replace Consul's files in `wal/` by the files of `wal.tmp/`, and mark the
+ *    record as complete.
  *
  * After a crash before step 4, Consul can still start, and the import starts again. After it,
  * Consul cannot, and step 5 is repeated.

@@ -4,9 +4,9 @@
  *
  * 1. All Rollcall servers start to record their changes, and report their indexes.
  * 2. Each server hashes its state as it was at the highest of these indexes.
- * 3. The coordinator compares each state with its own, and reads the records of the pages that differ.
- * 4. The coordinator compares a stale snapshot of each Consul server with its own state at the index
- *    of that snapshot.
+ * 3. The coordinator compares each state with its own, and reads the records of differing pages.
+ * 4. The coordinator compares a stale snapshot of each Consul server with the state that the
+ *    coordinator had at the index of that snapshot.
  *
  * Consul servers cannot be read at a chosen index, so they cannot be compared with each other
  * directly. Two servers therefore count as equal if they differ from the coordinator in the same

@@ -150,7 +150,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
             <section key={group}>
               <h2>
                 {label}
-                {/* The heading has the number of services with problems. Nodes stand for several of them. */}
+                {/* The heading counts services with problems, and a node's row stands for many. */}
                 {group !== "attention" && <small> {rows.length.toLocaleString("en")}</small>}
               </h2>
               <Rows

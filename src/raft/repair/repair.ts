@@ -39,7 +39,7 @@ const LEADER_WAIT_MAX_MS = 3_600_000;
 export interface RepairParts {
   readonly core: RaftCore;
   readonly applier: Pick<Applier<unknown>, "failure">;
-  readonly snapshotter: Pick<Snapshotter, "require">;
+  readonly snapshotter: Pick<Snapshotter, "takeThrough">;
   /** Stops Raft, runs the function, and asks the owner for a new start. */
   readonly restart: (prepare: () => Promise<void>) => void;
 }

@@ -24,7 +24,7 @@ test("interop/consul-1.8/extra-requests.ts calls each of them that responds with
       .filter(([, { responses }]) => responses[200]?.schema && !responses[200].contentType)
       .map(([method]) => `${method} ${prefix}`),
   );
-  // acl-fixtures.test.ts checks the operations of ACLs.
+  // interop/consul-1.8/acl-fixtures.test.ts checks the operations of ACLs.
   const own = withJson.filter((name) => OWN_OPERATIONS.includes(name) && !name.includes("/acl/"));
   expect(own.length).toBeGreaterThan(0);
   expect(own.filter((name) => !called.some((request) => request.startsWith(name)))).toEqual([]);

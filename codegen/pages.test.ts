@@ -1,6 +1,6 @@
 /**
  * Checks all Markdown pages of the repository: links, marks of commands, and the names and versions
- * that they mention.
+ * that they mention. Also checks the pages and source files that comments name.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
@@ -88,6 +88,30 @@ test("each page that a comment, a message or an alert names exists", () => {
         .filter((link) => !isTarget(link))
         .map((link) => `${path}: ${link}`),
     );
+  expect(faults.join("\n")).toBe("");
+});
+
+const COMMENT_LINE = /^\s*(?:\/\*\*|\*) .*|(?:^|\s)\/\/ .*/gm;
+/** Matches the name or path of a TypeScript file, but no pattern such as `lookup-<form>.ts`. */
+const SOURCE_NAME = /(?<![\w<>*./-])((?:\.\.?\/)*\w[\w./-]*\.tsx?)\b/g;
+const fileSet = new Set(files);
+
+/** Whether `name` leads to a file from `folder`, from a folder above it, or from `src/`. */
+function leadsToFile(name: string, folder: string): boolean {
+  if (fileSet.has(posix.join(folder, name))) return true;
+  if (folder !== ".") return leadsToFile(name, posix.dirname(folder));
+  return exists(name) || fileSet.has(`src/${name}`);
+}
+
+test("each source file that a comment names exists, and has its folder if it lies elsewhere", () => {
+  const faults = files
+    .filter((path) => /\.tsx?$/.test(path) && !path.includes("/testdata/"))
+    .flatMap((path) => {
+      const comments = read(path).match(COMMENT_LINE) ?? [];
+      return findAll(comments.join("\n"), SOURCE_NAME)
+        .filter((name) => !leadsToFile(name, posix.dirname(path)))
+        .map((name) => `${path}: ${name}`);
+    });
   expect(faults.join("\n")).toBe("");
 });
 

@@ -1,7 +1,7 @@
 /**
- * Faults of machines and networks, simulated with network namespaces (`machines.ts`). After each
- * fault, the catalog must agree with every agent again, without lost registrations or duplicate
- * nodes.
+ * Faults of machines and networks, simulated with network namespaces (`../harness/machines.ts`).
+ * After each fault, the catalog must agree with every agent again, without lost registrations or
+ * duplicate nodes.
  *
  * @module-tag root-namespaces
  */

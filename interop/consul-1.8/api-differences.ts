@@ -53,8 +53,8 @@ export const changedResponse = ({ group, id }: Fixture): string | undefined =>
 export const CHANGED: readonly string[] = Object.keys(CHANGED_CASES);
 
 /**
- * Parts of error texts, and what replaces them. Written apart from `legacy-api.ts`, so that each
- * checks the other.
+ * Parts of error texts, and what replaces them. Written apart from `src/http/legacy-api.ts`, so
+ * that each checks the other.
  */
 const NEW_TEXTS: readonly (readonly [RegExp, string])[] = [
   [/^Bad request: /, ""],

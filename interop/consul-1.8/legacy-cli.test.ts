@@ -1,7 +1,7 @@
 /**
  * Runs the commands of the transcripts in src/cli/testdata with Consul 1.8.7: its commands with a
  * Rollcall agent, and Rollcall's commands with its agent. Where Consul 1.8.7 and 1.16.4 differ,
- * Rollcall's commands follow 1.16.4 (cli-compatibility.test.ts).
+ * Rollcall's commands follow 1.16.4 (../consul-1.16/cli-compatibility.test.ts).
  *
  * @module-tag consul-1_8
  */

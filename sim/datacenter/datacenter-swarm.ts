@@ -1,5 +1,6 @@
 /**
- * The options of one datacenter run, selected by its seed (swarm testing, see cluster-swarm.ts).
+ * The options of one datacenter run, selected by its seed (swarm testing, see
+ * ../cluster/cluster-swarm.ts).
  */
 import type { SimRandom } from "../../src/platform/sim/index.ts";
 import { pick } from "../harness/pick.ts";

@@ -9,8 +9,8 @@
  * 2. Everything with a lifetime is gone after it, and not before it, also if that is a third of the
  *    run.
  * 3. Each day has a backup, and only the newest ones are kept.
- * 4. The directories of the agents do not grow. The result lists the tables in memory that are growing
- *    in the second half of the run.
+ * 4. The directories of the agents do not grow. The result lists each in-memory table that grows in
+ *    the second half of the run.
  */
 import { X509Certificate } from "node:crypto";
 import { parseTime, wallMsOf } from "../../src/go/index.ts";
@@ -34,7 +34,7 @@ export interface LongRunOptions {
 export interface LongRunResult {
   /** Numbers of different certificates that were in use, by kind. */
   readonly certificates: Readonly<Record<string, number>>;
-  /** The sizes at each census, by the names of heap-census.ts. */
+  /** The sizes at each census, by the names of ../checkers/heap-census.ts. */
   readonly growing: Readonly<Record<string, readonly number[]>>;
 }
 

@@ -1,4 +1,4 @@
-// The file of `cache.persist`, with an agent cache in front of fake servers. outage.test.ts
+// The file of `cache.persist`, with an agent cache in front of fake servers. scenarios/outage.test.ts
 // restarts complete agents.
 import process from "node:process";
 import { describe, expect, test } from "vitest";

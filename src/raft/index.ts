@@ -1,5 +1,5 @@
 /**
- * Raft consensus: a pure core (core.ts), and the server that runs it on a clock, a disk and a
+ * Raft consensus: a pure core (core/core.ts), and the server that runs it on a clock, a disk and a
  * network (raft.ts).
  */
 export { RaftError } from "./api.ts";

@@ -1,5 +1,5 @@
 /**
- * A Raft server: the core (core.ts) with a clock, a disk and a network.
+ * A Raft server: the core (core/core.ts) with a clock, a disk and a network.
  *
  *     apply ─► CallBatch ─► core.step ─► effects ─┬─ send ────► transport ──► core.step
  *                                                 ├─ persist ─► DiskWriter ─► core.step

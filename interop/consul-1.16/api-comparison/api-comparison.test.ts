@@ -98,7 +98,7 @@ const IN_OTHER_CASES = `ACLTemplatedPolicy ACLTokenFilterOptions ForceLeaveOpts 
   QueryOptions ServiceRegisterOpts UserEvent WriteOptions`;
 /**
  * Structs of Consul Enterprise, and of legacy ACLs: neither program has their endpoints. Those of
- * peering are in `../peering.test.ts`.
+ * peering are in `interop/mesh/peering.test.ts`.
  */
 const WITHOUT_ENDPOINT = `ACLEntry ACLOIDCAuthURLParams ACLOIDCCallbackParams Area AuditHashRequest Namespace Partition
   PeeringEstablishRequest PeeringGenerateTokenRequest UtilizationBundleRequest`;

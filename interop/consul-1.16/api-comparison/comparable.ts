@@ -92,7 +92,7 @@ export function toComparable(
 const show = (value: unknown): string => JSON.stringify(value)?.slice(0, 400) ?? "missing";
 
 function compareValues(path: string, consul: unknown, rollcall: unknown): string[] {
-  // The leader writes the status of a route after the response. api-gateway-binding.test.ts
+  // The leader writes the status of a route after the response. interop/mesh/api-gateway-binding.test.ts
   // compares it.
   if (consul === rollcall || path.endsWith(".Status.Conditions")) return [];
   const lengthOf = (value: unknown) => (Array.isArray(value) ? value.length : undefined);

@@ -1,7 +1,7 @@
 /**
  * Derives requests from the structs of the newest Go client: for each field, one in which it is
  * filled and one in which it is empty. go-client/structs.go prints testdata/go-structs.txt, and
- * go-client.test.ts keeps it current.
+ * interop/programs/go-client.test.ts keeps it current.
  */
 import { readFileSync } from "node:fs";
 import type { Case } from "./cases.ts";

@@ -14,7 +14,7 @@ export function formatDecodeError(error: DecodeError): string {
   return `json: cannot unmarshal ${found} into Go ${into} of type ${goType}`;
 }
 
-/** Stops decoding. Only json-decode.ts catches it. */
+/** Stops decoding. Only decode.ts catches it. */
 export class Abort extends Error {
   readonly error: DecodeError;
   constructor(error: DecodeError) {

@@ -1,6 +1,6 @@
 /**
  * The fast path of the JSON decoder, for JSON that matches its schema exactly. It decodes bytes to
- * records in one pass, and returns NOT_DECODED at the first unusual key or value. json-decode.ts
+ * records in one pass, and returns NOT_DECODED at the first unusual key or value. decode.ts
  * then decodes the text again, and finds Go's error text. A property test checks that both return
  * the same records.
  */

@@ -1,5 +1,5 @@
 /**
- * Reads the usual forms of JSON values from bytes, for json-decode-fast.ts. Reports no errors: it
+ * Reads the usual forms of JSON values from bytes, for decode-fast.ts. Reports no errors: it
  * only tells that it cannot continue.
  */
 import { dataViewOf, decodeGoText, HASHED_MAX_CHARS } from "../../msgpack/index.ts";

@@ -1,7 +1,7 @@
 /**
  * Functions that create the schemas of records: JSON schemas with keywords for Go's types.
  *
- * A schema defines a record's TypeScript type, its JSON (json-encode.ts, json-decode.ts), its
+ * A schema defines a record's TypeScript type, its JSON (json/encode.ts, json/decode.ts), its
  * msgpack (msgpack-codec.ts), the selectors of filters (filter/) and its OpenAPI description.
  * Fields have the same order in all of them.
  *

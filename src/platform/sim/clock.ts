@@ -5,8 +5,8 @@
  *
  * 1. Timers fire in the order of their instants; equal ones in the order of their creation.
  * 2. While a timer fires, `now()` is the instant at which it was due.
- * 3. `run`, `until` and `settle` let all pending ticks, promises and streams run before the simulated
- *    time advances, in Node's order. `advance` does not, because it is synchronous.
+ * 3. `run`, `until` and `settle` first let the pending ticks, promises and streams run, before time
+ *    advances, in Node's order. `advance` does not, because it is synchronous.
  *
  * Work on threads (compression, WebCrypto) takes no virtual time: await it, or pass it to
  * `stopDuring`.

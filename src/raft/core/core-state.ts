@@ -4,6 +4,9 @@
  *
  * The other files of the core are functions over this state. Only they change it.
  *
+ * A field whose name ends in `At`, `Until` or `Since` is a time on the monotonic clock, in
+ * milliseconds. -Infinity means that the event has not happened.
+ *
  * Invariants:
  *
  * 1. `term` never decreases. Within a term, `vote` does not change once it is set.
@@ -34,6 +37,7 @@ import type { Entry, Index, Position, Term } from "./entry.ts";
 import { RaftLog, type SnapshotMeta, type StoredLog } from "./raft-log.ts";
 import type { Rules } from "./rules.ts";
 
+/** The timeouts of the core, all in milliseconds. */
 export interface RaftTimings {
   /** A follower without contact to a leader campaigns after this time plus up to 50 %. */
   readonly heartbeatTimeoutMs: number;
@@ -47,176 +51,337 @@ export interface RaftTimings {
    * to be slow. Not above the heartbeat timeout.
    */
   readonly leaseTimeoutMs: number;
-  /** Maximum delay until followers learn of a new commit index. */
+  /**
+   * The longest time for which the leader waits for new entries, which would carry a new commit
+   * index to the followers, before it sends that index in a request of its own.
+   */
   readonly commitTimeoutMs: number;
   /**
-   * Followers learn of a commit at once if no proposal followed the previous commit for this time.
-   * In a series of writes, the next entries carry the commit index. Default: never.
+   * The pause in writes after which followers learn of the next commit at once. In a series of
+   * writes without such a pause, the next entries carry the commit index. By default, no commit is
+   * sent at once.
    */
   readonly commitPauseMs?: number;
   /**
-   * Limits the interval of heartbeats, which is otherwise one to two tenths of the heartbeat
-   * timeout.
+   * The longest interval between two heartbeats. Without this limit, the interval is one to two
+   * tenths of the heartbeat timeout.
    */
   readonly contactMs?: number;
 }
+/** The limits on the messages and the memory of the core. */
 export interface RaftLimits {
-  /** Per AppendEntries request. */
+  /** The largest number of entries in one AppendEntries request. */
   readonly batchEntriesMax: number;
+  /** The limit for the size of the entries in one AppendEntries request, in bytes. */
   readonly batchBytesMax: number;
-  /** Unanswered AppendEntries requests per follower. */
+  /** The largest number of AppendEntries requests that one follower may leave unanswered. */
   readonly inflightMax: number;
-  /** Recent entries cached in memory. */
+  /**
+   * The size of the newest entries that stay in memory after they are durable, in bytes. The leader
+   * reads older entries from the disk.
+   */
   readonly recentBytesMax: number;
-  /** Uncommitted entries; further proposals are refused. */
+  /** The largest number of uncommitted entries. The leader refuses proposals beyond it. */
   readonly uncommittedEntriesMax: number;
-  /** Entries kept behind a snapshot for lagging followers. */
+  /**
+   * The number of entries that stay in the log although a snapshot covers them, so that a follower
+   * that lags a little needs no snapshot.
+   */
   readonly trailingLogs: number;
 }
+/** Everything about a core that stays the same while it runs. */
 export interface CoreOptions extends RaftTimings, RaftLimits {
+  /** The ID of this server. */
   readonly id: ServerId;
+  /** The source of the random part of timeouts. */
   readonly random: Random;
+  /** Raft's safety rules. Simulations pass broken rules, to prove that they detect the effects. */
   readonly rules: Rules;
-  /** Whether a server supports pre-votes. Others are assumed to grant them. */
+  /** Whether a server supports pre-votes. A server that does not is assumed to grant them. */
   readonly supportsPreVote: (id: ServerId) => boolean;
   /** Returns why a command from the leader must not be stored, or undefined. */
   readonly faultOfCommand?: ((entry: Entry) => string | undefined) | undefined;
 }
 
-/** The replication state of a follower, tracked by the leader. */
+/**
+ * The leader's view of one follower: how much of the log it has, what is in flight to it, and when
+ * it last responded. Each new leader starts with a fresh `Progress` for each follower.
+ */
 export interface Progress {
-  /** Highest index at which its log is known to match the leader's. */
+  /**
+   * The highest index up to which the follower's log is known to match the leader's, or 0. An entry
+   * is committed once a majority has reached it. Unlike in the paper, this index can decrease,
+   * because a follower can lose entries when its disk is damaged.
+   */
   matchIndex: Index;
+  /**
+   * The index of the next entry to send. Entries above `matchIndex` and below this index are in
+   * flight, or are assumed to match.
+   *
+   * Invariant: `matchIndex < nextIndex`.
+   */
   nextIndex: Index;
   /**
-   * "probe": one request at a time, to find where the logs diverge. "pipeline": without waiting for
-   * responses.
+   * How the leader sends entries to the follower:
+   *
+   * - `probe`: one request at a time, to find the index at which the logs diverge.
+   * - `pipeline`: without waiting for responses. `nextIndex` advances with each request.
+   * - `snapshot`: not at all, until the snapshot in flight has succeeded or failed.
+   *
+   * A successful probe starts the pipeline. A rejection or a failure returns to `probe`.
    */
   mode: "probe" | "pipeline" | "snapshot";
+  /**
+   * The number of AppendEntries requests, other than heartbeats, that the follower has not answered
+   * yet.
+   *
+   * Invariant: `0 <= inflight <= inflightMax`.
+   */
   inflight: number;
+  /**
+   * The number of heartbeats that the follower has not answered yet. At `HEARTBEATS_MAX`, the
+   * leader sends no further ones.
+   */
   heartbeats: number;
-  /** Older entries are being read from the disk. */
+  /**
+   * Whether the entries from `nextIndex` on are being read from the disk, because they are no
+   * longer in memory. The leader sends the follower no entries meanwhile.
+   */
   isLoading: boolean;
+  /**
+   * The commit index in the latest request with which the leader replicated to the follower. Reset
+   * to 0 after a rejection or a failure, so that the commit index is sent again.
+   *
+   * Invariant: `sentCommit <= commitIndex`.
+   */
   sentCommit: Index;
+  /** When `sentCommit` was sent. An idle follower gets it again after a heartbeat timeout. */
   sentCommitAt: number;
+  /** The value of `Leadership.round` when the latest heartbeat or entries were sent. */
   sentRound: number;
   /**
-   * The latest heartbeat round that it confirmed, and the send time of the latest request that it
-   * answered.
+   * The highest round of any request that the follower has answered in this term. A read completes
+   * once a majority has reached its round. Never decreases.
    */
   acceptedRound: number;
+  /**
+   * The latest time at which a request was sent that the follower has answered in this term. The
+   * leader's lease counts from the time that a majority has reached. Never decreases.
+   */
   acceptedAt: number;
+  /**
+   * When the follower's latest response arrived.
+   *
+   * Invariant: `acceptedAt <= answeredAt`.
+   */
   answeredAt: number;
   /**
-   * Send time of the oldest heartbeat without a response, or the arrival of a later response;
-   * Infinity without one.
+   * The time since which the leader has waited for the follower: when the oldest unanswered
+   * heartbeat was sent, or when the latest response arrived, if that is later. A response that
+   * leaves no heartbeat unanswered resets it to Infinity.
    */
   unansweredSince: number;
-  /** It counts as slow until then, because a heartbeat has taken long. See `quorumTimeoutAt`. */
-  slowUntil: number;
-  /** Consecutive failures. */
-  failures: number;
-  /** Consecutive rejections because the logs do not match. */
-  mismatches: number;
-  retryAt: number;
-  /** Index of the entry that removed it. Replication ends once the server knows that. */
-  removedBy: Index | undefined;
   /**
-   * Whether its last response to a heartbeat said that it is stalled or damaged, and when one last
-   * did.
+   * The time until which the follower counts as slow, because it took long to answer a heartbeat.
+   * The leader waits longer for a slow follower before it steps down. See `quorumTimeoutAt`.
    */
+  slowUntil: number;
+  /**
+   * The number of failed or rejected attempts to replicate since the last success. Each one doubles
+   * the delay before a retry.
+   */
+  failures: number;
+  /**
+   * The number of requests that the follower has rejected since the last success, because the logs
+   * did not match. If the follower does not say where they diverge, each one doubles the step by
+   * which `nextIndex` goes back.
+   */
+  mismatches: number;
+  /**
+   * The time before which the leader does not retry after a failure. A response to a heartbeat ends
+   * the wait.
+   */
+  retryAt: number;
+  /**
+   * The index of the entry that removed the follower from the configuration, or undefined while it
+   * is a member. Replication continues until the follower knows that this entry is committed, or is
+   * unreachable.
+   */
+  removedBy: Index | undefined;
+  /** Whether the follower's latest response to a heartbeat said that it is stalled or damaged. */
   isImpaired: boolean;
+  /**
+   * When the follower last reported that it is stalled or damaged. A stalled leader does not choose
+   * a successor that reported this recently.
+   */
   impairedAt: number;
 }
 
+/** A linearizable read that waits until a majority has confirmed the leader (thesis §6.4). */
 export interface PendingRead {
+  /** The call that receives the read index. */
   readonly call: CallId;
+  /**
+   * The round of heartbeats that started after the read arrived, and that a majority must answer.
+   */
   readonly round: number;
 }
+/** A change of the configuration that waits for its turn (thesis §4.1). */
 export interface PendingChange {
+  /** The call that receives the result. */
   readonly call: CallId;
+  /** The server to add, demote or remove. */
   readonly change: Change;
+  /**
+   * The index of the configuration on which the caller based the change. The change is refused if
+   * the configuration has another index by then. 0 accepts any configuration.
+   */
   readonly latestIndex: Index;
 }
+/** A leadership transfer in progress (thesis §3.10). Proposals are refused meanwhile. */
 export interface Transfer {
+  /** The call that receives the result, or `NO_CALL` if the core started the transfer itself. */
   readonly call: CallId;
+  /** The target: the server that is to become leader. */
   readonly to: ServerId;
+  /** When the leader gives up the transfer, and accepts proposals again. */
   readonly deadline: number;
   /**
-   * Until then, a target that may be Consul 1.8 gets no heartbeats. One that arrives while it
-   * stores its new term would end its campaign. The pause is too short to cost the leader its
-   * quorum.
+   * The time until which the target gets no heartbeats, if it may be Consul 1.8. A heartbeat that
+   * arrives while such a server stores its new term would end its campaign. The pause is too short
+   * to cost the leader its quorum.
    */
   readonly pauseEndsAt: number;
+  /** Whether the target was sent TimeoutNow, which happens once it has the whole log. */
   isTargetNotified: boolean;
 }
 /** A backup that is being stored. Proposals are refused meanwhile. */
 export interface PendingRestore {
+  /** The call that receives the result. */
   readonly call: CallId;
+  /** The position in the log and the configuration with which the backup is stored. */
   readonly snapshot: SnapshotMeta;
 }
 
+/**
+ * The state that only a leader has. It is created by an election, and lasts for one term at most.
+ */
 export interface Leadership {
+  /** When this server became leader. */
   readonly since: Instant;
-  /** Index of the no-op entry that starts the term. */
+  /**
+   * The index of the no-op entry that starts the term. Until this entry is committed, the leader
+   * does not know the cluster's commit index, so reads and changes of the configuration wait.
+   */
   readonly firstIndex: Index;
+  /**
+   * The progress of each other member, and of each removed server that does not know of its removal
+   * yet. Has no entry for the leader itself.
+   */
   readonly progress: Map<ServerId, Progress>;
+  /**
+   * The number of the latest round of heartbeats. Each batch of reads that cannot use the lease
+   * starts a new round, and each request remembers the round in which it was sent.
+   */
   round: number;
+  /** The reads that wait for a majority to confirm their round, in ascending order of rounds. */
   reads: PendingRead[];
+  /**
+   * The changes of the configuration that are not in the log yet, oldest first. The next one is
+   * appended only after the previous one is committed.
+   */
   changes: PendingChange[];
+  /** The leadership transfer in progress, if there is one. */
   transfer: Transfer | undefined;
+  /** The restore of a backup in progress, if there is one. */
   restoring: PendingRestore | undefined;
   /**
-   * Index of the no-op entry after the latest backup that this leader has restored; 0 without one.
+   * The index of the no-op entry after the latest backup that this leader has restored, or 0.
+   * Changes of the configuration wait until it is committed.
    */
   restoreIndex: Index;
-  /** The target of a transfer received TimeoutNow, and can campaign at any time. */
+  /**
+   * Whether this leader has sent TimeoutNow to the target of any transfer. That server can then
+   * campaign at any time, so reads no longer use the lease. Stays true even if the transfer fails.
+   */
   hasSentTimeoutNow: boolean;
-  /** A stalled leader starts no transfer before this time. */
+  /** The earliest time at which this leader, if it is stalled, starts its next transfer. */
   handOverAt: number;
+  /** When the next heartbeats are due. */
   heartbeatAt: number;
+  /**
+   * When the commit index is sent to the followers that lack it, unless new entries carry it there
+   * first. Infinity if no update is due.
+   */
   commitAt: number;
-  /** From this time on, the next commit index is sent at once. */
+  /**
+   * The time from which a new commit index is sent at once, without waiting for entries that could
+   * carry it. See `RaftTimings.commitPauseMs`.
+   */
   promptCommitFrom: number;
-  /** When a follower last asked for a read index. */
+  /**
+   * When a follower last asked for a read index. For a while after that, commit indexes are sent
+   * sooner, because blocking queries may wait for them on that follower.
+   */
   followerReadAt: number;
 }
 
 /** A leader that sent an invalid request. */
 export interface RefusedLeader {
+  /** The sender of the invalid request. */
   readonly leader: ServerId;
+  /** The term of that request. The refusal does not apply to other terms. */
   readonly term: Term;
+  /** Why the request was invalid. */
   readonly fault: string;
   /**
-   * Its heartbeats are refused until then, so that this server does not count as being in contact.
+   * The time until which the leader's heartbeats are refused too, so that this server does not
+   * count as being in contact.
    */
   readonly until: number;
 }
 
+/** An effect, such as a reply, that must not be emitted before a write is durable. */
 interface Deferred {
+  /** The write for which the effect waits. */
   readonly ticket: Ticket;
   readonly effect: Effect;
 }
+/** A write that the core has requested, and that is not durable yet. */
 interface Unsynced {
+  /** The sequence number of the write. */
   readonly ticket: Ticket;
+  /** The term that the write stores, or undefined if it stores no hard state. */
   readonly term: Term | undefined;
+  /** The index up to which the log is durable after the write. A later truncation lowers it. */
   lastIndex: Index;
 }
+/** The changes of the current step, which `flush` turns into one "persist" effect. */
 interface Unsaved {
+  /** The new term and vote, or undefined if neither has changed. */
   hardState: HardState | undefined;
+  /** The first index to delete before `entries` are appended, or undefined to delete nothing. */
   truncateFrom: Index | undefined;
+  /** The entries to append, with consecutive indexes. */
   entries: Entry[];
 }
 
-/** The other voter of a cluster that has exactly two. See voting-partner.ts. */
+/** The other voter of a cluster that has exactly two. See ../repair/voting-partner.ts. */
 export interface Partner {
+  /** The ID of that voter. */
   readonly id: ServerId;
-  /** A committed entry, at or after the one that has made the two the only voters. */
+  /**
+   * An entry that the partner is known to have: a committed one, at or after the entry that made
+   * the two servers the only voters.
+   */
   readonly has: Position;
 }
 
+/** What a server has read from its disk, and from which its core starts. */
 export interface CoreStart {
+  /** The stored term and vote. */
   readonly hardState: HardState;
+  /** The stored snapshot and entries. */
   readonly log: StoredLog | RaftLog;
   /**
    * The last entry that this server may have acknowledged and then lost. Until it is replicated
@@ -226,7 +391,7 @@ export interface CoreStart {
   readonly lost: Position;
   /** The server that has all committed entries among the lost ones, if that is known. */
   readonly partner?: Partner | undefined;
-  /** Index up to which entries were committed before this start, if known. */
+  /** The index up to which entries were committed before this start, if it is known. */
   readonly committedBefore?: Index;
 }
 
@@ -242,61 +407,125 @@ const NEW_CLUSTER_SPEEDUP = 4;
  */
 export const TIMEOUT_SPREAD = 0.5;
 
+/** Returns a random factor for an election timeout, from 1 to 1.5. */
 export function randomTimeoutFactor(random: Random): number {
   return 1 + TIMEOUT_SPREAD * random.float();
 }
 
+/** The variables of one Raft server (paper, figure 2), and its writes that are not durable yet. */
 export class CoreState {
+  /** The settings of this server, which never change. */
   readonly options: CoreOptions;
-  /** Time of the current step. */
+  /** The time of the current step. */
   now: Instant;
+  /** The effects of the current step, in the order in which the driver must perform them. */
   effects: Effect[] = [];
 
+  /** The latest term that this server has seen: `currentTerm` in the paper. Never decreases. */
   term: Term;
+  /** The candidate for which this server has voted in `term`, or "": `votedFor` in the paper. */
   vote: string;
+  /** The log, including the entries that are not durable yet. */
   readonly log: RaftLog;
+  /**
+   * The last entry that this server may have acknowledged and then lost. Its index is 0 if nothing
+   * was lost. See `CoreStart.lost`.
+   */
   lost: Position;
+  /** The server that has all committed entries among the lost ones, if that is known. */
   readonly partner: Partner | undefined;
+  /**
+   * The highest index that is known to be committed. It starts at the index of the snapshot, and
+   * never decreases.
+   *
+   * Invariant: `commitIndex <= log.lastIndex`.
+   */
   commitIndex: Index;
   /**
-   * Index up to which entries were committed before this start; 0 if unknown. Counts only while
-   * there is no leader: a leader whose cluster was recovered without these entries must be able to
-   * replace them.
+   * The index up to which entries were committed before this start, or 0 if it is unknown. It
+   * counts only while there is no leader, because a leader whose cluster was recovered without
+   * these entries must be able to replace them.
    */
   readonly committedBefore: Index;
 
+  /** The role of this server in `term`. election.ts has a drawing of the transitions. */
   role: Role = "follower";
+  /** The leader of `term`, or undefined while this server knows none. */
   leader: ServerId | undefined;
-  /** The leader's requests come from its own address. */
+  /**
+   * Whether the leader's latest request came from the leader's own address. Only then does this
+   * server protect that leader against requests from other addresses. See check-message.ts.
+   */
   isLeaderAtItsAddress = false;
-  /** A leader is assumed to exist until then (thesis §4.2.3). */
+  /**
+   * The time until which this server assumes that a leader exists, and refuses to vote for another
+   * server (thesis §4.2.3): one heartbeat timeout after the last contact. Leases rely on this.
+   */
   refuseVotesUntil: number;
-  /** Last contact with a leader, for status reports. */
+  /**
+   * When this server last had contact with a leader, or stopped being one. Undefined if it has had
+   * no contact since its start.
+   */
   lastContactAt: Instant | undefined;
-  /** When a majority last accepted this server, in its last leadership that committed an entry. */
+  /**
+   * When a majority last accepted this server as leader, in the latest of its past terms in which
+   * it committed an entry. No other leader can have accepted a write before this time.
+   */
   ledUntil = Number.NEGATIVE_INFINITY;
+  /** Why this server should not lead, or undefined if it is healthy. */
   impairment: Impairment | undefined;
+  /** The last leader that sent an invalid request, if there was one. */
   refusedLeader: RefusedLeader | undefined;
   /**
-   * The snapshot is a backup without which the cluster has continued. The owner of the core must
-   * discard it.
+   * Whether the snapshot is a backup whose restore has failed: the cluster has continued without
+   * it. The owner of the core must then discard the snapshot.
    */
   hasFailedRestore = false;
+  /** When the election timeout ends, and this server campaigns. A leader ignores this time. */
   electionAt: number;
+  /**
+   * The responses in the current election or pre-vote, by voter: true for a granted vote. Includes
+   * this server's own vote. A voter that has not responded has no entry.
+   */
   votes = new Map<ServerId, boolean>();
+  /** The state of the leader. Defined exactly while `role` is "leader". */
   leadership: Leadership | undefined;
 
+  /** The sequence number of the latest write that the core has requested, or 0. */
   lastTicket: Ticket = 0;
+  /**
+   * The sequence number up to which all writes are durable.
+   *
+   * Invariant: `durableTicket <= lastTicket`.
+   */
   durableTicket: Ticket = 0;
+  /** The effects that wait for a write. Each has a ticket above `durableTicket`. */
   deferred: Deferred[] = [];
+  /** The writes above `durableTicket`, in ascending order of their tickets. */
   unsynced: Unsynced[] = [];
+  /**
+   * The changes that the current step has made to the log and the hard state. Undefined between
+   * steps.
+   */
   unsaved: Unsaved | undefined;
+  /**
+   * The index up to which the log is durable. A leader counts its own copy of an entry toward the
+   * majority only up to here. A truncation lowers it.
+   *
+   * Invariant: `durableIndex <= log.lastIndex`.
+   */
   durableIndex: Index;
+  /**
+   * The highest term that is durable. A candidate counts its own vote only once this equals `term`.
+   *
+   * Invariant: `durableTerm <= term`.
+   */
   durableTerm: Term;
-  /** Number of snapshots being received. */
+  /** The number of snapshots that are being received. The server campaigns only while it is 0. */
   installing = 0;
-  /** When term or vote have last changed. */
+  /** When `term` or `vote` last changed. */
   hardStateAt = Number.NEGATIVE_INFINITY;
+  /** The sequence number of the latest write that contains the term and the vote. */
   #hardStateTicket: Ticket = 0;
 
   constructor(
@@ -370,11 +599,12 @@ export class CoreState {
     this.#defer(effect, isUnsaved ? this.lastTicket + 1 : this.#hardStateTicket);
   }
 
-  /** Only between two steps. */
+  /** Whether a write of the term and the vote is not durable yet. Valid only between two steps. */
   get isSavingHardState(): boolean {
     return this.#hardStateTicket > this.durableTicket;
   }
 
+  /** Changes the term and the vote, and adds them to the write of this step. */
   setHardState(term: Term, vote: string): void {
     this.term = term;
     this.vote = vote;
@@ -382,12 +612,16 @@ export class CoreState {
     this.#unsavedChanges().hardState = { term, vote };
   }
 
+  /** Appends entries to the log, and adds them to the write of this step. */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     this.log.append(entries);
     this.#unsavedChanges().entries.push(...entries);
   }
 
+  /**
+   * Deletes the entries from `index` on. Writes in progress no longer make these indexes durable.
+   */
   truncateFrom(index: Index): void {
     this.log.truncateFrom(index);
     this.durableIndex = Math.min(this.durableIndex, index - 1);
@@ -438,10 +672,12 @@ export class CoreState {
     for (const deferred of waiting) if (deferred.ticket <= ticket) this.emit(deferred.effect);
   }
 
+  /** Raises the commit index to `index`. A lower index has no effect. */
   commitThrough(index: Index): void {
     this.commitIndex = Math.max(this.commitIndex, index);
   }
 
+  /** The servers that count toward a majority in the latest configuration, committed or not. */
   get voters(): readonly Server[] {
     const { servers } = this.log.configuration;
     return servers.filter(({ suffrage }) => this.options.rules.countsForMajority(suffrage));
@@ -457,7 +693,7 @@ export class CoreState {
     );
   }
 
-  /** Leader: the send time of the latest request that a majority has accepted. */
+  /** The latest time at which this leader sent a request that a majority has accepted. */
   get acceptedAt(): number {
     const progress = this.leadership?.progress;
     return this.quorumValue((id) =>
@@ -467,24 +703,27 @@ export class CoreState {
     );
   }
 
+  /** Whether this server has lost entries, and its log is not yet as up to date as before. */
   get lacksLostEntries(): boolean {
     return this.lost.index > 0 && !this.options.rules.isUpToDate(this.log.last, this.lost);
   }
 
-  /** Why proposals are refused now, if they are. */
+  /** The reason why proposals are refused now, or undefined if they are accepted. */
   get refusal(): RefusalReason | undefined {
     if (this.leadership === undefined) return "notLeader";
     if (this.leadership.transfer !== undefined) return "transferring";
     return this.leadership.restoring && "restored";
   }
 
+  /** Whether a server is in the latest configuration, with or without a vote. */
   isMember(id: ServerId): boolean {
     return serverOf(this.log.configuration, id) !== undefined;
   }
 
   /**
-   * A voter may campaign. So may a voter of the previous configuration until the change is known to
-   * be committed: it may be the only server with the entry that removes it.
+   * Whether this server may campaign. A voter may. So may a voter of the previous configuration
+   * until the change is known to be committed, because it may be the only server with the entry
+   * that removes it.
    */
   get isElectable(): boolean {
     const { id } = this.options;
@@ -496,6 +735,9 @@ export class CoreState {
     );
   }
 
+  /**
+   * Returns the record of a request that is sent now. The driver hands it back with the response.
+   */
   sentRequest(
     kind: SentRequest["kind"],
     previousIndex: Index = 0,

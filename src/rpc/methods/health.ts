@@ -69,7 +69,7 @@ export interface Instances {
   readonly Excluded: readonly ExcludedInstance[];
   /**
    * Whether `Nodes` has failing instances, because none is healthy. Only agents set it
-   * (../fail-open.ts).
+   * (../feeds/fail-open.ts).
    */
   readonly FailOpen?: boolean;
 }
@@ -233,8 +233,8 @@ export const HEALTH = {
     reply: INSTANCES,
   }),
   /**
-   * Pushes an event for each change of the instances (../feed-events.ts). It replies when the feed
-   * ends, or at once if there is none.
+   * Pushes an event for each change of the instances (../feeds/feed-events.ts). It replies when the
+   * feed ends, or at once if there is none.
    */
   "Health.Feed": serverMethod<FeedArgs, void>({
     rate: "read",

@@ -1,7 +1,7 @@
 /**
  * The stamp of a log command: when the leader proposed it, and for which caller. It follows the
  * msgpack body, where Consul stops reading. Its content never affects the state. Its presence does
- * in `prepared-query-write.ts`.
+ * in `catalog/prepared-query-write.ts`.
  *
  *     0      1         2              8                         24
  *     +------+---------+--------------+-------------------------+--------------------------

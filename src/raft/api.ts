@@ -116,8 +116,8 @@ export interface Raft<Result> extends AsyncDisposable {
    */
   apply(data: Uint8Array): Promise<Result>;
   /**
-   * Like `apply`, for a command split into several entries: all of them are accepted, in order, or
-   * none.
+   * Proposes a command that is split into several entries. Either all of them are accepted, in
+   * order, or none is. Otherwise it behaves like `apply`.
    */
   applyAll(pieces: readonly CommandChunk[]): Promise<readonly Result[]>;
   /** Resolves once all preceding entries are applied here. */
@@ -125,8 +125,9 @@ export interface Raft<Result> extends AsyncDisposable {
   /** Resolves once the local state contains every write that was acknowledged before this call. */
   readIndex(safety: ReadSafety): Promise<Index>;
   /**
-   * Like `readIndex`, on a server that does not lead. Resolves to false if no leader responds, or
-   * this server is too far behind: the caller must then send its read to the leader.
+   * Waits until a server that does not lead can answer a linearizable read from its own state.
+   * Resolves to false if no leader responds, or this server is too far behind: the caller must then
+   * send its read to the leader.
    */
   followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean>;
   /**
@@ -202,11 +203,11 @@ export interface SnapshotSink {
 }
 export interface SnapshotStore {
   readonly newest: StoredSnapshot | undefined;
-  /** Newest first. */
+  /** The stored snapshots, newest first. */
   readonly all: readonly StoredSnapshot[];
   create(meta: SnapshotMeta): Promise<SnapshotSink>;
   remove(snapshot: StoredSnapshot): Promise<void>;
-  /** Like `remove`, but keeps the files for an operator if it can. */
+  /** Removes a snapshot from the store, but keeps its files for an operator if it can. */
   setAside(snapshot: StoredSnapshot): Promise<void>;
   /**
    * Reads the snapshot, and sets it aside if it is damaged.
@@ -229,7 +230,9 @@ export type Handler = (
   request: Request,
   body: AsyncIterable<Uint8Array> | undefined,
 ) => Promise<Response>;
-/** After a rejection, the request may still have arrived. */
+/**
+ * Carries requests between Raft servers. A request whose promise rejects may still have arrived.
+ */
 export interface Transport {
   send(to: Peer, request: Request): Promise<Response>;
   sendSnapshot(
@@ -270,8 +273,9 @@ const TEXTS: Readonly<Record<RaftErrorReason, string>> = {
 };
 
 /**
- * If the text contains `while committing log`, the command is in the log: it may still be applied,
- * or have been. After any other error it never will be.
+ * The error of a call to Raft. If its text contains `while committing log`, the command is in the
+ * log, and may be applied or have been applied. After any other error, the command is never
+ * applied.
  */
 export class RaftError extends Error {
   readonly reason: RaftErrorReason;

@@ -93,7 +93,10 @@ export class Applier<Result> {
     return this.#applied;
   }
 
-  /** After `stop`: resolves once the state machine is no longer changed. */
+  /**
+   * A promise to await after `stop`. It resolves once the applier no longer changes the state
+   * machine.
+   */
   get idle(): Promise<void> {
     return this.#idle;
   }
@@ -103,7 +106,10 @@ export class Applier<Result> {
     return this.#failure;
   }
 
-  /** False from an exception until the state before its entry is rebuilt. */
+  /**
+   * Whether the state machine has a usable state. After an entry has thrown an exception, this is
+   * false until the state before that entry is rebuilt.
+   */
   get hasState(): boolean {
     return !this.#needsRebuild && this.#applied.index >= this.#rebuildTo;
   }

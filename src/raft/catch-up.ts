@@ -89,7 +89,10 @@ export class CatchUp {
     return applied >= (this.#firstCommit ?? this.#earlierCommit);
   }
 
-  /** The result does not change while no leader reports. */
+  /**
+   * Whether the state machine makes progress, or has been without progress for less than the stall
+   * limit. The result does not change while no leader reports its commit index.
+   */
   isApplying(applied: Index): boolean {
     return this.#hasProgress(applied) || (this.#reportAt ?? 0) - this.#progressAt < this.#stallMs;
   }

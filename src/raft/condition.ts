@@ -13,7 +13,10 @@
  */
 export interface Condition {
   readonly kind: "current" | "behind" | "stalled" | "damaged";
-  /** For operators, without paths; "" if current. */
+  /**
+   * Why the server is in this condition, as a text for operators that contains no file paths. It is
+   * "" if the server is current.
+   */
   readonly reason: string;
   /**
    * Whether the state machine has a correct state that follows the leader's, and is not older than

@@ -62,7 +62,10 @@ export class FollowerReads {
     this.#applier = applier;
   }
 
-  /** See `Raft.followerRead`. */
+  /**
+   * Waits until this server has applied the leader's read index. Resolves to false if the read must
+   * go to the leader instead.
+   */
   wait(safety: Safety): Promise<boolean> {
     if (this.#applier.applied.index < this.#lateIndex) return Promise.resolve(false);
     const batch = (this.#next ??= new Batch());

@@ -68,14 +68,17 @@ import {
 import { openVotingPartner, type VotingPartner } from "./repair/voting-partner.ts";
 import type { WalState } from "./wal/index.ts";
 
-/** Calls without a result. */
+/** The largest number of calls that may wait for their result. */
 const PENDING_MAX = 65_536;
 /**
  * Time after which pending commands are rejected while the disk accepts no writes. Until then, a
  * majority of the other servers can commit them.
  */
 const DISK_OUTAGE_MS = 1000;
-/** For clients. The log has the reason with the file. */
+/**
+ * The texts of disk errors that clients get. They name no file: only the server's log has that
+ * detail.
+ */
 const DISK_TEXTS = {
   full: "no space left on device",
   failed: "the disk of the leader accepts no writes",
@@ -445,7 +448,10 @@ class RaftServer<Result> implements Raft<Result> {
     this.#notify({ kind: "condition", condition });
   }
 
-  /** The next start finds the damaged file, and repairs it or fails. */
+  /**
+   * Handles a failure to read the stored state. If a file is at fault, Raft restarts, finds the
+   * damaged file, and repairs it or fails.
+   */
   #onUnreadable(error: Error): void {
     const isFile = error instanceof RollcallError && error.code === "disk/failed";
     if (!isFile) return this.#fail(error);

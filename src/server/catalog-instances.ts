@@ -16,7 +16,7 @@ import type { CachedResult, Store } from "./state/index.ts";
 type Instance = Readonly<Record<"service" | "registered", NodeService>>;
 type Found = CachedResult<{ readonly instance: Instance | undefined }>;
 
-/** Checks no permissions. */
+/** Finds and watches single service instances in the catalog. The caller must check permissions. */
 export interface CatalogInstances {
   /** Returns an instance; a proxy with the settings of config entries. */
   readonly find: (node: string, id: string) => NodeService | undefined;

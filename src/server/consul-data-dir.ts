@@ -36,7 +36,8 @@ export const isConsulWalFile = (name: string): boolean =>
   name.startsWith(WAL_META_NAME) || /^\d{20}-[\da-f]{16}\.wal$/.test(name);
 
 /**
- * Changes nothing.
+ * Finds out whether a Raft directory belongs to Consul, or was imported from Consul. Changes
+ * nothing on the disk.
  *
  * @returns "consul" for a log of Consul, also a damaged one; undefined if the directory is new, or
  *   only Rollcall has written its log

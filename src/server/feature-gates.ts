@@ -46,14 +46,17 @@ const hasKey =
     view.systemMetadata(key) === undefined ? [] : [`system metadata ${key}`];
 const hasAnyKey: RecordFinder = (view) => (view.hasSystemMetadata() ? ["system metadata"] : []);
 /**
- * For a gate that only selects the form of commands. Their records are the same with and without
- * it.
+ * Finds no record. For a gate that only selects the form of commands, whose records are the same
+ * with and without the gate.
  */
 const noRecord: RecordFinder = () => [];
 const isRollcall = ({ Features }: ServerTags): boolean => Features["pv"] !== undefined;
 
 const GATES = {
-  /** Consul has no such gate. Consul 1.8 stops at a log command or snapshot record of type 31. */
+  /**
+   * The table of system metadata. Consul has no such gate, but Consul 1.8 stops at a log command or
+   * snapshot record of type 31.
+   */
   "system metadata": { isMetBy: since("1.9.0"), usedBy: hasAnyKey, staysOpen: true },
   "virtual IPs": {
     isMetBy: since("1.11.0"),
@@ -80,7 +83,10 @@ const GATES = {
         .map((one) => `intention ${one.SourceName} => ${one.DestinationName}`),
     staysOpen: true,
   },
-  /** Consul 1.8 stops at an unknown kind of config entry, and drops unknown fields. */
+  /**
+   * The kinds and fields of config entries that were added after Consul 1.8. Consul 1.8 stops at an
+   * unknown kind of config entry, and drops unknown fields.
+   */
   "config entries of Consul 1.16": {
     isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags),
     usedBy: entriesAfterConsul18,
@@ -95,16 +101,16 @@ const GATES = {
     usedBy: hasKey(SYSTEM_METADATA.virtualIps),
   },
   /**
-   * Consul 1.16 drops unknown fields, such as conditions of intentions, and stops at a
-   * `file-system-certificate`.
+   * The kinds and fields of config entries that were added after Consul 1.16. Consul 1.16 drops
+   * unknown fields, such as conditions of intentions, and stops at a `file-system-certificate`.
    */
   "config entries after Consul 1.16": {
     isMetBy: (tags) => isRollcall(tags) || since("1.22.0")(tags),
     usedBy: entriesAfterConsul116,
   },
   /**
-   * Consul's state machine refuses an entry that contradicts others, also in a secondary
-   * datacenter.
+   * Commands that store a config entry without comparing it with the other entries. Consul's state
+   * machine refuses an entry that contradicts others, also in a secondary datacenter.
    */
   "unvalidated config entries": { isMetBy: isRollcall, usedBy: noRecord },
   /**
@@ -120,11 +126,11 @@ const GATES = {
     isMetBy: (tags) => isRollcall(tags) || since("1.17.0")(tags),
     usedBy: recordsWithTemplatedPolicies,
   },
-  /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
+  /** Keys that expire. Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall, usedBy: keysWithTtl },
   /**
-   * Consul 1.8 and Rollcall 1.1.0 drop a template with a condition, and calculate without operator
-   * precedence.
+   * Conditions and arithmetic in the templates of prepared queries. Consul 1.8 and Rollcall 1.1.0
+   * drop a template with a condition, and calculate without operator precedence.
    */
   "expressions in query templates": {
     isMetBy: (tags) => (isRollcall(tags) ? tags.Features["qt"] === 1 : since("1.16.0")(tags)),
@@ -220,9 +226,10 @@ export class FeatureGates implements Gates {
 }
 
 /**
- * Any member can announce a server in gossip, and the leader then adds that server to Raft without
- * a vote. It must close no gate before it has responded. A leader does not know which servers have
- * responded to earlier leaders, so all that it has taken over count.
+ * Returns a test for the servers that this leader has added, and that have not responded yet. Any
+ * member can announce a server in gossip, and the leader then adds that server to Raft without a
+ * vote. Such a server must close no gate before it has responded. A leader does not know which
+ * servers have responded to earlier leaders, so all servers that it has taken over count as proven.
  */
 export function trackUnprovenServers(
   consensus: Pick<Consensus, "isLeader" | "term" | "members" | "lastResponseMs" | "subscribe">,
@@ -250,9 +257,9 @@ export const omitsAuthMethods = (server: KnownServer | undefined): boolean =>
   server !== undefined && !isRollcall(server.tags) && !since("1.16.0")(server.tags);
 
 /**
- * Only such a server gets pre-votes and requests for a read index. Consul 1.16 closes a connection
- * that carries a pre-vote, and later versions have no tag for it. Returns false for an unknown
- * server.
+ * Whether a server is known, and runs Rollcall. Only such a server gets pre-votes and requests for
+ * a read index. Consul 1.16 closes a connection that carries a pre-vote, and later versions have no
+ * tag for it.
  */
 export const runsRollcall = (server: KnownServer | undefined): boolean =>
   server !== undefined && isRollcall(server.tags);

@@ -37,7 +37,10 @@ interface RpcPortOptions {
   readonly acceptRaft: (stream: Duplex, connection: IncomingConnection) => void;
   readonly acceptGossip?: GatewayRoutes["acceptGossip"] | undefined;
   readonly isServerAddress: (host: string) => boolean;
-  /** Until it returns true, new connections are closed, and clients try another server. */
+  /**
+   * Whether the port accepts connections yet. Until it does, new connections are closed, and
+   * clients try another server.
+   */
   readonly isOpen: () => boolean;
 }
 

@@ -10,7 +10,7 @@ import type { TokenResolver } from "./access/index.ts";
 import type { Consensus } from "./consensus/consensus.ts";
 import { usesOwnState } from "./routing/condition-guard.ts";
 
-/** On a server, a revoked token stays valid for no longer than this. */
+/** The longest time for which a server still accepts a token after it was revoked. */
 const TOKEN_TTL_MS = 1000;
 
 interface ServerPermissionsOptions extends Omit<AclClientOptions, "recorder"> {
@@ -53,7 +53,10 @@ export class ServerPermissions implements PermissionSource {
     return { accessor: ANONYMOUS_ACCESSOR_ID, authorizer };
   }
 
-  /** See `TokenResolver.tokenForOtherDatacenter`. */
+  /**
+   * Returns the token to send with a request to another datacenter. A local token is replaced by
+   * "". See `TokenResolver.tokenForOtherDatacenter`.
+   */
   async tokenForOtherDatacenter(secret: string): Promise<string> {
     const { tokens, consensus, delegate } = this.#options;
     if (secret === "" || consensus.condition.hasState) {

@@ -4,7 +4,7 @@ import type { CheckServiceNode, NetworkCoordinate } from "../model/index.ts";
 import type { IpAddress } from "../platform/index.ts";
 import type { KeyringRequest, KeyringResponse, KnownServer, PoolMember } from "../rpc/index.ts";
 
-/** The LAN pool. */
+/** The operations on the LAN pool that a server needs. */
 export interface ServerPool {
   /** Members in any status, including this server. */
   members(): readonly PoolMember[];

@@ -73,7 +73,7 @@ export interface Server extends AsyncDisposable {
   readonly serverToken: () => string;
   readonly gauges: readonly Gauge[];
   readonly clockComparison: Pick<ClockComparison, "offsetMs">;
-  /** Undefined if cluster peering is disabled. */
+  /** Serves the connections from peered clusters. Undefined if cluster peering is disabled. */
   readonly peerListener: PeerListener | undefined;
   readonly knownDatacenterCount: number;
   /** Fires a user event in the datacenter that it names. */

@@ -50,7 +50,7 @@ export interface ServerSnapshotsOptions {
   /** @throws {LimitError} `storage` if a state with this much memory exceeds the quota */
   readonly requireRoom: (sizeBytes: number) => void;
   readonly skipsType?: SkipsType;
-  /** Replaces the current state. */
+  /** Replaces the state of the store with a decoded snapshot. */
   readonly install: (content: SnapshotContent) => void;
   readonly openSpool: () => Promise<StateSpool>;
   /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
@@ -283,7 +283,10 @@ export async function diskSpool(disk: Disk, path: string): Promise<StateSpool> {
   };
 }
 
-/** For development agents, which have no data directory. */
+/**
+ * Returns a spool that keeps the state in memory, for development agents, which have no data
+ * directory.
+ */
 export function memorySpool(): StateSpool {
   const slices: Uint8Array[] = [];
   return {

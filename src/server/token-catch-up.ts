@@ -32,7 +32,10 @@ export interface TokenCatchUpOptions {
    * @throws if no leader responds in time
    */
   readonly leadersIndex: (timeoutMs: number) => Promise<number>;
-  /** Undefined in the primary datacenter. */
+  /**
+   * The name of the primary datacenter, and the way to call it. Undefined if this is the primary
+   * datacenter.
+   */
   readonly primary: { readonly datacenter: string; readonly delegate: Delegate } | undefined;
 }
 
@@ -40,7 +43,7 @@ export class TokenCatchUp {
   readonly #options: TokenCatchUpOptions;
   #running = Promise.resolve(true);
   #queued: Promise<boolean> | undefined;
-  /** By secret. */
+  /** The waits for the replication of a token that are in progress, by the token's secret. */
   readonly #replicating = new Map<string, Promise<void>>();
 
   constructor(options: TokenCatchUpOptions) {

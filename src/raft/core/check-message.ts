@@ -94,8 +94,9 @@ export function faultOfRequest(core: CoreState, request: Request): string | unde
 }
 
 /**
- * The entries must be consecutive, their terms not newer than the leader's, and their commands such
- * that this server can apply them. They must not contradict committed entries.
+ * Returns why the entries of a request are invalid, or undefined. They must be consecutive, have no
+ * term newer than the leader's, and contain only commands that this server can apply. They must not
+ * contradict committed entries.
  */
 function faultOfEntries(core: CoreState, request: AppendEntriesRequest): string | undefined {
   const { term, leader, previousIndex, previousTerm, entries } = request;
@@ -126,8 +127,9 @@ function faultOfEntries(core: CoreState, request: AppendEntriesRequest): string 
 }
 
 /**
- * A configuration takes effect when it is appended, so it must be readable. Decoding can take long:
- * check the origin first.
+ * Returns why an entry contains an invalid configuration, or undefined. A configuration takes
+ * effect when it is appended, so it must be readable. Decoding can take long, so callers check the
+ * origin of the request first.
  */
 function faultOfConfiguration(entry: Entry): string | undefined {
   try {

@@ -78,8 +78,8 @@ import {
 /** Minimum number of heartbeats per heartbeat timeout. */
 const HEARTBEATS_PER_TIMEOUT = 10;
 /**
- * For how long a leader is refused after an invalid request, in heartbeat timeouts: longer than
- * until its next one.
+ * The time for which a leader is refused after an invalid request, in heartbeat timeouts. It is
+ * longer than the leader waits before it repeats the request.
  */
 const REFUSED_LEADER_TIMEOUTS = 2;
 

@@ -18,7 +18,7 @@ export type Impairment = "stalled" | "damaged";
 
 /** Correlation ID of a local call, from 1. */
 export type CallId = number;
-/** For work that the core starts itself. */
+/** The call ID of work that the core starts itself, and for whose result no caller waits. */
 export const NO_CALL: CallId = 0;
 /** Correlation ID of a request from another server. */
 export type RpcId = number;
@@ -39,8 +39,8 @@ export interface SentRequest {
   /** The latest heartbeat round at that time. */
   readonly round: number;
   /**
-   * Of an append or a snapshot: the follower's last index after success, and the index at which the
-   * logs must match.
+   * The last index that the follower has if this append or snapshot succeeds. `previousIndex` is
+   * the index at which the two logs must match before.
    */
   readonly lastIndex: Index;
   readonly previousIndex: Index;
@@ -63,7 +63,10 @@ export type Input =
   | Readonly<{ kind: "tick" }>
   | Readonly<{ kind: "request"; rpc: RpcId; request: Request }>
   | Readonly<{ kind: "response"; from: ServerId; sent: SentRequest; response: Response }>
-  /** No response will arrive. Every "send" ends in "response" or "failed". */
+  /**
+   * Reports that a request will get no response. Every "send" effect ends in either "response" or
+   * "failed".
+   */
   | Readonly<{ kind: "failed"; to: ServerId; sent: SentRequest }>
   | Readonly<{ kind: "propose"; proposals: readonly Proposal[] }>
   /**
@@ -91,9 +94,9 @@ export type Input =
    * @param index of the backup; the new index is greater
    */
   | Readonly<{ kind: "restore"; call: CallId; index: Index }>
-  /** Answers "storeSnapshot". */
+  /** Reports whether the backup of a "storeSnapshot" effect was stored. */
   | Readonly<{ kind: "restoreStored"; call: CallId; outcome: "stored" | "failed" }>
-  /** Answers "receiveSnapshot". */
+  /** Reports whether the snapshot of a "receiveSnapshot" effect was stored. */
   | Readonly<{
       kind: "snapshotReceived";
       rpc: RpcId;
@@ -136,7 +139,7 @@ export type Effect =
   | Readonly<{ kind: "send"; to: ServerId; request: Request; sent: SentRequest }>
   | Readonly<{ kind: "reply"; rpc: RpcId; response: Response }>
   /**
-   * Do not answer.
+   * Leave a request from another server unanswered.
    *
    * @param fault why the request is invalid, if it is
    */

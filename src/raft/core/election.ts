@@ -121,7 +121,7 @@ export function onVoteResponse(
   recordVote(core, kind === "preVote" ? "preCandidate" : "candidate", from, sent, granted);
 }
 
-/** A server that cannot be reached counts as a refusal. */
+/** Handles a vote request that got no response. The unreachable server counts as having refused. */
 export function onVoteFailed(core: CoreState, from: ServerId, sent: SentRequest): void {
   if (sent.kind === "vote") recordVote(core, "candidate", from, sent, false);
 }

@@ -26,7 +26,10 @@ export interface Position {
   readonly index: Index;
   readonly term: Term;
 }
-/** The comparison of logs that decides elections (paper §5.4.1). */
+/**
+ * Whether a log that ends at `a` is more up to date than a log that ends at `b`. This comparison
+ * decides elections (paper §5.4.1).
+ */
 export function isMoreUpToDate(a: Position, b: Position): boolean {
   return a.term > b.term || (a.term === b.term && a.index > b.index);
 }

@@ -51,8 +51,9 @@ export function handOver(core: CoreState): void {
 }
 
 /**
- * A leader whose writes wait cannot store a vote. It still confirms reads, which is better than no
- * leader.
+ * Whether a majority could vote for another leader now. A leader whose writes are stuck cannot
+ * store its own vote. If the others are no majority, it keeps leading, because it can still confirm
+ * reads.
  */
 function canElectAnother(core: CoreState, { progress }: Leadership): boolean {
   const { now, options, unsynced } = core;

@@ -30,8 +30,9 @@ export function onInstallSnapshot(
 }
 
 /**
- * If the log contains the snapshot's last entry, later entries may have been acknowledged and are
- * kept. Otherwise the log is discarded.
+ * Installs a snapshot that the driver has received from the leader, and replies. If the log
+ * contains the snapshot's last entry, later entries may have been acknowledged and are kept.
+ * Otherwise the log is discarded.
  *
  * @param outcome "stored" only if `Rules.mayInstallSnapshot` holds. The caller checks that, because
  *   the snapshot must not stay on its disk otherwise

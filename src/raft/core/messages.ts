@@ -81,11 +81,14 @@ export interface AppendEntriesResponse {
   readonly success: boolean;
   /** The follower's last index before the request. */
   readonly lastIndex: Index;
-  /** Not sent by hashicorp/raft. */
+  /**
+   * The term at which the logs conflict, and where that term starts in the follower's log.
+   * hashicorp/raft does not send it.
+   */
   readonly conflict?: Conflict;
   /**
-   * In the response to a heartbeat: the follower is stalled or damaged, and must not get the lead.
-   * Not sent by hashicorp/raft.
+   * Whether the follower is stalled or damaged, and so must not become leader. Only responses to
+   * heartbeats have this field, and hashicorp/raft does not send it.
    */
   readonly isImpaired?: boolean;
 }

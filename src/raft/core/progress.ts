@@ -18,7 +18,10 @@ import {
 
 /** Replaces the commit timeout while followers answer reads: blocking queries may wait there. */
 const READERS_COMMIT_MS = 1;
-/** For how long that applies after a request for a read index, in heartbeat timeouts. */
+/**
+ * The time after a request for a read index during which `READERS_COMMIT_MS` applies, in heartbeat
+ * timeouts.
+ */
 const READERS_TIMEOUTS = 2;
 /**
  * Rejections in a row after which each attempt waits. The doubling steps find a match in far fewer.
@@ -26,7 +29,7 @@ const READERS_TIMEOUTS = 2;
 const PROMPT_MISMATCHES_MAX = 64;
 /** A heartbeat is slow if its response takes this part of the lease timeout. */
 const SLOW_LEASE_RATIO = 0.1;
-/** For how long the follower then counts as slow, in heartbeat timeouts. */
+/** The time for which a follower counts as slow after one slow heartbeat, in heartbeat timeouts. */
 const SLOW_TIMEOUTS = 10;
 
 export function onAppendResponse(

@@ -13,7 +13,7 @@ import type { ServerId } from "./configuration.ts";
 import type { CoreState, Leadership, Progress } from "./core-state.ts";
 import type { Entry, Index } from "./entry.ts";
 
-/** Unanswered heartbeats per follower. */
+/** The largest number of heartbeats that one follower may leave unanswered. */
 const HEARTBEATS_MAX = 4;
 const FIRST_RETRY_MS = 10;
 
@@ -50,9 +50,9 @@ export function replicateTo(core: CoreState, id: ServerId): void {
 }
 
 /**
- * Nothing is pipelined to a follower that has stopped responding. If it still receives, it would
- * learn of its isolation only after the timeout of the oldest request, and keep its clients until
- * then.
+ * Returns how many requests may be in flight to a follower. Nothing is pipelined to a follower that
+ * has stopped responding. If it still receives, it would learn of its isolation only after the
+ * timeout of the oldest request, and keep its clients until then.
  */
 function inflightMaxOf({ now, options }: CoreState, peer: Progress): number {
   const isSilent = now - peer.unansweredSince > options.electionTimeoutMs;

@@ -52,9 +52,10 @@ export interface Rules {
    */
   readonly mayCommit: (entryTerm: Term, currentTerm: Term) => boolean;
   /**
-   * Unlike the snapshots of the paper (§7), the backup of a restore is not committed. If the term
-   * has changed while a snapshot arrived, the server may have acknowledged entries of a leader that
-   * lacks the backup, and must keep them.
+   * Whether a snapshot that has finished arriving may be installed. Unlike the snapshots of the
+   * paper (§7), the backup of a restore is not committed. If the term has changed while a snapshot
+   * arrived, the server may have acknowledged entries of a leader that lacks the backup, and must
+   * keep them.
    */
   readonly mayInstallSnapshot: (requestTerm: Term, currentTerm: Term) => boolean;
   /**
@@ -81,14 +82,15 @@ export interface Rules {
    */
   readonly hasApplied: (applied: Position, read: Position) => boolean;
   /**
-   * Thesis §6.4.1.
+   * Whether the leader's lease still holds, so that it can answer a read without a round of
+   * heartbeats (thesis §6.4.1).
    *
    * @param acceptedAtMs send time of the latest request that a majority has accepted
    */
   readonly isLeaseValid: (nowMs: number, acceptedAtMs: number, leaseMs: number) => boolean;
   /**
-   * After TimeoutNow, the target can be elected at any time, even during the lease. So the lease
-   * must end.
+   * Whether a leader may use its lease after it has sent TimeoutNow. It may not, because the target
+   * can then be elected at any time, even during the lease.
    */
   readonly keepsLeaseAfterTransfer: () => boolean;
   /** Thesis §4.2.3: no votes shortly after contact with a leader. Leases depend on it. */

@@ -83,11 +83,11 @@ export class TestServer {
   /** Counts starts, to ignore responses to requests from before a restart. */
   startCount = 1;
   isUp = true;
-  /** Durable state. */
+  /** The term and the vote on this server's simulated disk. */
   hardState: HardState;
   entries: Entry[];
   snapshot: StoredSnapshot = { ...NO_SNAPSHOT, applied: [] };
-  /** Writes in progress. */
+  /** The writes that the core has requested, and that are not durable yet. */
   writes: Write[] = [];
   /** Applied commands, in order; lost in a crash. */
   applied: Entry[] = [];
@@ -121,7 +121,10 @@ export class TestServer {
     };
   }
 
-  /** A crash can occur between storing a snapshot and deleting the entries that it replaces. */
+  /**
+   * Deletes the entries that the stored snapshot replaces. They can remain if the server crashed
+   * just after it stored the snapshot.
+   */
   dropReplacedEntries(): void {
     const { snapshot, entries } = this;
     const last = entries.at(-1)?.index ?? 0;
@@ -147,7 +150,10 @@ function after(entries: Entry[], write: Write): Entry[] {
 export interface ClusterOptions extends Partial<Omit<CoreOptions, "id" | "random">> {
   readonly seed?: number | string;
   readonly nonvoters?: readonly ServerId[];
-  /** False: followers report only their last index, like hashicorp/raft. */
+  /**
+   * Whether followers say where their logs conflict. If false, they report only their last index,
+   * like hashicorp/raft.
+   */
   readonly reportsConflicts?: boolean;
   /** Servers that are not in the configuration yet. */
   readonly unconfigured?: readonly ServerId[];
@@ -157,7 +163,7 @@ export class TestCluster {
   now = 1_000_000 as Instant;
   readonly servers = new Map<ServerId, TestServer>();
   messages: Message[] = [];
-  /** Blocked directions, as "a>b". */
+  /** The directions in which no message arrives. "a>b" blocks the messages from a to b. */
   readonly blockedLinks = new Set<string>();
   readonly random: SimRandom;
   readonly #options: ClusterOptions;
@@ -328,7 +334,7 @@ export class TestCluster {
     assert.fail("messages and writes never end");
   }
 
-  /** Makes `id` leader. */
+  /** Starts an election on a server, and asserts that the server wins it. */
   elect(id: ServerId): void {
     this.triggerElection(id);
     this.settle();
@@ -396,7 +402,7 @@ export class TestCluster {
     this.blockedLinks.clear();
   }
 
-  /** The first `synced` pending writes survive. */
+  /** Crashes a server. Only the first `synced` of its pending writes survive. */
   crash(id: ServerId, synced = 0): void {
     const target = this.at(id);
     for (const write of target.writes.slice(0, synced)) this.#keep(target, write);

@@ -8,7 +8,7 @@ import { decodeCheckedJson, encodeCheckedJson } from "../wal/index.ts";
 
 export interface DamageMark {
   readonly reason: string;
-  /** See `CoreStart.lost`. */
+  /** The last entry that this server may have acknowledged and then lost. See `CoreStart.lost`. */
   readonly lost: Position;
   /** The snapshots may contain a wrong state, and must be replaced by the leader's. */
   readonly isStateWrong: boolean;

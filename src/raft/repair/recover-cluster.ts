@@ -34,19 +34,25 @@ import {
 } from "./stored-log.ts";
 import type { Wal } from "../wal/index.ts";
 
-/** As in hashicorp/raft; no entry contains this configuration. */
+/**
+ * The index that a recovered snapshot gives its configuration. It is 1, as in hashicorp/raft,
+ * although no entry contains this configuration.
+ */
 const CONFIGURATION_INDEX = 1;
 
 export interface RecoveryOptions {
   readonly scheduler: Scheduler;
-  /** As for `startRaft`, which must not run at the same time. */
+  /**
+   * The disk with the server's Raft state. No Raft server may run on that state during the
+   * recovery.
+   */
   readonly disk: Disk;
   readonly directory: string;
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
   /** A new instance, which cannot be used afterwards. */
   readonly stateMachine: StateMachine<unknown>;
-  /** Must be the same on all remaining servers. */
+  /** The new members of the cluster. All remaining servers must be recovered with the same list. */
   readonly configuration: Configuration;
 }
 

@@ -156,7 +156,10 @@ export class Repair implements Disposable {
     restart(() => this.#discard({ reason, lost, isStateWrong: true, discards }));
   }
 
-  /** After a crash in between, the mark makes the server discard again. */
+  /**
+   * Discards all snapshots and the log. The damage mark is saved first, so that a server that
+   * crashes halfway discards the rest at its next start.
+   */
   async #discard(mark: DamageMark): Promise<void> {
     const { snapshots, wal } = this.#options;
     await saveDamageMark(this.#options, mark);

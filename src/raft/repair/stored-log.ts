@@ -231,7 +231,10 @@ export interface StoredLogInspection {
   readonly faults: readonly { readonly text: string; readonly severity: "lossy" | "fatal" }[];
   /** Returns undefined for an index in the snapshot or outside of the log. */
   termAt(index: Index): Term | undefined;
-  /** Both indexes must be between `firstIndex` and `last`. */
+  /**
+   * Reads the entries from `from` to `through`. Both indexes must lie between `firstIndex` and
+   * `last`.
+   */
   read(from: Index, through: Index): AsyncGenerator<Entry, void>;
 }
 

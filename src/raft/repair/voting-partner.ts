@@ -44,7 +44,10 @@ export async function openVotingPartner(options: Options): Promise<VotingPartner
 
 export class VotingPartner {
   readonly #options: Options;
-  /** What the file contains once `#writing` has ended, unless its write has failed. */
+  /**
+   * The current partner. The file contains the same once the pending write has ended, unless that
+   * write fails.
+   */
   #partner: Partner | undefined;
   #writing: Promise<void> = Promise.resolve();
   /** The partner in the latest configuration, which is cached because each step asks for it. */

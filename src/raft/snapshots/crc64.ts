@@ -68,7 +68,7 @@ export class Crc64 {
     this.#low = low;
   }
 
-  /** Returns eight bytes, big-endian. */
+  /** Returns the checksum of all bytes so far, as eight bytes in big-endian order. */
   digest(): Uint8Array {
     const digest = new Uint8Array(8);
     const view = new DataView(digest.buffer);

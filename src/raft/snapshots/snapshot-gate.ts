@@ -16,7 +16,10 @@ import { RaftError, type SnapshotSink, type SnapshotStore, type StoredSnapshot }
 import type { DiskWriter } from "../disk-writer.ts";
 
 export interface SnapshotClaim {
-  /** Once this is false, it must remain false. */
+  /**
+   * Whether the snapshot should still be committed. Once it has returned false, it must never
+   * return true.
+   */
   readonly isWanted: () => boolean;
   /** Called right after `isWanted`, so that the term cannot change in between. */
   readonly install: (stored: StoredSnapshot) => void;

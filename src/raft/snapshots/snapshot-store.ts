@@ -40,7 +40,7 @@ export interface SnapshotStoreOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Contains `snapshots/`. */
+  /** The directory that contains `snapshots/`. */
   readonly directory: string;
 }
 
@@ -57,7 +57,7 @@ export async function openSnapshotStore(options: SnapshotStoreOptions): Promise<
 class FileSnapshotStore implements SnapshotStore {
   readonly #options: SnapshotStoreOptions;
   readonly #root: string;
-  /** Newest first. */
+  /** The snapshots on the disk, newest first. */
   #snapshots: SnapshotFile[] = [];
   readonly #inProgress = new Set<string>();
   readonly #incomplete: string[] = [];
@@ -193,7 +193,10 @@ class FileSnapshotStore implements SnapshotStore {
     return this.#snapshots.find((stored) => stored.id === id);
   }
 
-  /** If this fails, the next start finds the damage again. */
+  /**
+   * Logs a corrupt snapshot, and moves it to `raft/damaged`. If the move fails, the next start
+   * finds the damage again.
+   */
   async #setDamagedAside(id: string, file: string): Promise<void> {
     const { logger } = this.#options;
     logger.error("a snapshot is corrupt; moving it to raft/damaged", { id, file });
@@ -249,7 +252,10 @@ class FileSnapshotStore implements SnapshotStore {
     for (const { id } of this.#snapshots.splice(RETAINED_SNAPSHOTS)) await this.#delete(id);
   }
 
-  /** If this fails, the next start tries again. */
+  /**
+   * Deletes the files of an old snapshot. A failure is only logged, because the next start tries
+   * again.
+   */
   async #delete(id: string): Promise<void> {
     const { disk, logger } = this.#options;
     const directory = `${this.#root}/${id}`;
@@ -267,7 +273,8 @@ class FileSnapshotStore implements SnapshotStore {
 }
 
 /**
- * Consul writes no checksum; the name of the directory still confirms the position of its snapshot.
+ * Parses the `meta.json` of a snapshot. Consul writes no checksum for this file, but the name of
+ * the directory confirms the term and the index.
  */
 function parseMeta(name: string, bytes: Uint8Array): SnapshotFile | "incomplete" | "damaged" {
   const meta = decodeCheckedJson(bytes, () => true) as MetaJson | undefined;

@@ -163,7 +163,7 @@ interface SnapshotReceiverOptions {
   readonly stateMachine: Pick<StateMachine<unknown>, "decode">;
   readonly scheduler: Scheduler;
   readonly disk: Disk;
-  /** Contains the snapshots. */
+  /** The directory of the snapshots. Its free space is checked before a snapshot is received. */
   readonly directory: string;
 }
 

@@ -44,7 +44,7 @@ export class PipelinedConnection implements Disposable {
     return this.#open.send(request, timeoutMs);
   }
 
-  /** Like `send`, followed by a body, which is written with back-pressure. */
+  /** Sends a request on a new connection, followed by a body that is written with back-pressure. */
   async sendWith(
     request: EncodedRequest,
     body: AsyncIterable<Uint8Array>,
@@ -200,7 +200,10 @@ class OpenConnection {
     });
   }
 
-  /** The steps of the timer would wake an idle leader more often than its heartbeats do. */
+  /**
+   * Stops the timer for timeouts if no request is pending. It would otherwise wake an idle leader
+   * more often than its heartbeats do.
+   */
   #stopTimerIfIdle(): void {
     if (this.#pending.length > 0) return;
     this.#timer?.[Symbol.dispose]();

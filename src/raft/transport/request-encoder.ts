@@ -9,7 +9,9 @@ import { encodeRaftRequest, type RaftRequest } from "../wire/index.ts";
 
 export interface EncodedRequest {
   readonly kind: RaftRequest["kind"];
-  /** Must not be changed. */
+  /**
+   * The encoded request. Callers must not change these bytes, because several followers share them.
+   */
   readonly bytes: Uint8Array;
 }
 

@@ -62,7 +62,7 @@ export interface IncomingConnection {
   readonly onBuffered?: (moreBytes: number) => void;
 }
 
-/** More than a cluster has servers. */
+/** The largest number of identified hosts that are remembered. No cluster has that many servers. */
 const IDENTIFIED_HOSTS_MAX = 1024;
 
 type Channel = "heartbeats" | "entries" | "votes";

@@ -20,7 +20,8 @@ import {
 
 const SNAPSHOT_VERSION = 1;
 /**
- * Enough for 4,000 servers. The configuration in InstallSnapshot is decoded before its sender is
+ * The largest number of msgpack elements in a configuration, which is enough for 4,000 servers. A
+ * limit is needed because the configuration in InstallSnapshot is decoded before its sender is
  * checked.
  */
 const CONFIGURATION_ELEMENTS_MAX = 16_384;

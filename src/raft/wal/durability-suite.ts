@@ -185,7 +185,10 @@ async function expectDurable(run: StoppedRun, subject: DurabilitySubject): Promi
   await wal[Symbol.asyncDispose]();
 }
 
-/** The last acknowledged vote, and one that may have been saved after it. */
+/**
+ * Returns the votes that may be on the disk after a crash: the last acknowledged one, and any that
+ * were being saved after it.
+ */
 function votesOf({ acknowledged, unacknowledged }: StoppedRun): readonly HardState[] {
   const votesIn = (all: readonly Operation[]): readonly HardState[] =>
     all.flatMap((operation) =>

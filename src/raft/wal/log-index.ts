@@ -7,7 +7,7 @@ import type { IndexRange, WalEntry } from "./wal.ts";
 /** Consecutive entries of one term. */
 interface Run {
   readonly from: number;
-  /** 0 if unknown. */
+  /** The term of these entries, or 0 if it is unknown. */
   readonly term: number;
 }
 
@@ -80,7 +80,7 @@ export class EntryBuffer {
   #holes = 0;
   #sizeBytes = 0;
 
-  /** Infinity if there are no entries. */
+  /** The index of the oldest entry in the buffer, or Infinity if the buffer is empty. */
   get firstIndex(): number {
     return this.#entries[this.#holes]?.index ?? Number.POSITIVE_INFINITY;
   }
@@ -144,7 +144,7 @@ function costOf({ bytes }: WalEntry): number {
 }
 
 export class DamagedRanges {
-  /** Ascending and not adjacent. */
+  /** The damaged ranges, in ascending order. No two of them are adjacent. */
   #ranges: IndexRange[] = [];
 
   get lowest(): IndexRange | undefined {

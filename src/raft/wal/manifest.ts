@@ -114,7 +114,10 @@ export class Manifest {
   }
 }
 
-/** A crash can leave the new value in only one of the files. */
+/**
+ * Returns the newer of two copies of the term and the vote. They can differ, because a crash can
+ * leave the new value in only one of the files.
+ */
 function newerOf(a: HardState | undefined, b: HardState | undefined): HardState | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   return b.term > a.term || (b.term === a.term && a.vote === "") ? b : a;

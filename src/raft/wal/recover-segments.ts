@@ -23,7 +23,8 @@ import { scanSegment, type Scan } from "./segment-scan.ts";
 import { Segment } from "./segment.ts";
 
 /**
- * More than a segment can contain. Limits the memory that is allocated for an invalid file name.
+ * A bound that is above the number of entries in any segment. It limits the memory that an invalid
+ * file name can make recovery allocate.
  */
 const SEGMENT_ENTRIES_MAX = 10_000_000;
 
@@ -47,7 +48,7 @@ export interface RecoverOptions {
   readonly extent: Extent;
 }
 
-/** The directory must exist. */
+/** Opens the segments in a directory, which must exist. Closes all files again if that fails. */
 export async function recoverSegments(options: RecoverOptions): Promise<Recovered> {
   const found: Found[] = [];
   try {
@@ -121,7 +122,10 @@ async function readSegment(file: DiskFile, sizeBytes: number): Promise<Uint8Arra
   }
 }
 
-/** Each missing entry takes memory. */
+/**
+ * Refuses a gap that is larger than a segment, because recovery needs memory for each missing
+ * entry.
+ */
 function checkGap(entries: number, path: string): void {
   if (entries <= SEGMENT_ENTRIES_MAX) return;
   const detail = `open ${path}: ${entries} entries are missing before the next segment`;

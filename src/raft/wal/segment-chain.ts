@@ -27,7 +27,7 @@ import {
 import { Segment } from "./segment.ts";
 import type { WalEntry } from "./wal.ts";
 
-/** Step of the preallocation. */
+/** The step in which space is allocated ahead of the writes to a segment. */
 const PREALLOCATED_BYTES = 1024 * 1024;
 /**
  * Large batches preallocate for this number of their kind, since each step also writes the
@@ -47,7 +47,7 @@ export interface ChainOptions {
 }
 
 export interface FoundSegments {
-  /** In order. The last one is the active one. */
+  /** The segments, oldest first. New entries are appended to the last one. */
   readonly segments: Segment[];
   /** Whether the last segment can be appended to. If not, the next write starts a new one. */
   readonly isAppendable: boolean;
@@ -69,9 +69,12 @@ export class SegmentChain implements AsyncDisposable {
   #nextSequence: number;
   #lastTerm: number;
   #isAppendable: boolean;
-  /** After a failure the disk may be full: space is preallocated only if it is free. */
+  /**
+   * Whether a write has failed. The disk may then be full, so space is preallocated only if it is
+   * free.
+   */
   #hasFailed = false;
-  /** See `Extent`. */
+  /** The number of bytes of the last segment that are written or preallocated. See `Extent`. */
   #filledBytes: number;
   /** The entries of the last call of `write` are durable, but the manifest has failed. */
   #isWritten = false;

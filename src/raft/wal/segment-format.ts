@@ -30,11 +30,14 @@ import { crc32c } from "./crc32c.ts";
 import type { WalEntry } from "./wal.ts";
 
 export const SECTOR_BYTES = 512;
-/** Size of both headers. */
+/** The size of the two copies of a segment's header together. */
 export const HEADER_BYTES = 80;
 export const RECORD_HEAD_BYTES = 40;
 export const ALIGNMENT_BYTES = 8;
-/** Each byte of preallocated space. Zeros could not be told from a block that the disk has lost. */
+/**
+ * The byte that fills preallocated space. It is not zero, because zeros could not be distinguished
+ * from a block that the disk has lost.
+ */
 export const FILL = 0x2e;
 
 const MAGIC = Buffer.from("ROLLWAL\x01", "latin1");
@@ -57,7 +60,7 @@ export interface SegmentHeader {
   readonly isReset: boolean;
 }
 
-/** Offsets in the segment. */
+/** The range of bytes that one batch of entries occupies in its segment. */
 export interface Batch {
   readonly start: number;
   readonly end: number;

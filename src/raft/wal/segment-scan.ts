@@ -30,7 +30,7 @@ import {
 export interface Scan {
   /** Offset of each record; 0 if the entry is corrupt. */
   readonly offsets: readonly number[];
-  /** 0 if the term is unreadable too. */
+  /** The term of each entry. It is 0 for a corrupt entry whose term is unreadable too. */
   readonly terms: readonly number[];
   /** Offset of the next record. */
   readonly end: number;
@@ -45,7 +45,10 @@ export interface ScannedSegment {
   readonly firstIndex: number;
   /** The last index before the next segment; undefined for the last segment. */
   readonly lastIndex: number | undefined;
-  /** Of the last segment, from the manifest; 0 if unknown. */
+  /**
+   * The filled size of the segment according to the manifest, which records it only for the last
+   * segment. 0 if it is unknown.
+   */
   readonly filledBytes: number;
 }
 
@@ -123,8 +126,9 @@ class Scanner {
   }
 
   /**
-   * Also checks the last byte, which the checksum does not cover: without it, the batch would look
-   * torn after every restart.
+   * Whether a record is complete and has the right checksum. Its last byte is checked separately,
+   * because the checksum does not cover it. Without that byte, the batch would look torn after
+   * every restart.
    */
   #isValid(head: RecordHead): boolean {
     if (head.end > this.#bytes.length || this.#isBlank(head.end - 1, head.end)) return false;

@@ -26,7 +26,10 @@ export class Segment implements AsyncDisposable {
   readonly file: DiskFile;
   /** Offset of the next record. */
   end = 0;
-  /** By index from the first; 0 if the entry is corrupt. */
+  /**
+   * The position of each entry in the file, starting with the entry at `firstIndex`. It is 0 for a
+   * corrupt entry.
+   */
   #offsets = new Uint32Array(INITIAL_CAPACITY);
   #count = 0;
 

@@ -122,7 +122,10 @@ export function expectedLog(operations: readonly Operation[], before = EMPTY_LOG
 export interface CrashedRun {
   readonly before: Model;
   readonly acknowledged: readonly Operation[];
-  /** In order: each took effect only if all earlier ones did. */
+  /**
+   * The operations that had started but were not acknowledged, in order. Each took effect only if
+   * all earlier ones did.
+   */
   readonly unacknowledged: readonly Operation[];
 }
 

@@ -30,7 +30,7 @@ type Change =
   | Readonly<{ kind: "append"; entries: readonly WalEntry[]; bytes: number }>
   | Readonly<{ kind: "startSegment"; segmentStart: SegmentStart }>
   | Readonly<{ kind: "hardState"; hardState: HardState }>
-  /** Not retried after a failure; the caller can repeat the call. */
+  /** A change that is not retried after a failure. Its caller can repeat the call. */
   | Readonly<{ kind: "withoutRetry"; run: () => Promise<void> }>;
 
 interface PendingChange {

@@ -8,11 +8,11 @@
 import type { Clock, Disk, Logger } from "../../platform/index.ts";
 
 export interface WalEntry {
-  /** From 1, without gaps. */
+  /** The position of the entry in the log. Indexes start at 1, and have no gaps. */
   readonly index: number;
-  /** From 1. */
+  /** The Raft term of the entry, which is at least 1. */
   readonly term: number;
-  /** Must not be changed after the append. */
+  /** The content of the entry. The caller must not change these bytes after the append. */
   readonly bytes: Uint8Array;
 }
 
@@ -44,7 +44,8 @@ export interface Wal extends AsyncDisposable {
   /** `lastIndex + 1` if there are no entries. */
   readonly firstIndex: number;
   /**
-   * 0 in a new log; `index` after `resetTo(index, …)`. Includes entries that are not yet durable.
+   * The index of the last entry, even if that entry is not durable yet. It is 0 in a new log, and
+   * `index` after `resetTo(index, …)`.
    */
   readonly lastIndex: number;
   /**
@@ -53,7 +54,7 @@ export interface Wal extends AsyncDisposable {
    * @returns undefined for other indexes, and for a corrupt entry whose term is unreadable
    */
   term(index: number): number | undefined;
-  /** The last durable value. */
+  /** The term and the vote that were last made durable. */
   readonly hardState: HardState;
   readonly state: WalState;
   readonly sizeBytes: number;
@@ -104,7 +105,7 @@ export interface Wal extends AsyncDisposable {
 
 export interface WalOptions {
   readonly disk: Disk;
-  /** For retries while the disk is full or failing. */
+  /** The clock that times the retries while the disk is full or failing. */
   readonly clock: Clock;
   /** Created if missing. Must not contain other files. */
   readonly directory: string;

@@ -37,8 +37,8 @@ export const LOG_TYPES = [
 export type LogType = (typeof LOG_TYPES)[number];
 
 /**
- * Later versions add `AppendedAt`, which only a metric of their leader reads. It is skipped, and
- * they accept its absence.
+ * An entry of hashicorp/raft's log. Later versions add `AppendedAt`, which only a metric of their
+ * leader reads. We skip that field, and those versions accept its absence.
  */
 export const LOG_ENTRY = struct({
   Index: uint64,
@@ -103,13 +103,13 @@ export interface SnapshotMetaJson {
   readonly Peers: string;
   readonly Configuration: {
     readonly Servers: readonly {
-      /** 0 voter, 1 nonvoter, 2 staging. */
+      /** Whether the server votes: 0 is a voter, 1 a nonvoter, and 2 a staging server. */
       readonly Suffrage: number;
       readonly ID: string;
       readonly Address: string;
     }[];
   };
   readonly ConfigurationIndex: number;
-  /** Size of the state. */
+  /** The size of the snapshot's state, in bytes. */
   readonly Size: number;
 }

@@ -58,7 +58,10 @@ const REQUESTS = {
     Leader: bytes,
     PrevLogEntry: uint64,
     PrevLogTerm: uint64,
-    /** Null in a heartbeat; empty if the request only contains a commit index. */
+    /**
+     * The entries to append. Null in a heartbeat, and empty if the request only carries a commit
+     * index.
+     */
     Entries: nullable(list(LOG_ENTRY)),
     LeaderCommitIndex: uint64,
     /** Extension of Rollcall: the index that a current follower has applied. Omitted if 0. */
@@ -72,7 +75,8 @@ const REQUESTS = {
     LastLogIndex: uint64,
     LastLogTerm: uint64,
     /**
-     * Set if the leader requested the election: voters then do not refuse because of their leader.
+     * Whether the leader requested this election. Voters then do not refuse because they have a
+     * leader.
      */
     LeadershipTransfer: bool,
   }),
@@ -95,7 +99,7 @@ const REQUESTS = {
    * `Term` is an extension of Rollcall: the leader's term, to detect a late request. Omitted if 0.
    */
   timeoutNow: struct({ ...HEADER, ...SENDER, Term: omitEmpty(uint64) }),
-  /** Raft 1.7. */
+  /** A pre-vote, which hashicorp/raft has had since version 1.7. */
   requestPreVote: struct({
     ...HEADER,
     ID: bytes,
@@ -113,7 +117,10 @@ const RESPONSES = {
     /** The receiver's last index before the request, at which the leader can continue. */
     LastLog: uint64,
     Success: bool,
-    /** Set if the logs do not match, so that the leader retries at once. */
+    /**
+     * Whether the leader should retry at once, because the request failed only for logs that do not
+     * match.
+     */
     NoRetryBackoff: bool,
     /**
      * Extension of Rollcall: the receiver's term at `PrevLogEntry`, and its first index. Omitted if
@@ -135,7 +142,10 @@ type Responses = { readonly [K in RaftCommand]: ValueOf<(typeof RESPONSES)[K]> }
 export type RaftRequest = {
   readonly [K in RaftCommand]: Readonly<{ kind: K; body: Requests[K] }>;
 }[RaftCommand];
-/** If the handler fails, `body` is null and `error` contains the reason. */
+/**
+ * The response to a request of any kind. If the handler fails, `body` is null and `error` contains
+ * the reason.
+ */
 export type RaftResponse = {
   readonly [K in RaftCommand]: Readonly<{ kind: K; error: string; body: Responses[K] | null }>;
 }[RaftCommand];
@@ -149,7 +159,10 @@ const ERROR_TEXT = codecOf(text);
 /** Shared by all messages, since a growing buffer is several times as large as its content. */
 const writer = new MsgpackWriter();
 
-/** The bytes of a snapshot are not included; they follow the request. */
+/**
+ * Encodes a request as its type byte and its msgpack body. The bytes of a snapshot are not
+ * included, because they follow the request.
+ */
 export function encodeRaftRequest({ kind, body }: RaftRequest): Uint8Array {
   const into = writer.reset();
   into.byte(RAFT_COMMANDS.indexOf(kind));

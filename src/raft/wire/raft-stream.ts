@@ -107,7 +107,10 @@ export class RaftResponseDecoder {
   readonly #buffer = new MessageBuffer();
   readonly #expected: RaftCommand[] = [];
 
-  /** Must be called for each request before its response can arrive. */
+  /**
+   * Announces the kind of the next response. Must be called for each request before its response
+   * can arrive.
+   */
   expect(kind: RaftCommand): void {
     if (this.#expected.length >= EXPECTED_MAX) throw new RangeError("too many pending requests");
     this.#expected.push(kind);

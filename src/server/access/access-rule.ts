@@ -34,7 +34,10 @@ export interface PendingRecords {
   mayRemoveNode(name: string): boolean;
 }
 
-/** What a write is authorized against. */
+/**
+ * The records against which a write is authorized: the stored ones, and those that commands in
+ * flight will write.
+ */
 export interface Records {
   readonly view: ReadView;
   readonly pending: PendingRecords;

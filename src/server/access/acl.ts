@@ -54,8 +54,8 @@ export const aclAccess: AccessRules<"ACL"> = {
   "ACL.Logout": "by-handler",
   "ACL.Authorize": "by-handler",
   /**
-   * It tells which names another token uses, which a caller with this permission could also see
-   * with a token of its own.
+   * Recording a token reveals which names that token uses. A caller with `acl:write` could see the
+   * same names with a token of its own.
    */
   "ACL.Record": WRITE,
   "ACL.ReplicationStatus": "public",

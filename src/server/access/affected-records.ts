@@ -56,8 +56,8 @@ function requireWrites(caller: ResolvedToken, owners: readonly Owner[]): void {
 }
 
 /**
- * Only changes need permissions: a service can be registered with the node data that the catalog
- * has already.
+ * Requires the permissions for a registration in the catalog. Only changes need permissions, so a
+ * service can be registered with the node data that the catalog has already.
  *
  * @throws {RollcallError} `request/forbidden`; `request/refused` for a check of an unknown service
  */
@@ -90,7 +90,10 @@ export function requireRegistration(
   }
 }
 
-/** A missing map is the same as an empty one. */
+/**
+ * Whether a registration would change the stored node. A missing map counts as equal to an empty
+ * one.
+ */
 export function changesNode(known: Node, node: Node): boolean {
   const comparable = ({ TaggedAddresses, Meta, ...rest }: Node): object => ({
     ...rest,
@@ -116,8 +119,8 @@ function requireNode(caller: ResolvedToken, node: Node, records: Records): void 
 }
 
 /**
- * A node with the same ID and another name is renamed: its services, checks and sessions are
- * deleted.
+ * Returns the nodes that the registration of a node affects. A stored node with the same ID and
+ * another name is among them: it is renamed, and its services, checks and sessions are deleted.
  */
 function affectedByNode(
   { ID, Node: name }: Pick<Node, "ID" | "Node">,
@@ -215,8 +218,8 @@ function ownersOfCheck(node: string, id: string, records: Records): Owner[] {
 }
 
 /**
- * The check has the name that its service had when the check was written. The service can have
- * another one now.
+ * Returns the node or the service that owns a stored check. The service is looked up, because it
+ * may have been renamed since the check was written.
  */
 function ownerOfStoredCheck({ Node, ServiceID, ServiceName }: HealthCheck, view: ReadView): Owner {
   if (ServiceID === "") return stored("node", Node);

@@ -19,7 +19,10 @@ export interface SummaryOptions {
   readonly select?: (node: NodeInfo) => NodeInfo | undefined;
 }
 
-/** The result can contain changes of the catalog since the call. */
+/**
+ * Summarizes the catalog, and yields to the event loop after each node. The result can therefore
+ * contain changes that were made after the call.
+ */
 export async function summarizeInPortions(
   view: ReadView,
   scheduler: Scheduler,

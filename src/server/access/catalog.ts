@@ -31,15 +31,24 @@ export const canReadService = ({ authorizer }: ResolvedToken, service: string): 
   authorizer.allows("service", service, "read");
 const canReadAllNodes = (authorizer: Authorizer): boolean => authorizer.allowsAll("node", "read");
 
-/** Both resources are always asked for, so that a recording of the token contains both. */
+/**
+ * Combines two permissions without a short circuit. Both are always checked, so that a recording of
+ * the token's checks contains both.
+ */
 const areBoth = (nodes: boolean, services: boolean): boolean => nodes && services;
 /** Returns whether a result with any nodes and services needs no filter. */
 export const canReadCatalog = (authorizer: Authorizer): boolean =>
   areBoth(canReadAllNodes(authorizer), authorizer.allowsAll("service", "read"));
-/** Like `canReadCatalog`, for a request about one service. */
+/**
+ * Whether a token may read all nodes and one service, so that a reply about that service needs no
+ * filter.
+ */
 const canReadServiceOnAllNodes = (authorizer: Authorizer, service: string): boolean =>
   areBoth(canReadAllNodes(authorizer), authorizer.allowsAll("service", "read", service));
-/** Like `canReadCatalog`, for a request about one node. */
+/**
+ * Whether a token may read one node and all services, so that a reply about that node needs no
+ * filter.
+ */
 const canReadAllServicesOnNode = (authorizer: Authorizer, node: string): boolean =>
   areBoth(authorizer.allowsAll("node", "read", node), authorizer.allowsAll("service", "read"));
 
@@ -80,8 +89,8 @@ function filterInstances(
 }
 
 /**
- * With the note, an answer says that it may be filtered if its query selects by content. See
- * `hidingMatches`.
+ * How a caller gets the answers of a feed. With the filter note, an answer to a query that selects
+ * by content says that ACLs may have filtered it. See `hidingMatches`.
  */
 export type FeedAccess = "plain" | "with filter note";
 
@@ -354,7 +363,7 @@ export const agentTaskAccess: AccessRules<"AgentTask"> = {
     else requireAccessToStored(caller, "service", service, "write");
     return undefined;
   },
-  /** The agent's own token. */
+  /** An agent fetches its tasks with its own token, which may write its node. */
   "AgentTask.Next": (caller, { Node }) => {
     requireAccess(caller, "node", Node, "write");
     return undefined;

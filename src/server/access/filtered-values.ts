@@ -19,7 +19,10 @@ const ITEM_BYTES = 400;
 export class FilteredValues {
   readonly #maxBytes: number;
   #values = new WeakMap<object, ByAuthorizer>();
-  /** Also counts parts that were freed with their results. */
+  /**
+   * The estimated size of the cached parts. It still counts the parts that were freed together with
+   * their results.
+   */
   #sizeBytes = 0;
 
   constructor(memory: MemoryBudget) {

@@ -9,7 +9,10 @@ import { NAME_MAX_CHARS, type RecordedChange } from "../state/index.ts";
 import { withFilterNote, type ReplyFilter } from "./access-rule.ts";
 import { canReadEntry } from "./config-entry.ts";
 
-/** The handler selects the changes, so that neither counts nor pages depend on hidden ones. */
+/**
+ * Authorizes a query of the history, and returns the filter for its reply, which only adds a note.
+ * The handler itself omits the hidden changes, so that neither counts nor pages depend on them.
+ */
 export function historyFilterOf(
   caller: ResolvedToken,
   { Author }: HistoryFilter,

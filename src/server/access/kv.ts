@@ -39,7 +39,9 @@ export const kvAccess: AccessRules<"KVS"> = {
     requireAccess(caller, "key", Key, "read");
     return undefined;
   },
-  /** In Consul, `key:read` gives only the current value. */
+  /**
+   * Earlier values need `key:write`, because in Consul `key:read` reveals only the current value.
+   */
   "KVS.Versions": (caller, { Key }) => {
     requireAccess(caller, "key", Key, "write");
     return undefined;

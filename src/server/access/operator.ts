@@ -13,7 +13,7 @@ export const operatorAccess: AccessRules<"Operator"> = {
   "Operator.Backups": READ,
   "Operator.Storage": READ,
   "Operator.Reports": READ,
-  /** Its result can name any record, as a snapshot does. */
+  /** Verification needs `acl:write`, as a snapshot does, because its result can name any record. */
   "Operator.Verify": requires("acl", "write"),
   /** The recording hides the subjects and nodes that the caller may not read. */
   "Operator.Top": (caller, { By }): undefined => {
@@ -62,7 +62,10 @@ export const peeringAccess: AccessRules<"Peering"> = {
   "Peering.ExchangeSecret": "public",
   "Peering.Read": requires("peering", "read"),
   "Peering.List": requires("peering", "read"),
-  /** Each proxy needs the authorities of its upstreams. */
+  /**
+   * Any token that may write a service can read a trust bundle, because each proxy needs the
+   * certificate authorities of its upstreams.
+   */
   "Peering.TrustBundleRead": (caller): undefined => {
     if (caller.authorizer.allowsAny("service", "write")) return;
     requireAccess(caller, "service", "any service", "write");

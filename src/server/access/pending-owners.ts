@@ -33,7 +33,7 @@ const recordKey = (kind: string, name: string, id = ""): string =>
 
 export class PendingOwners implements PendingRecords {
   readonly #store: Pick<Store, "view">;
-  /** By record and owner: the number of claims. */
+  /** The number of commands in flight that give a record an owner, by record and then by owner. */
   readonly #counts = new Map<string, Map<string, number>>();
 
   constructor(store: Pick<Store, "view">) {

@@ -43,15 +43,18 @@ export interface TokenResolverOptions {
    */
   readonly primary?: PermissionSource | undefined;
   readonly recorder: AccessRecorder;
-  /** See `Condition.hasState`. Default: true. */
+  /** Whether the state store can be read. See `Condition.hasState`. By default, it always can. */
   readonly hasState?: () => boolean;
-  /** See `TokenCatchUp.waitFor`. Default: the state store is current. */
+  /**
+   * Waits until this server has had the chance to replicate a token that it does not know. See
+   * `TokenCatchUp.waitFor`. By default, the state store is assumed to be current.
+   */
   readonly catchUp?: (secret: string) => Promise<void> | undefined;
 }
 
 type DefaultPolicy = AclConfig["defaultPolicy"];
 
-/** Keys of cached results. */
+/** The keys under which the state store caches the resolved tokens, one for each default policy. */
 const TOKENS = { allow: "access\0tokens\0allow", deny: "access\0tokens\0deny" } as const;
 const AUTHORIZERS = {
   allow: "access\0authorizers\0allow",
@@ -64,11 +67,11 @@ interface Resolved {
 }
 interface KnownToken {
   readonly resolved: ResolvedToken;
-  /** Infinity if the token does not expire. */
+  /** When the token expires, in milliseconds since 1970. Infinity if it never does. */
   readonly expiresAtMs: number;
 }
 interface Authorizers {
-  /** By the IDs of the policies. */
+  /** The cached authorizers, by the IDs of the policies that they combine. */
   readonly byPolicies: Map<string, Authorizer>;
   ruleCount: number;
 }
@@ -80,7 +83,7 @@ export class TokenResolver implements PermissionSource {
   readonly #options: TokenResolverOptions;
   /** Called when the token with this secret is no longer valid. */
   readonly #listeners = new Map<string, Set<(reason: RollcallError) => void>>();
-  /** For all authorizers. Beyond it, the caches start again. */
+  /** The memory that all cached authorizers may use together. Beyond it, the caches are emptied. */
   readonly #cacheBytes: number;
   #isWatching = false;
 
@@ -142,8 +145,8 @@ export class TokenResolver implements PermissionSource {
   }
 
   /**
-   * As `resolve`, but never waits. Returns undefined unless the state store has a valid token with
-   * this secret.
+   * Resolves a token without waiting. Returns undefined unless the state store has a valid token
+   * with this secret.
    */
   find(secret: string): ResolvedToken | undefined {
     try {
@@ -156,8 +159,8 @@ export class TokenResolver implements PermissionSource {
   }
 
   /**
-   * As `find`, for the record of usage: the result may have expired, and `rollcall acl record` does
-   * not see its checks.
+   * Resolves a token for the record of usage. Unlike with `find`, the token may have expired, and
+   * `rollcall acl record` does not see the checks of its permissions.
    */
   peek(secret: string): ResolvedToken | undefined {
     const known = this.#resolved().value.bySecret.get(secret || ANONYMOUS_SECRET);
@@ -224,7 +227,10 @@ export class TokenResolver implements PermissionSource {
     return known.resolved;
   }
 
-  /** Each leader creates a management token for the servers of its datacenter. It has no record. */
+  /**
+   * Whether a secret is the management token that each leader creates for the servers of its
+   * datacenter. That token has no record in the table of tokens.
+   */
   #isOfServers(secret: string): boolean {
     const known = this.#options.store.view().systemMetadata(SYSTEM_METADATA.managementToken) ?? "";
     return (

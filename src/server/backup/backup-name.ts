@@ -15,7 +15,7 @@ export interface BackupName {
   /** Milliseconds since 1970, in whole seconds. */
   readonly wallMs: number;
   readonly index: number;
-  /** See `serverTag`. */
+  /** A short tag of the server that made the backup. See `serverTag`. */
   readonly server: string;
 }
 

@@ -37,7 +37,7 @@ export interface BackupScheduleOptions {
   readonly ownId: string;
   /** IDs of all servers in the Raft configuration. */
   readonly serverIds: () => readonly string[];
-  /** Returns the current state. */
+  /** Captures the current state, and returns its Raft index and its archive. */
   readonly capture: () => {
     readonly index: number;
     readonly archive: AsyncIterable<Uint8Array>;

@@ -20,7 +20,7 @@ export interface BackupStorage {
    * `read`.
    */
   write(name: BackupName, archive: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Also throws if there is no such backup. */
+  /** Reads the archive of a backup. Throws if the storage fails, or has no such backup. */
   read(name: BackupName): AsyncIterable<Uint8Array>;
   remove(name: BackupName): Promise<void>;
 }

@@ -6,7 +6,10 @@
 import type { CertificateRequest, SpiffeId } from "../../connect/csr/index.ts";
 import type { CaConfiguration, CaRoot } from "../../model/index.ts";
 
-/** Its methods throw `request/refused`. */
+/**
+ * The part of a certificate authority that holds its private keys and signs with them. All methods
+ * throw `request/refused` if they fail.
+ */
 export interface CaProvider {
   /** The `Name` of its roots. */
   readonly rootName: string;

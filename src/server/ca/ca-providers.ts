@@ -11,7 +11,7 @@ import { requireValidVaultSettings } from "./vault-settings.ts";
 const NEVER = new AbortController().signal;
 
 /**
- * Checks a new configuration.
+ * Checks the provider and the settings of a new CA configuration.
  *
  * @throws {RollcallError} `request/refused`
  */

@@ -12,7 +12,7 @@ export interface CaSettings {
   readonly intermediateLifetimeMs: number;
   /** Applies to roots that are created later. */
   readonly rootLifetimeMs: number;
-  /** 0: no limit. */
+  /** The number of certificates that may be signed per second. 0 means no limit. */
   readonly csrMaxPerSecond: number;
   /** Applies without `csrMaxPerSecond`. 0: no limit. */
   readonly csrMaxConcurrent: number;
@@ -61,7 +61,7 @@ export function parseCaSettings(config: Config): CaSettings {
 }
 
 /**
- * Checks new settings.
+ * Checks the keys and the lifetimes in the settings of a new CA configuration.
  *
  * @throws {RollcallError} `request/refused` with Consul's text
  */
@@ -107,7 +107,7 @@ export const invalid = (text: string) => refused(`error configuring provider: ${
 export const undecodable = (name: string) =>
   invalid(`error decoding config: invalid value of '${name}'`);
 
-/** Consul ignores the case of names. */
+/** Returns the value of a setting. As in Consul, the case of its name is ignored. */
 export function valueIn(config: Config, name: string): unknown {
   const isName = ([given]: readonly [string, unknown]): boolean =>
     given.toLowerCase() === name.toLowerCase();
@@ -127,7 +127,10 @@ export function flagIn(config: Config, name: string): boolean {
   return flag;
 }
 
-/** Consul also accepts numbers in texts. A negative number counts as 0. */
+/**
+ * Returns a numeric setting, or `unset` if it is missing. As in Consul, the number may be given as
+ * a text. A negative number counts as 0.
+ */
 function numberIn(config: Config, name: string, unset: number): number {
   const value = valueIn(config, name) ?? unset;
   const number = typeof value === "object" ? NaN : Number(value);

@@ -39,7 +39,7 @@ export interface CertificateAuthorityOptions extends Omit<AuthorityStateOptions,
   readonly datacenter: string;
   /** The agent's DNS domain, which is part of the names of servers. */
   readonly domain: string;
-  /** Undefined in the primary datacenter. */
+  /** The authority of the primary datacenter. Undefined if this is the primary datacenter. */
   readonly primary: PrimaryAuthority | undefined;
 }
 
@@ -252,7 +252,10 @@ export class CertificateAuthority {
       .map((line) => line.slice("CN=".length));
   }
 
-  /** Only a server gets the name by which peers know it. */
+  /**
+   * Refuses a request for a DNS name that would identify a server. Only a server may have the name
+   * by which peers know it.
+   */
   #refuseServerNames({ kind }: SpiffeId, names: readonly string[]): void {
     const ofPeers = kind === "server" ? [] : [`peering.${this.#state.trustDomain}`];
     const domains = [this.#options.domain, ...ofPeers];

@@ -10,7 +10,7 @@ import type { CaProvider } from "./ca-provider.ts";
 interface Renewal {
   readonly key: KeySettings;
   readonly nowMs: number;
-  /** Has a request signed by the root. */
+  /** Sends a certificate request to the root for signing, and returns the certificate. */
   readonly sign: (csr: string) => Promise<string>;
 }
 

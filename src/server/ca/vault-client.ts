@@ -21,16 +21,16 @@ const LOOKUP = { method: "GET", path: "auth/token/lookup-self" } as const;
 
 export interface VaultRequest {
   readonly method: TextRequest["method"];
-  /** After `/v1/`. */
+  /** The part of the URL's path after `/v1/`. */
   readonly path: string;
   readonly body?: object | undefined;
-  /** Default: that of the token. */
+  /** The Vault namespace of the request. The default is the namespace of the token. */
   readonly namespace?: string;
 }
 export type Fields = Readonly<Partial<Record<string, unknown>>>;
 
 export class VaultError extends RollcallError {
-  /** Of Vault's response; 0 without one. */
+  /** The HTTP status of Vault's response, or 0 if there was no response. */
   readonly statusCode: number;
   /** Vault's own text. It can repeat parts of the request, so match only its start. */
   readonly reason: string;
@@ -44,7 +44,10 @@ export class VaultError extends RollcallError {
 export const hasStatus = (error: unknown, statusCode: number): boolean =>
   error instanceof VaultError && error.statusCode === statusCode;
 
-/** Its methods throw `VaultError`. */
+/**
+ * A client of Vault's HTTP API that logs in when it needs a token. All methods throw `VaultError`
+ * if they fail.
+ */
 export class VaultClient {
   readonly #options: DatacenterOptions;
   readonly #settings: VaultSettings;

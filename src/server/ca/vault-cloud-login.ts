@@ -19,7 +19,7 @@ import {
 /** The parameters of an auth method that are not empty. */
 export type Params = Readonly<Partial<Record<string, string>>>;
 export interface LoginContext extends Cloud {
-  /** Of Vault. */
+  /** The URL of Vault. */
   readonly address: string;
 }
 

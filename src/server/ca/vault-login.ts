@@ -12,7 +12,10 @@ export interface AuthMethod {
 }
 
 interface Derivation {
-  /** With one of these, the parameters are the request. */
+  /**
+   * Names of parameters, separated by spaces. If any of them is given, the parameters are sent as
+   * the login request, and nothing is derived.
+   */
   readonly literal: string;
   readonly required: string;
   readonly derive: (params: Params, context: LoginContext) => Promise<object>;

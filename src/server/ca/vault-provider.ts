@@ -30,8 +30,9 @@ import { parseVaultSettings, type Mount, type VaultSettings } from "./vault-sett
 
 const ROLE = "leaf-cert";
 /**
- * Before version 1.11, Vault replaces the key when it creates a request. It reports this until it
- * has the certificate.
+ * The error that Vault reports while a mount has a key without its certificate. Before version
+ * 1.11, that is the case from the creation of a certificate request until the signed certificate is
+ * stored.
  */
 const LOST_KEY = "error fetching CA certificate: stored CA information not able to be parsed";
 
@@ -102,7 +103,10 @@ export class VaultProvider implements CaProvider {
     return this.#issue(root, "root/generate/internal", { ...subject, ttl });
   }
 
-  /** Also creates the mount and its role. */
+  /**
+   * Returns the intermediate certificate that Vault has, if any. Also creates the mount and its
+   * role.
+   */
   async findIntermediate(): Promise<string | undefined> {
     const { intermediate } = this.#vault;
     const certificate = await this.#readCertificate(intermediate, "ca/pem");
@@ -209,7 +213,8 @@ export class VaultProvider implements CaProvider {
   }
 
   /**
-   * Since version 1.11, a mount has several issuers, and the first one stays the default.
+   * Makes the issuer with this key the default of the intermediate's mount. Since version 1.11, a
+   * mount has several issuers, and the first one stays the default.
    *
    * @param keyIds by issuer
    */

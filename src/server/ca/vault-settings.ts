@@ -16,20 +16,20 @@ import {
 } from "./ca-settings.ts";
 import { credentialsOf, requireValidLogin, type AuthMethod } from "./vault-login.ts";
 
-/** A PKI secrets engine. */
+/** The place at which a PKI secrets engine is mounted in Vault. */
 export interface Mount {
-  /** Without slashes at its ends. */
+  /** The path of the mount, without slashes at its ends. */
   readonly path: string;
   readonly namespace: string;
 }
 
 export interface VaultSettings {
-  /** Without a final slash. */
+  /** The URL of Vault, without a final slash. */
   readonly address: string;
   /** "" with an auth method. */
   readonly token: string;
   readonly authMethod: AuthMethod | undefined;
-  /** Of the token. */
+  /** The Vault namespace to which the token belongs. */
   readonly namespace: string;
   readonly root: Mount;
   readonly intermediate: Mount;
@@ -87,7 +87,7 @@ export function parseVaultSettings(
 }
 
 /**
- * Checks new settings.
+ * Checks the Vault settings of a new CA configuration.
  *
  * @throws {RollcallError} `request/refused`
  */
@@ -154,7 +154,11 @@ export function requireValidVaultChange(
 const isSameMount = (a: Mount, b: Mount): boolean =>
   a.path === b.path && trimSlashes(a.namespace) === trimSlashes(b.namespace);
 
-/** Consul stores the names of a file as they are, and accepts them in the API too. */
+/**
+ * Returns the auth method of the settings, if there is one. Names such as `auth_method` are
+ * accepted too, because Consul stores the spelling of a configuration file unchanged, and also
+ * accepts it in the API.
+ */
 function authMethodIn(config: Config): AuthMethod | undefined {
   const block = blockIn(config, "AuthMethod") ?? blockIn(config, "auth_method");
   if (block === null) return undefined;

@@ -73,8 +73,8 @@ export interface Consensus extends AsyncDisposable {
    */
   confirm(safety?: ReadIndexRequest["safety"]): Promise<void>;
   /**
-   * Like `confirm`, on a server that does not lead. Resolves to false if no leader responds, or
-   * this server is too far behind.
+   * Waits until a server that does not lead can answer a linearizable read from its own state.
+   * Resolves to false if no leader responds, or this server is too far behind.
    */
   followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean>;
   /**

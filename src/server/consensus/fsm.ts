@@ -30,8 +30,8 @@ interface FsmOptions {
   readonly store: Store;
   readonly random: Random;
   /**
-   * If given, decoding a snapshot yields to the event loop more often. A server that answers
-   * requests needs this.
+   * The scheduler through which the decoding of a snapshot yields to the event loop more often. A
+   * server that answers requests needs it.
    */
   readonly scheduler?: Scheduler;
   readonly logger?: Logger;
@@ -42,14 +42,15 @@ interface FsmOptions {
 export interface Fsm {
   readonly applyCommand: Store["apply"];
   /**
-   * No server stores an entry that it cannot decode: see `faultOf` and `entriesOf`. If decoding
-   * fails all the same, as for the chunks of a hostile writer, all servers skip the entry. Any
-   * other exception of `apply` reaches Raft, which treats this server as damaged.
+   * The state machine to which Raft applies committed entries. No server stores an entry that it
+   * cannot decode: see `faultOf` and `entriesOf`. If decoding fails all the same, as for the chunks
+   * of a hostile writer, all servers skip the entry. Any other exception of `apply` reaches Raft,
+   * which treats this server as damaged.
    */
   readonly stateMachine: StateMachine<ApplyResult>;
   /** Returns the current state; later commands do not change it. */
   readonly content: () => SnapshotContent;
-  /** Replaces the store's state. */
+  /** Replaces the state of the store with a decoded snapshot. */
   readonly install: (content: SnapshotContent) => void;
   /**
    * Encodes a command as log entries: several if it is too large for one.

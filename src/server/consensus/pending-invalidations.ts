@@ -33,11 +33,17 @@ interface Locker {
 
 export class PendingInvalidations {
   readonly #store: Pick<Store, "view">;
-  /** By target: the newest command in flight. Older ones are applied before it. */
+  /**
+   * The newest command in flight for each target. Older commands need no entry, because they are
+   * applied before it.
+   */
   readonly #invalidations = new Map<string, Promise<unknown>>();
-  /** By key: the sessions that may get its lock from a command in flight. */
+  /** The sessions that may get a lock from a command in flight, by the key of the lock. */
   readonly #lockers = new Map<string, Set<Locker>>();
-  /** One command can end the wait of thousands of requests. */
+  /**
+   * Spreads the waiting requests over the event loop, because one command can end the wait of
+   * thousands.
+   */
   readonly #scheduler: Scheduler;
 
   constructor(store: Pick<Store, "view">, scheduler: Scheduler) {

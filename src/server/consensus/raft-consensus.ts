@@ -81,7 +81,10 @@ export interface RaftConsensusOptions {
   readonly onFailure: (error: Error) => void;
 }
 
-/** Until `start` has resolved, it is a follower without a log and without a leader. */
+/**
+ * The replicated log, implemented with Raft. Until `start` has resolved, the server is a follower
+ * without a log and without a leader.
+ */
 export class RaftConsensus implements Consensus {
   readonly #options: RaftConsensusOptions;
   readonly #listeners = new Set<() => void>();
@@ -228,7 +231,10 @@ export class RaftConsensus implements Consensus {
     this.#notifyCondition();
   }
 
-  /** See `Raft.setStall`. */
+  /**
+   * Tells Raft why this server is stalled, or with undefined that it no longer is. See
+   * `Raft.setStall`.
+   */
   setStall(reason: string | undefined): void {
     this.#stall = reason;
     this.#raft?.setStall(reason);
@@ -339,8 +345,8 @@ export class RaftConsensus implements Consensus {
 const NEVER_PROPOSED: ReadonlySet<RaftError["reason"]> = new Set(["notLeader", "transferring"]);
 
 /**
- * Only commands that were never proposed get `raft/no-leader`, which callers retry until there is a
- * leader.
+ * Converts a refusal by Raft into the error for the caller. Only commands that were never proposed
+ * get `raft/no-leader`, which callers retry until there is a leader.
  */
 export function errorOfRefusal(refusal: RaftError): RollcallError {
   if (!NEVER_PROPOSED.has(refusal.reason)) return requestRefused(refusal);

@@ -27,7 +27,7 @@ export interface DataplaneContext {
   readonly config: Pick<RuntimeConfig, "datacenter" | "connect">;
   readonly store: Store;
   readonly delegate: Delegate;
-  /** Undefined if access control is disabled. */
+  /** Resolves the tokens of calls. Undefined if access control is disabled. */
   readonly tokens: Pick<PermissionSource, "resolve"> | undefined;
   /** Whether the condition of this server allows stale reads of its store. */
   readonly usesOwnState: () => boolean;
@@ -35,12 +35,13 @@ export interface DataplaneContext {
   readonly readyServers: () => readonly KnownServer[];
   /** Returns an instance of the catalog; a proxy with the settings of config entries. */
   readonly findInstance: (node: string, id: string) => NodeService | undefined;
-  /** Undefined if DNS is disabled. */
+  /** Answers a DNS query. Undefined if DNS is disabled. */
   readonly answerDns: AnswerDns | undefined;
 }
 
 /**
- * Must precede each read of the store, without a wait between them.
+ * Refuses a call unless this server may answer from its own state. Call it before each read of the
+ * store, without a wait between the two.
  *
  * @throws {GrpcError} with the status after which a dataplane tries the next server
  */

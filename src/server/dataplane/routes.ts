@@ -30,7 +30,7 @@ import * as proto from "./dataplane-proto.ts";
 const FEATURES = [true, true, true, false].map((Supported, at) => ({ Name: at + 1, Supported }));
 /** Servers and roots change rarely, and the token of a stream must be checked again anyway. */
 const WATCH_EVERY_MS = 2000;
-/** By wire value. */
+/** The transport of a DNS query, indexed by the value of its field `Protocol`. */
 const TRANSPORTS = [undefined, "tcp", "udp"] as const;
 /** The zero time of Go, in seconds since 1970. */
 const ZERO_TIME_S = -62_135_596_800;

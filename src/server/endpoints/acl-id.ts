@@ -24,7 +24,8 @@ export function requireLookupId(id: string, noun: string, prefix = ""): void {
 }
 
 /**
- * Consul 1.8 has no such error: its reads return no record, and its deletes succeed.
+ * Throws Consul's error for an ACL record that does not exist. Does nothing while the cluster may
+ * have servers of Consul 1.8, whose reads return no record and whose deletes succeed.
  *
  * @throws {RollcallError} `request/forbidden`
  */
@@ -48,7 +49,7 @@ export interface NamedRecord {
   readonly ID: string;
   readonly Name: string;
 }
-/** Finds policies or roles. */
+/** The two ways to find a policy or a role. */
 export interface RecordLookup<T extends NamedRecord> {
   readonly byId: (id: string) => T | undefined;
   readonly byName: (name: string) => T | undefined;

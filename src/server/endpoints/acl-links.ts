@@ -118,7 +118,10 @@ function checkNodeIdentity(
   }
 }
 
-/** An identity without datacenters applies to all of them. */
+/**
+ * Merges the identities for the same service into one. An identity without datacenters applies to
+ * all of them.
+ */
 function mergeServiceIdentities(
   identities: readonly AclServiceIdentity[],
 ): readonly AclServiceIdentity[] | null {
@@ -146,7 +149,7 @@ function distinct<T extends object>(
 const sorted = <T>(records: readonly T[], nameOf: (record: T) => string): readonly T[] | null =>
   listOrNull(records.toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1)));
 
-/** Consul's servers store nil for an empty list. */
+/** Returns null for an empty list, because Consul's servers store nil in that case. */
 export const listOrNull = <T>(items: readonly T[]): readonly T[] | null =>
   items.length === 0 ? null : items;
 

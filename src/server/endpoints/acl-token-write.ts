@@ -99,7 +99,10 @@ function expirationOf(
   return { ExpirationTTL: 0, ExpirationTime: expiration };
 }
 
-/** Some fields cannot change after a token was created. */
+/**
+ * Checks the update of an existing token, and returns the token to store. Some fields, such as the
+ * secret, cannot change after a token was created.
+ */
 function updatedToken({ store, platform }: EndpointContext, given: AclToken): AclToken {
   const known = store.view().acl.token(given.AccessorID);
   const { AccessorID } = given;

@@ -7,7 +7,10 @@ import { refused, type RollcallError } from "../../errors/index.ts";
 import { createUuid, foldCase, ZERO_AGENT_TASK, type AgentTask } from "../../model/index.ts";
 import { afterRunningFor, type Clock, type Random } from "../../platform/index.ts";
 
-/** For an agent that can reach the servers, a task takes some milliseconds. */
+/**
+ * The time after which a task fails. An agent that can reach the servers needs only some
+ * milliseconds.
+ */
 const TIMEOUT_MS = 8000;
 
 interface AgentTasksOptions {
@@ -25,7 +28,7 @@ interface PendingTask {
 
 export class AgentTasks {
   readonly #options: AgentTasksOptions;
-  /** By ID, oldest first. */
+  /** The tasks that have no result yet, by ID, oldest first. */
   readonly #pending = new Map<string, PendingTask>();
 
   constructor(options: AgentTasksOptions) {

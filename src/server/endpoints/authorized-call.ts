@@ -103,9 +103,9 @@ export const accessContextOf = (
 });
 
 /**
- * A blocking query ends when its token is revoked. When it returns, the permissions are checked
- * again, since they may have changed meanwhile. If they have, the query is evaluated again: some
- * handlers select the readable records themselves.
+ * Runs an authorized blocking query, and ends it when its token is revoked. When the query returns,
+ * the permissions are checked again. If they have changed, the query is evaluated again, because
+ * some handlers select the readable records themselves.
  */
 async function waitAuthorized<M extends MethodName>(
   first: ResolvedToken,

@@ -67,7 +67,7 @@ export function queryHandler<A extends QueryOptions, T extends object>(
 }
 
 /**
- * Like `queryHandler`, for a query of nodes, services or checks. With `PeerName`, it can read
+ * Creates the handler of a query for nodes, services or checks. With `PeerName`, the query can read
  * nothing but the catalog of that peer.
  */
 export const catalogQueryHandler = <A extends PeerQuery, T extends object>(
@@ -168,7 +168,10 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   /** The result that has this query as a waiter. */
   #watched: CachedResult<object>;
   #timeout: TimerBucket | undefined;
-  /** Set while the query combines the changes of its `watchedTable`. */
+  /**
+   * The timer that delays the query's next evaluation, so that several changes of its
+   * `watchedTable` are combined. Undefined while there is no such delay.
+   */
   #delay: TimerBucket | undefined;
   #isDue = false;
 
@@ -221,7 +224,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     this.#context.platform.scheduler.add(this);
   }
 
-  /** Called at the timeout. */
+  /** Schedules the reply, because the query's wait time has ended. */
   expire(): void {
     this.#isDue = true;
     this.#context.platform.scheduler.add(this);
@@ -257,7 +260,10 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     this.#reject(this.#request.signal?.reason);
   }
 
-  /** A lower index, for example after a node was deleted, tells the caller to start over. */
+  /**
+   * Whether the query should return because its index has changed. A lower index counts too, for
+   * example after a node was deleted, because it tells the caller to start over.
+   */
   #hasNewIndex(): boolean {
     const { index } = this.#current;
     return index > this.#request.options.MinQueryIndex || index < this.#request.firstIndex;

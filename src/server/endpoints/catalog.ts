@@ -439,8 +439,9 @@ const nodeIndex = (indexes: IndexView, isKnown: boolean): number =>
   isKnown ? indexes.index(indexRow.nodes, indexRow.services) : 1;
 
 /**
- * The state machine copies the name and the tags of a service to each of its checks, and snapshots
- * contain the copies. So they count as part of the command that writes these services and checks.
+ * Refuses a write that would repeat too many bytes in its checks. The state machine copies the name
+ * and the tags of a service to each of its checks, and snapshots contain the copies. So they count
+ * as part of the command that writes these services and checks.
  *
  * @throws {LimitError}
  */

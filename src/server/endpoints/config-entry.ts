@@ -37,7 +37,10 @@ import { FilterCache, readableFilter } from "./list-options.ts";
 
 const filters = new FilterCache(CONFIG_ENTRIES["service-defaults"], (caller) => caller);
 
-/** As in Consul, a change of any entry ends the blocking queries for all of them. */
+/**
+ * The index of all queries for config entries. As in Consul, a change of any entry ends the
+ * blocking queries for all of them.
+ */
 const RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.configEntries),
 };
@@ -260,7 +263,10 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
       index: indexOf(Kind),
     };
   }),
-  /** Without the entries that follow from the intentions table of Consul 1.8. */
+  /**
+   * Lists the stored entries. Omits the entries that are derived from the intentions table of
+   * Consul 1.8.
+   */
   "ConfigEntry.ListAll": queryHandler(({ Kinds }) => ({
     cacheKey: cacheKeyOf("ConfigEntry.ListAll", ...(Kinds ?? [])),
     evaluate: ({ configEntries }) => {

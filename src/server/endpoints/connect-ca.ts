@@ -13,7 +13,8 @@ import { caOf, type EndpointContext, type Handlers } from "./handler.ts";
 /** The caller of every request without access control. */
 const ANYONE: ResolvedToken = { accessor: "", authorizer: MANAGE_ALL };
 /**
- * Only gateways send longer requests. Reading one can take 60 ms, and precedes the check of its
+ * The length of a certificate request above which the caller needs `service:write` on some service.
+ * Only gateways send longer requests. Parsing one can take 60 ms, and precedes the check of its
  * names.
  */
 const SHORT_REQUEST_CHARS = 16_384;

@@ -61,7 +61,10 @@ const compileChain = (view: ReadView, service: string, datacenter: string): Disc
 const leadsTo = ({ Targets }: DiscoveryChain, service: string): boolean =>
   Object.values(Targets ?? {}).some(({ Service }) => Service === service);
 
-/** The targets of the chains have no trust domain in their names. */
+/**
+ * Returns the services and the discovery chains that are exported to a peer. The targets of the
+ * chains have no trust domain in their names.
+ */
 export function exportsOf(view: ReadView, peer: string, datacenter: string): Exports {
   const names = namesByPeer(view).get(peer);
   if (names === undefined) return { services: [], chains: [] };

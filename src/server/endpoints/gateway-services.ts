@@ -56,9 +56,9 @@ export const destinationNames = (view: ReadView): readonly string[] =>
     .flatMap(({ Name, Destination }) => (Destination === null ? [] : [Name]));
 
 /**
- * The wildcard of an ingress gateway covers the services in the mesh that have the listener's
- * protocol. That of a terminating gateway covers destinations, and services with an instance that
- * is not native.
+ * Whether the wildcard of a gateway covers a service. For an ingress gateway, it covers the
+ * services in the mesh that have the listener's protocol. For a terminating gateway, it covers
+ * destinations, and services with an instance that is not mesh-native.
  */
 function isCovered(view: ReadView, wildcard: GatewayService, name: string): boolean {
   if (name === CONSUL_SERVICE) return false;
@@ -77,8 +77,8 @@ function isCovered(view: ReadView, wildcard: GatewayService, name: string): bool
 }
 
 /**
- * Consul also sets `service` for other gateways and for wildcards, but only if the service
- * registers after the entry was written.
+ * Adds `ServiceKind` to a service of a terminating gateway. Consul also sets the kind `service` for
+ * other gateways and for wildcards, but only if the service registers after the entry was written.
  */
 function withServiceKind(
   view: ReadView,
@@ -107,7 +107,7 @@ function oncePerProtocol<T>(compute: (wildcard: GatewayService) => T): typeof co
   };
 }
 
-/** Sorted by name and port. */
+/** Returns the services of an ingress or terminating gateway, sorted by name and port. */
 export function servicesOfGateway(view: ReadView, gateway: string): readonly GatewayService[] {
   view.dependOnCatalog();
   const { find } = view.configEntries;

@@ -71,7 +71,10 @@ export type Handlers<Prefix extends string> = {
 /** The part of a stamp that names the caller. */
 type Author = Partial<Pick<CommandStamp, "accessorId" | "source" | "isCallerUnknown">>;
 
-/** What the storage quota and the stamp cannot read from a command. */
+/**
+ * The facts about a write that the storage quota and the command's stamp need, and that the command
+ * itself lacks.
+ */
 export interface CommandOrigin extends Author {
   /** The command deletes by rewriting other records, and is always accepted. */
   readonly isDelete?: boolean;
@@ -97,7 +100,10 @@ export interface EndpointContext {
   readonly gates: Gates;
   /** "": the default policy of ACLs applies. */
   readonly defaultIntentionPolicy: "" | "allow" | "deny";
-  /** Set with `api_compatibility = "1.8"`, for replies that cannot be translated afterwards. */
+  /**
+   * Whether `api_compatibility` is "1.8". Handlers need this for replies that cannot be translated
+   * afterwards.
+   */
   readonly isLegacyApi?: boolean;
   readonly lockFences: Pick<LockFences, "isCurrent">;
   readonly lockQueues: LockQueues;
@@ -137,13 +143,16 @@ export interface EndpointContext {
     keys: readonly string[],
     ops?: readonly TxnOp[],
   ) => Promise<void> | undefined;
-  /** Undefined if access control is disabled. */
+  /** The parts that the handlers of ACL methods use. Undefined if access control is disabled. */
   readonly acl?: AclContext | undefined;
-  /** Undefined if the service mesh is disabled. */
+  /** The mesh's certificate authority. Undefined if the service mesh is disabled. */
   readonly ca?: CaContext | undefined;
-  /** Undefined if cluster peering is disabled. */
+  /** The parts that the handlers of peerings use. Undefined if cluster peering is disabled. */
   readonly peering?: PeeringContext | undefined;
-  /** Undefined if this server does not configure client agents. */
+  /**
+   * The parts that answer `auto_config` requests. Undefined if this server does not configure
+   * client agents.
+   */
   readonly autoConfig?: AutoConfigContext | undefined;
 }
 /** The mesh's certificate authority. */
@@ -225,7 +234,7 @@ export interface Leadership {
   /** RPC address of the leader, `host:port`; empty without a leader. */
   leader(): string;
   peers(): readonly string[];
-  /** See `Consensus.stateAgeMs`. */
+  /** The age of this server's state, in milliseconds. See `Consensus.stateAgeMs`. */
   stateAgeMs(): number;
   /** The Raft configuration as this server knows it. */
   servers(): readonly ServerState[];
@@ -240,7 +249,9 @@ export interface Leadership {
   removePeer(id: string): Promise<void>;
 }
 export interface Datacenters {
-  /** All known datacenters: this one first, then the nearest. */
+  /**
+   * Returns the names of all known datacenters: this one first, then the others from near to far.
+   */
   names(): readonly string[];
   /**
    * @throws {RollcallError} if no server of that datacenter responds, or the error of the one that
@@ -274,7 +285,7 @@ export function caOf({ ca }: EndpointContext): CaContext {
   return ca;
 }
 
-/** Consul's prefix for refused commands of keys and prepared queries. */
+/** The prefix that Consul gives the error of a refused command for keys or prepared queries. */
 export const APPLY_FAILED = "raft apply failed: ";
 
 /**

@@ -41,7 +41,10 @@ import type { HandlerContext } from "./handler.ts";
 const SCAN_BYTES_MAX = 16 * 1024 * 1024;
 const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 const GAPS_MAX = 1000;
-/** More keys of one request are shown by their common prefix. */
+/**
+ * The largest number of keys that are listed for one request. More keys are shown by their common
+ * prefix.
+ */
 const KEYS_MAX = 64;
 const CHANGES_PER_STEP = 1000;
 /** Times come from the clocks of several leaders, and so can decrease. */
@@ -52,7 +55,9 @@ export type Pause = () => Promise<void> | undefined;
 
 interface PageRequest {
   readonly context: HandlerContext;
-  /** Undefined without ACLs. */
+  /**
+   * The token whose permissions decide which changes are visible. Undefined if ACLs are disabled.
+   */
   readonly caller: ResolvedToken | undefined;
   readonly filter: HistoryFilter;
   readonly throughIndex: number;
@@ -238,7 +243,10 @@ class PageReader {
     return longer.startsWith(shorter) && caller?.authorizer.readableKeysUnder(longer).length !== 0;
   }
 
-  /** A change whose time is unknown can be in any period. */
+  /**
+   * Whether an entry matches the period and the author of the filter. A change whose time is
+   * unknown matches any period.
+   */
   #isSelected({ wallMs, author }: JournalEntry): boolean {
     const { SinceMs, UntilMs, Author } = this.#request.filter;
     if (wallMs > 0 && (wallMs < SinceMs || wallMs > (UntilMs || Infinity))) return false;

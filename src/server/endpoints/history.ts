@@ -57,7 +57,10 @@ export const listVersions: Handler<"KVS.Versions"> = async (context, args, signa
   return { value: { Versions }, meta };
 };
 
-/** A change has the time of a write, and the next change or the current entry has its value. */
+/**
+ * Reads the versions of a key from the history. A change records the time of a write, but the value
+ * that was written is in the next change or in the current entry.
+ */
 async function readVersions(
   history: History,
   name: string,

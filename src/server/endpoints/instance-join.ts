@@ -9,7 +9,9 @@ import type { ReadView, RecordChange, ServiceRecord, Tables } from "../state/ind
 export class InstanceJoin {
   readonly #view: ReadView;
   readonly #checksOfNodes = new Map<string, readonly HealthCheck[]>();
-  /** Each instance repeats the checks of its node. */
+  /**
+   * The number of node checks in the reply so far. Each instance repeats the checks of its node.
+   */
   #checkCount = 0;
 
   /** @param view must have recorded the dependencies of the instances; the join records none */

@@ -202,7 +202,10 @@ async function mutate(
   valueOf(await context.apply(intentionCommand(op, mutation)));
 }
 
-/** An entry that is too large already can be changed, but gets no further source or permissions. */
+/**
+ * Refuses a write that would make an entry too large, or that Consul's servers could not store. An
+ * entry that is too large already can be changed, but gets no further source or permissions.
+ */
 function requireWithinLimits(
   { gates, store }: Context,
   next: ServiceIntentions,

@@ -29,7 +29,7 @@ import {
   queryHandler,
 } from "./blocking-query.ts";
 
-/** As in Consul. */
+/** The largest number of manual virtual IPs of one service, as in Consul. */
 const MANUAL_IPS_PER_SERVICE = 8;
 
 const nodeFilters = new FilterCache(NodeInfo);
@@ -40,7 +40,10 @@ const index = (indexes: IndexView): number => indexes.index(...ROWS);
 const indexWithImports = (indexes: IndexView): number =>
   Math.max(index(indexes), indexes.importedIndex(...ROWS));
 
-/** A filter tests only the parts of nodes that the caller may read. */
+/**
+ * Returns the selection of nodes for a filter expression, and its cache key. The filter tests only
+ * the parts of nodes that the caller may read.
+ */
 function nodeSelection(Filter: string, caller: ResolvedToken | undefined) {
   const matches = nodeFilters.get(Filter, caller);
   const reader = Filter === "" ? undefined : partialReader(caller);

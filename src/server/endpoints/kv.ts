@@ -29,8 +29,8 @@ import { APPLY_FAILED, valueOf, type EndpointContext, type Handlers } from "./ha
 import { listVersions } from "./history.ts";
 
 /**
- * Each is an entry in the log. Without a limit, one write of the lock's key would repeat all
- * waiting writes.
+ * The largest number of attempts at a write that is fenced by a lock. Each attempt is an entry in
+ * the log. Without a limit, one write of the lock's key would repeat all waiting writes.
  */
 const FENCED_ATTEMPTS_MAX = 5;
 
@@ -155,7 +155,7 @@ export const kvHandlers: Handlers<"KVS"> = {
 /** Selects the keys that a caller may read. */
 interface KeyReader {
   readonly cacheKey: string;
-  /** Undefined if the caller may read all keys under the prefix. */
+  /** The keys that the caller may read. Undefined if these are all keys under the prefix. */
   readonly readable: ReadableKeys | undefined;
 }
 const READS_ALL: KeyReader = { cacheKey: "", readable: undefined };

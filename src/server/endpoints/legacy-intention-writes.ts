@@ -124,8 +124,8 @@ function requireKnown({ store }: Context, op: string, id: string): Intention {
 }
 
 /**
- * Unlike Consul's, this table has intentions with permissions. They follow the rules of config
- * entries.
+ * Checks an intention, and returns it in its stored form. Unlike Consul's table, ours has
+ * intentions with permissions, which follow the rules of config entries.
  */
 function normalize(context: Context, given: Intention): Intention {
   if (!given.Permissions?.length) return normalizeIntention(given);

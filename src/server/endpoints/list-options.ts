@@ -38,9 +38,10 @@ export class FilterCache {
     this.#schema = schema;
   }
   /**
-   * The result does not keep the compiled expression in memory: thousands of blocking queries can
-   * each have their own. Callers with different permissions do not share it: its remaining budget
-   * would tell one what the records of the other contain.
+   * Returns the predicate for a filter expression. The predicate does not keep the compiled
+   * expression in memory, because thousands of blocking queries can each have their own. Callers
+   * with different permissions do not share a compiled expression, because its remaining budget
+   * would tell one caller what the records of the other contain.
    *
    * @throws {RollcallError} with Consul's text for an invalid expression
    */

@@ -22,7 +22,7 @@ import type { RecordChange, StoreObserver, Tables } from "../state/index.ts";
 export type AcceptsFence = (fence: number, lowest: number, highest: number) => boolean;
 
 export class LockFences implements StoreObserver {
-  /** By key of a held lock: the lowest valid number. */
+  /** The lowest valid fencing number of each lock that is held, by its key. */
   readonly #lowest = new Map<string, number>();
   readonly #accepts: AcceptsFence;
 

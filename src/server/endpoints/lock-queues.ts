@@ -60,7 +60,7 @@ export class LockQueues {
 const NOT_ACQUIRED: LockReply = { IsAcquired: false, Fence: 0 };
 
 interface Place {
-  /** Undefined between two requests of the session. */
+  /** The session's request that waits now. Undefined between two of its requests. */
   request: WaitingRequest | undefined;
   /** Ends the request, or deletes the place if there is none. */
   timer: Disposable;
@@ -75,7 +75,7 @@ class LockQueue {
   readonly #key: string;
   /** Called after a place was deleted, with the number of the others. */
   readonly #onDelete: (leftCount: number) => void;
-  /** By session, in the order of their arrival. */
+  /** The places in the queue by session ID, in the order in which the sessions arrived. */
   readonly #places = new Map<string, Place>();
   /** Places that have a request. */
   #requestCount = 0;

@@ -28,7 +28,10 @@ const list = queryHandler(() => ({
   index: (indexes) => indexes.index(indexRow.peerings),
 }));
 
-/** Without any trust bundle, changes of config entries do not wake all sidecars. */
+/**
+ * Returns the index for a query of trust bundles. It is 0 until there is a bundle, so that changes
+ * of config entries do not wake all sidecars.
+ */
 const bundlesIndex = (indexes: IndexView): number =>
   indexes.index(indexRow.trustBundles) &&
   indexes.index(indexRow.trustBundles, indexRow.peerings, indexRow.configEntries);

@@ -140,8 +140,8 @@ async function write(
 }
 
 /**
- * A query without a name needs no permission, so it must not fill the log before the store refuses
- * it.
+ * Refuses a query that the state store would refuse, before it is proposed. A query without a name
+ * needs no permission, so anybody could otherwise fill the log with invalid ones.
  */
 function checkLikeStore({ store }: EndpointContext, query: PreparedQuery): void {
   try {

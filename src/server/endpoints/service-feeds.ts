@@ -25,7 +25,7 @@ import { NodeChanges } from "./instance-join.ts";
 import { TimerBuckets } from "./timer-buckets.ts";
 
 /**
- * After an event, a feed pauses for this long for each subscriber. The changes during the pause
+ * The pause of a feed after an event, for each of its subscribers. The changes during the pause
  * become one event. A delivery takes less than a tenth of this time, so a service that changes all
  * the time gets only a small part of a core.
  */
@@ -63,7 +63,7 @@ type Subject = Omit<FeedArgs, "Index">;
 interface Subscriber extends Job {
   readonly subject: Subject;
   readonly access: FeedAccess;
-  /** 0 until the first event. */
+  /** The index of the last event that the subscriber was sent, or 0 before the first one. */
   sentIndex: number;
   readonly leave: (end: FeedEnd) => void;
 }
@@ -109,7 +109,10 @@ export class ServiceFeeds implements StoreObserver, Disposable {
     this.#observation = context.store.observe(this);
   }
 
-  /** A server has no feeds until it is current. */
+  /**
+   * Records whether this server has caught up with the leader. A server that is behind ends all its
+   * feeds.
+   */
   setCurrent(isCurrent: boolean): void {
     this.#isCurrent = isCurrent;
     if (!isCurrent) this.#endAll("unavailable");

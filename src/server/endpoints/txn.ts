@@ -29,9 +29,12 @@ import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts
 import { metaOf, valueOf, withAuthor, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";
 
-/** More than agents accept from their clients. Each takes the leader several microseconds. */
+/**
+ * The largest number of operations in a transaction. It is more than agents accept from their
+ * clients. Each operation takes the leader several microseconds.
+ */
 const OPS_MAX = 1000;
-/** Each is an entry in the log. */
+/** The largest number of attempts at one transaction. Each attempt is an entry in the log. */
 const ATTEMPTS_MAX = 5;
 
 export const txnHandlers: Handlers<"Txn"> = {
@@ -258,7 +261,7 @@ function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string 
   return ANY_ADDRESSES.has(Service.Address) ? "Invalid service address" : undefined;
 }
 
-/** The default ID of a service or check is its name. */
+/** Fills in the defaults of an operation's service or check. A missing ID becomes the name. */
 function withDefaults(op: TxnOp): TxnOp {
   if (op.Service !== null && op.Service.Verb !== "get") {
     const service = withDefaultPort(op.Service.Service);

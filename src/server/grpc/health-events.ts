@@ -40,8 +40,8 @@ export function snapshotOf({ instances, index }: ServiceState): Frames {
 }
 
 /**
- * By the earlier list, then by the later one. An entry lives until the last subscriber has left the
- * earlier list.
+ * The encoded differences between two lists of instances, by the earlier list and then by the later
+ * one. An entry lives until the last subscriber has left the earlier list.
  */
 const differences = new WeakMap<
   Instances,

@@ -9,7 +9,7 @@ import { pause, type Clock, type Job, type Scheduler } from "../../platform/inde
 import type { ServiceState } from "../../rpc/index.ts";
 import { differenceOf, snapshotOf } from "./health-events.ts";
 
-/** Consul's agents accept no larger message. */
+/** The size of the largest event. Consul's agents accept no larger message. */
 const EVENT_MAX_BYTES = 8 * 1024 * 1024;
 const RATE_LIMIT_PAUSE_MS = 500;
 

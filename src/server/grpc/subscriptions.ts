@@ -21,7 +21,10 @@ import { newSnapshotToFollow } from "./health-events.ts";
 import { HealthFeed, RESET, sendChanges, type Sender } from "./health-feed.ts";
 import type { Subscription } from "./subscribe-proto.ts";
 
-/** By topic. Agents subscribe to the other topics only within a server. */
+/**
+ * The query that serves each topic, by the topic's number. Consul subscribes to its other topics
+ * only within a server.
+ */
 const METHODS = new Map([
   [1, "Health.ServiceNodes"],
   [2, "Health.ConnectNodes"],
@@ -38,7 +41,7 @@ export interface SubscriptionsOptions {
 
 export class Subscriptions implements StoreObserver {
   readonly #options: SubscriptionsOptions;
-  /** By the secret of their token, then by their query. */
+  /** The running feeds, by the secret of their token and then by their query. */
   readonly #feeds = new Map<string, Map<string, HealthFeed>>();
 
   constructor(options: SubscriptionsOptions) {

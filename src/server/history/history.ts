@@ -65,7 +65,7 @@ interface HistoryOptions {
   readonly log: AppliedLog;
   /** Name of this server. */
   readonly server: string;
-  /** Undefined for a server that stores nothing on disk. */
+  /** The server's data directory. Undefined for a server that stores nothing on disk. */
   readonly dataDir: string | undefined;
   /**
    * How long changes are kept. With 0, the history stays in memory and is never written to disk.

@@ -18,8 +18,8 @@ import { decodeEntries } from "./journal-format.ts";
 import type { Journal, Segment } from "./journal.ts";
 
 /**
- * If the disk has less free space, the files of the history are deleted, because the Raft log needs
- * the space more.
+ * The free space that the disk must keep. Below it, the files of the history are deleted, because
+ * the Raft log needs the space more.
  */
 const FREE_BYTES_MIN = 64 * 1024 * 1024;
 const FILE_NAME = /^([a-z]+)-(\d{16})-(\d+)-(\d+)\.journal$/;

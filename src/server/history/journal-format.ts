@@ -57,8 +57,9 @@ const FORMAT = 1;
  */
 const FORMAT_WITH_COUNTS = 2;
 /**
- * Each segment (file) counts how many of its bytes each ACL token or agent has caused. Only this
- * many of the largest counts are kept, to bound the memory.
+ * The largest number of writers for which a segment counts bytes. Each segment (file) counts how
+ * many of its bytes each ACL token or agent has caused, and keeps only the largest counts, to bound
+ * the memory.
  */
 const WRITERS_MAX = 16;
 const HEADER_BYTES = 8;

@@ -42,9 +42,9 @@ const MINUTE_SHARE = 1 / 2;
  */
 export const SEGMENT_AGE_SHARE = 1 / 16;
 /**
- * If changes arrive faster than `shrink` frees space, for example on a slow disk, a journal can
- * exceed its limits of size and of memory by this factor. Beyond that, `trim` deletes the oldest
- * segments.
+ * The factor by which a journal can exceed its limits of size and of memory if changes arrive
+ * faster than `shrink` frees space, for example on a slow disk. Beyond that, `trim` deletes the
+ * oldest segments.
  */
 const OVERRUN_FACTOR = 2;
 const WARNING_INTERVAL_MS = 3_600_000;

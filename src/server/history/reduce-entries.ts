@@ -12,9 +12,9 @@ import { writerOf, type QueuedEntry } from "./journal-format.ts";
  */
 export const SUMMARIZED = "a heavy writer's changes are known only by prefixes";
 /**
- * To save space, a list of changed names can be replaced by at most this many prefixes for each
- * kind of record. With a single prefix, changes under `a/` and `z/` would give the empty prefix,
- * and every key would seem to be affected.
+ * The largest number of prefixes that replace a list of changed names, for each kind of record.
+ * With a single prefix, changes under `a/` and `z/` would give the empty prefix, and every key
+ * would seem to be affected.
  */
 const PREFIXES_MAX = 8;
 const PREFIX_MAX_CHARS = 128;

@@ -25,9 +25,15 @@ const META_SUMMED_BYTES = 56;
 const BRANCH_PAGE = 1;
 const LEAF_PAGE = 2;
 const BUCKET_ELEMENT = 1;
-/** Far more than a page with the largest log entries. Limits the memory for a damaged header. */
+/**
+ * The size of the largest page that is read. It is far above a page with the largest log entries,
+ * and limits the memory that a damaged header can claim.
+ */
 const PAGE_BYTES_MAX = 64 * 1024 * 1024;
-/** Each branch has at least two children. */
+/**
+ * The depth at which a tree must contain a cycle. No real tree is that deep, because each branch
+ * has at least two children.
+ */
 const DEPTH_MAX = 64;
 const NO_KEY = Buffer.alloc(0);
 
@@ -47,7 +53,7 @@ type Page =
   | Readonly<{ kind: "leaf"; elements: readonly Pair[] }>
   | Readonly<{ kind: "branch"; elements: readonly Readonly<{ key: Buffer; child: number }>[] }>;
 
-/** All methods throw `wire/malformed` for a damaged file. */
+/** An open BoltDB file. All methods throw `wire/malformed` if the file is damaged. */
 export class BoltFile implements AsyncDisposable {
   readonly #path: string;
   readonly #file: DiskFile;
@@ -102,7 +108,10 @@ export class BoltFile implements AsyncDisposable {
     return this.#file[Symbol.asyncDispose]();
   }
 
-  /** Consul has only two buckets, which fit on one page. */
+  /**
+   * Returns the root page of a bucket. Only the top page is searched, because Consul has just two
+   * buckets, which fit on one page.
+   */
   async #rootOf(bucket: string): Promise<Page> {
     const top = await this.#readPage(this.#meta.root);
     const pairs = top.kind === "leaf" ? top.elements : [];

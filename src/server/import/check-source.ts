@@ -21,7 +21,7 @@ export interface CheckedSource {
   readonly lastIndex: number;
   /** The space that the entries need in Rollcall's log. */
   readonly sizeBytes: number;
-  /** Of the entries. */
+  /** A hash of all log entries that were checked. */
   readonly digest: string;
 }
 

@@ -22,7 +22,7 @@ export interface ConsulLog extends AsyncDisposable {
 export const damaged = (path: string, detail: string): RollcallError =>
   new RollcallError("wire/malformed", `${path} is damaged: ${detail}`);
 
-/** Unlike `Disk.open`, does not create a missing file. */
+/** Opens a file, and throws if it is missing. `Disk.open` would create it instead. */
 export async function openExisting(disk: Disk, path: string): Promise<DiskFile> {
   if ((await listNames(disk, dirname(path))).includes(basename(path))) return await disk.open(path);
   throw new RollcallError("wire/malformed", `${path} is missing`);

@@ -21,9 +21,9 @@ interface ConsulSnapshot extends Position {
   read(): AsyncIterable<Uint8Array>;
 }
 
-/** All reads throw `wire/malformed` for damaged files. */
+/** The opened Raft state of a Consul server. All reads throw `wire/malformed` for damaged files. */
 export interface ConsulSource extends AsyncDisposable {
-  /** Of the log store in use. */
+  /** The path of the log store that Consul used. */
   readonly path: string;
   readonly hardState: HardState;
   readonly transactionId: bigint;
@@ -113,8 +113,8 @@ async function openLog(
 export const isSnapshotName = (name: string): boolean => /^\d+-\d+-\d+$/.test(name);
 
 /**
- * Consul would use an older snapshot in place of a damaged one, although its log may no longer have
- * the entries between them.
+ * Opens Consul's newest snapshot, if there is one. Consul would use an older snapshot in place of a
+ * damaged one. We do not, because the log may no longer have the entries between the two.
  */
 async function findNewestSnapshot(
   { clock, disk }: Machine,

@@ -47,7 +47,10 @@ const NEW_WAL_NAME = "wal.tmp";
 const NEW_BACKUP_NAME = `${BACKUP_NAME}.tmp`;
 const MIB = 1024 * 1024;
 const BATCH_BYTES = MIB;
-/** For the last segment of the log, and the first writes of the server. */
+/**
+ * The free space that an import needs beyond its data: for the last segment of the log, and for the
+ * first writes of the server.
+ */
 const RESERVE_BYTES = 32 * MIB;
 
 const REPLACE_ADVICE =
@@ -73,7 +76,7 @@ export class DataDirImport {
   }
 
   /**
-   * Step 1.
+   * Checks that Consul has stopped, and that all its data can be imported (step 1).
    *
    * @throws {RollcallError} `config/invalid`
    */
@@ -160,7 +163,8 @@ export class DataDirImport {
   }
 
   /**
-   * Consul locks the BoltDB file of its log store.
+   * Refuses the import while Consul runs, which shows in a lock on the BoltDB file of its log
+   * store.
    *
    * @returns whether the answer is certain
    */
@@ -329,7 +333,10 @@ export class DataDirImport {
   }
 }
 
-/** The log repeats failed writes until it is closed. Then they fail with their cause. */
+/**
+ * Closes the log if the disk fails for too long. The log repeats failed writes until it is closed,
+ * and only then do they fail with their cause.
+ */
 function closeAfterOutage(wal: Wal, clock: Clock): Disposable {
   let timer: Disposable | undefined;
   const close = (): void => void wal[Symbol.asyncDispose]();

@@ -8,7 +8,7 @@ const LOG_INTERVAL_MS = 5000;
  * state.
  */
 const COLLECTION_INTERVAL_BYTES = 32 * 1024 * 1024;
-/** More than an entry needs in the log besides its bytes. */
+/** An upper bound for the space that an entry needs in the log besides its bytes. */
 const ENTRY_OVERHEAD_BYTES = 64;
 
 export const sizeOfEntry = ({ bytes }: WalEntry): number => bytes.length + ENTRY_OVERHEAD_BYTES;

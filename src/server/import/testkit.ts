@@ -226,7 +226,7 @@ function inMemory(writeFile: (write: WriteAt) => number): Buffer {
 }
 
 export interface LogOptions extends BoltOptions {
-  /** Default: 2, also for `voteTerm`. */
+  /** The current term to store. The default is 2, as it is for `voteTerm`. */
   readonly term?: number;
   readonly voteTerm?: number;
 }
@@ -302,7 +302,7 @@ export function encodeSegment(
   return Buffer.concat(parts);
 }
 
-/** All segments but the last are sealed. */
+/** Returns the files of a write-ahead log of Consul. All segments but the last are sealed. */
 export function walFiles(segments: readonly SegmentSpec[], options: LogOptions = {}): Files {
   const files: Record<string, Uint8Array> = {};
   let nextIndex = 1;

@@ -37,8 +37,8 @@ const COMMIT_FRAME = 3;
 const SECTOR_BYTES = 512;
 const READ_BYTES = 256 * 1024;
 /**
- * Consul writes at most 64 entries of about 512 KiB at once. Limits the memory for a damaged
- * length.
+ * The size of the largest batch that is read, which limits the memory that a damaged length can
+ * claim. Consul writes at most 64 entries of about 512 KiB at once.
  */
 const BATCH_BYTES_MAX = 128 * 1024 * 1024;
 const ZERO_TIME = "0001-01-01T00:00:00Z";
@@ -47,10 +47,10 @@ interface SegmentInfo {
   readonly ID: number;
   readonly BaseIndex: Index;
   readonly MinIndex: Index;
-  /** 0 in the last segment, which is not sealed. */
+  /** The index of the segment's last entry. It is 0 in the last segment, which is not sealed. */
   readonly MaxIndex: Index;
   readonly Codec: number;
-  /** Consul allocates this size when it creates the file. */
+  /** The size in bytes that Consul allocates when it creates the file. */
   readonly SizeLimit: number;
   readonly SealTime: string;
 }
@@ -171,7 +171,10 @@ class SegmentReader {
     return this.#window.subarray(offset - this.#windowStart, offset - this.#windowStart + count);
   }
 
-  /** The first batch starts at 0, and includes the header of the file. */
+  /**
+   * Reads the batch at an offset in the file. The first batch starts at 0, and includes the header
+   * of the file.
+   */
   async readBatch(start: number): Promise<Batch> {
     const payloads: [number, number][] = [];
     let at = Math.max(start, HEADER_BYTES);
@@ -222,7 +225,8 @@ class SegmentReader {
 }
 
 /**
- * A power loss can leave out any sector of a write, which then still has its zeros.
+ * Whether the bytes include a sector of zeros. A power loss can leave out any sector of a write,
+ * which then still has its zeros.
  *
  * @param offset of the bytes in the file
  */

@@ -62,11 +62,16 @@ export interface AclReplicatorOptions extends SourceWatch {
 export class AclReplicator implements Disposable {
   readonly #options: AclReplicatorOptions;
   readonly #stopping = new AbortController();
-  /** By type: the index of the primary datacenter up to which everything was written. */
+  /**
+   * The index of the primary datacenter up to which everything is replicated, for each type of
+   * record.
+   */
   readonly #indexes = { policies: 0, roles: 0, tokens: 0 };
-  /** By type: whether the last round of its loop succeeded. */
+  /** Whether the last round of replication succeeded, for each type of record. */
   readonly #isWorking = new Map<RecordType<unknown>["name"], boolean>();
-  /** Of all loops together, as in Consul. */
+  /**
+   * The last success and the last error. As in Consul, they cover all types of records together.
+   */
   #lastResults: Pick<AclReplicationStatus, "LastSuccess" | "LastError" | "LastErrorMessage">;
 
   constructor(options: AclReplicatorOptions) {
@@ -386,7 +391,7 @@ const ROLES: RecordType<AclRole> = {
   limits: commandLimits(AclRole),
 };
 
-/** Global tokens only. */
+/** The replication of tokens. Only global tokens are replicated. */
 const TOKENS: RecordType<AclToken> = {
   name: "tokens",
   list: async (call, options) => {

@@ -62,7 +62,8 @@ export function controlApiGateways(options: ControllerOptions): Disposable {
 }
 
 /**
- * A write has no effect if its entry has changed meanwhile.
+ * Binds the routes to their gateways, and writes the entries that this changes. A write has no
+ * effect if its entry has changed meanwhile.
  *
  * @throws {RollcallError} the last refusal, after all other writes
  */

@@ -348,7 +348,8 @@ function selectFailedNonpeers(
 }
 
 /**
- * Of several servers with one ID, selects the one that is alive: an old name can still be known.
+ * Returns the servers by their IDs. If several have the same ID, it prefers one that is alive,
+ * because the old name of a renamed server can still be known.
  */
 function indexById(servers: readonly KnownServer[]): ReadonlyMap<string, KnownServer> {
   const byId = new Map<string, KnownServer>();

@@ -118,8 +118,9 @@ function isCopy(stored: ConfigEntry, entry: ConfigEntry): boolean {
 }
 
 /**
- * The state store does not give a source another ID. Such a source was deleted in the primary
- * datacenter, so it is deleted here too.
+ * Returns the write that removes each source of intentions whose ID has changed. The state store
+ * does not give a source another ID. Such a source was deleted in the primary datacenter, so it is
+ * deleted here too.
  */
 function withoutReplacedSources(stored: ConfigEntry, entry: ConfigEntry): readonly Write[] {
   if (entry.Kind !== "service-intentions") return [];

@@ -19,7 +19,10 @@ import {
 } from "./replication-rounds.ts";
 
 const REPORT_INTERVAL_MS = 1000;
-/** As in Consul. A new leader knows all datacenters by then. */
+/**
+ * The interval at which the federation states of unknown datacenters are deleted, as in Consul. A
+ * new leader knows all datacenters by then.
+ */
 const PRUNE_INTERVAL_MS = 3_600_000;
 
 interface FederationStateOptions extends SourceWatch {
@@ -37,7 +40,7 @@ interface FederationStateOptions extends SourceWatch {
 type Round<T = void> = (signal: AbortSignal, waitMs: number) => Promise<T>;
 
 export interface FederationStateRoutines extends Disposable {
-  /** Of the replication; none in the primary datacenter. */
+  /** The gauges of the replication. The primary datacenter has none. */
   readonly gauges: readonly Gauge[];
 }
 
@@ -114,7 +117,10 @@ async function prune(options: FederationStateOptions, signal: AbortSignal): Prom
   }
 }
 
-/** Each round returns the index of the primary datacenter. */
+/**
+ * Returns a function that runs one round of the replication of federation states. Each round
+ * returns the index of the primary datacenter.
+ */
 function replication({
   config,
   tokens,

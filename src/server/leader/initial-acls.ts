@@ -45,8 +45,8 @@ export interface InitialAclsOptions {
 }
 
 /**
- * Only logs a record that conflicts with those of a restored snapshot: without a leader, nobody
- * could restore another one.
+ * Creates the missing ACL records. A conflict with the records of a restored snapshot is only
+ * logged, because without a leader nobody could restore another snapshot.
  */
 export async function createInitialAcls(options: InitialAclsOptions): Promise<void> {
   const isLegacy = !options.gates.isOpen("ACLs of Consul 1.16");
@@ -124,8 +124,8 @@ const replaceServerToken = ({ platform, apply }: InitialAclsOptions): Promise<vo
   );
 
 /**
- * The configured token also prevents a bootstrap over the API. A secret whose token was deleted
- * gets no token again.
+ * Creates the token for `acl.tokens.initial_management`, which also prevents a bootstrap over the
+ * API. A secret whose token was deleted gets no token again.
  */
 async function createManagementToken(
   options: InitialAclsOptions,

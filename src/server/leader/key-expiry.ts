@@ -14,7 +14,10 @@ import type { Store } from "../state/index.ts";
 const INTERVAL_MS = 250;
 /** Applying a transaction with this number of deletions takes a few milliseconds. */
 const BATCH_SIZE = 128;
-/** More expired keys than this are deleted by ranges. */
+/**
+ * The largest number of expired keys that are deleted one by one, in a transaction. More keys are
+ * deleted by ranges.
+ */
 const TRANSACTION_KEYS_MAX = 512;
 /** Keys of one command if they are neighbors. It is applied within about ten milliseconds. */
 const RANGES_WORK_MAX = 2048;

@@ -227,7 +227,10 @@ export class LeaderLoop implements AsyncDisposable {
     await this.#options.startRoutines(leadership.scope);
   }
 
-  /** A setting with its default value counts as not set. */
+  /**
+   * Warns if the configured autopilot settings differ from the stored ones, which take precedence.
+   * A setting with its default value counts as not set.
+   */
   #warnAboutAutopilot(stored: AutopilotConfig): void {
     const { initialAutopilot, logger } = this.#options;
     const ignored = (Object.keys(initialAutopilot) as (keyof AutopilotConfig)[]).filter(

@@ -75,14 +75,19 @@ export interface LeaderRoutinesOptions {
   readonly delegate: Delegate;
   /** Calls the listener whenever a server of the datacenter becomes alive in the WAN pool. */
   readonly onServerAlive: (datacenter: string, listener: () => void) => Disposable;
-  /** Undefined if the service mesh is disabled. */
+  /**
+   * The certificate authority that the leader maintains. Undefined if the service mesh is disabled.
+   */
   readonly ca: MaintainedCa | undefined;
   /** Does nothing after the migration, and while a server prevents it. */
   readonly migrateIntentions: () => Promise<void>;
   readonly verifier: Pick<Verifier, "startDaily" | "isWrong">;
   /** @throws {RollcallError} the store's error */
   readonly apply: (command: Command) => Promise<void>;
-  /** For replicated keys: their source can have more than this datacenter can store. */
+  /**
+   * Applies a command unless it exceeds the storage quota. Replicated keys need this, because their
+   * source can have more than this datacenter can store.
+   */
   readonly applyWithinQuota: (command: Command) => Promise<void>;
   /** Receives, for each follower that responds, the time since its last contact to this leader. */
   readonly onContact: (lastContactMs: number) => void;

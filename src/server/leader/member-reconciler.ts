@@ -31,7 +31,7 @@ export interface MemberReconcilerOptions {
   readonly meter: Meter;
   readonly store: Store;
   readonly datacenter: string;
-  /** This server's node name; it is never deregistered. */
+  /** This server's node name. The reconciler never deregisters that node. */
   readonly ownName: string;
   readonly apply: (command: Command) => Promise<void>;
   /** Returns all members, in any status. */

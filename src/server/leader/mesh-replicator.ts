@@ -49,7 +49,7 @@ export interface MeshReplicatorOptions extends SourceWatch {
    * and the mesh.
    */
   readonly token: () => string;
-  /** Whether datacenters control access. */
+  /** Whether replication needs a token, which it does if ACLs are enabled. */
   readonly needsToken: boolean;
   readonly isMeshEnabled: boolean;
   /** Handles calls for the primary datacenter. */
@@ -66,7 +66,10 @@ interface Round extends CopyContext {
   readonly blocking: Pick<QueryOptions, "MinQueryIndex" | "MaxQueryTimeMs">;
 }
 
-/** Without this check, the records that the token may not read would be deleted here. */
+/**
+ * Returns the answer unless ACLs have filtered it. Without this check, the records that the token
+ * may not read would be deleted here.
+ */
 function requireComplete<V extends object>(answer: Answer<V>): Answer<V> {
   if (answer.meta.IsFilteredByAcls !== true) return answer;
   throw refused(
@@ -85,8 +88,9 @@ async function replicateEntries(round: Round): Promise<number> {
 }
 
 /**
- * Each datacenter has either the table of Consul 1.8 or config entries, and all four combinations
- * work. This one migrates after the primary one.
+ * Runs one round of the replication of intentions. Each datacenter stores them either in the table
+ * of Consul 1.8 or in config entries, and all four combinations work. This datacenter migrates
+ * after the primary one.
  *
  * @returns the index of the primary datacenter
  */
@@ -138,8 +142,8 @@ export class MeshReplicator implements Disposable {
   }
 
   /**
-   * As in Consul, intentions count as config entries. Without the service mesh, their rounds are
-   * expected to fail.
+   * The gauges of the replication. As in Consul, intentions count as config entries. Their failures
+   * are ignored while the service mesh is disabled.
    */
   get gauges(): readonly Gauge[] {
     const states = this.states.filter(

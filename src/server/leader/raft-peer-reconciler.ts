@@ -24,7 +24,7 @@ export interface RaftPeerReconcilerOptions {
   readonly logger: Logger;
   readonly consensus: Consensus;
   readonly ownId: string;
-  /** All servers of the LAN pool that have not left. */
+  /** Returns all servers of the LAN pool that have not left. */
   readonly servers: () => readonly KnownServer[];
   /** Removes a peer if that is safe; otherwise returns the reason against it. */
   readonly remove: (id: string) => Promise<string | undefined>;

@@ -20,7 +20,7 @@ const WAIT_AFTER_PAUSE_MS = 2000;
  */
 export const CONSISTENT_QUERY = { ...DEFAULT_QUERY, Consistency: "consistent" } as const;
 
-/** For duties that need another datacenter. */
+/** Lets a duty that needs another datacenter learn when that datacenter has a live server again. */
 export interface SourceWatch {
   /** Calls the listener whenever a server of that datacenter becomes alive. Default: never. */
   readonly onSourceAlive?: ((listener: () => void) => Disposable) | undefined;

@@ -23,7 +23,7 @@ import type { Gates } from "../feature-gates.ts";
 import { aclCommand, type Store } from "../state/index.ts";
 
 const PERIOD_MS = 1000;
-/** Tokens in one command. */
+/** The largest number of tokens in one log command. */
 const BATCH_SIZE = 512;
 
 export interface TokenMaintenanceOptions {
@@ -124,7 +124,10 @@ export class TokenMaintenance implements Disposable {
     }
   }
 
-  /** The policy has the token's accessor as its ID, so that a repetition creates no second one. */
+  /**
+   * Converts a legacy token, and moves its rules into a policy of their own. The policy has the
+   * token's accessor as its ID, so that a repetition creates no second policy.
+   */
   async #convertLegacy(token: AclToken): Promise<void> {
     const { logger, apply } = this.#options;
     const { AccessorID: ID, Description } = token;
@@ -157,7 +160,10 @@ function* batchesOf<T>(items: readonly T[]): Generator<readonly T[]> {
   }
 }
 
-/** A legacy management token gets the policy with the same permissions. */
+/**
+ * Returns a legacy token with an accessor. A legacy management token also gets the policy
+ * `global-management`, which has the same permissions.
+ */
 function upgrade(token: AclToken, accessor: string): AclToken {
   const AccessorID = token.SecretID === ANONYMOUS_SECRET ? ANONYMOUS_ACCESSOR_ID : accessor;
   const hasPolicies = (token.Policies ?? []).length > 0;

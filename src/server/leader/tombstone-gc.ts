@@ -14,7 +14,10 @@ export class TombstoneGc implements Disposable {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #reap: (upToIndex: number) => Promise<void>;
-  /** By expiry, rounded up to the granularity: the highest index of its tombstones. */
+  /**
+   * The scheduled collections, by their time rounded up to the granularity. Each has the highest
+   * index of the tombstones that expire then.
+   */
   readonly #slots = new Map<number, { index: number; readonly timer: Disposable }>();
   /**
    * The highest index of expired tombstones that this server has not reaped; 0 if there are none.

@@ -21,7 +21,10 @@ export interface Authenticator {
    *   respond
    */
   authenticate(bearerToken: string): Promise<Identity>;
-  /** Only for types whose logins use the browser. */
+  /**
+   * The steps of a login in the browser. Only the types of auth methods that use a browser have
+   * them.
+   */
   readonly browser?: BrowserLogin;
 }
 

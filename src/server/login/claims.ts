@@ -15,7 +15,7 @@ export interface Claims {
   readonly exp: number;
   readonly nbf: number;
   readonly iat: number;
-  /** All claims, also those above. */
+  /** All claims of the token, including those that have their own fields above. */
   readonly all: Readonly<Record<string, unknown>>;
 }
 
@@ -57,7 +57,7 @@ export function parseClaims(payload: string): Claims {
 const invalidClaim = (name: string, expected: string): Error =>
   refused(`failed to unmarshal claims: ${name} is not ${expected}`);
 
-/** In seconds. */
+/** The tolerances for the times in a token, in seconds. */
 interface Leeways {
   readonly expiration: number;
   readonly notBefore: number;

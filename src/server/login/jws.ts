@@ -24,8 +24,8 @@ export const CONFIGURABLE_ALGORITHMS: ReadonlySet<string> = new Set(
   ["RS", "PS", "ES"].flatMap((family) => [256, 384, 512].map((bits) => `${family}${bits}`)),
 );
 /**
- * Without `none` and the symmetric algorithms, so a public key is never used as a shared secret
- * (RFC 8725 §2.1).
+ * The accepted signature algorithms. They exclude `none` and the symmetric algorithms, so a public
+ * key is never used as a shared secret (RFC 8725 §2.1).
  */
 const OPTIONS = { algorithms: [...CONFIGURABLE_ALGORITHMS, "EdDSA"] };
 

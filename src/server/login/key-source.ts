@@ -113,7 +113,7 @@ export interface IssuerMetadata {
   readonly readsSecretInBody: boolean;
 }
 
-/** An OpenID Connect issuer. */
+/** An OpenID Connect issuer, whose metadata and public keys are fetched on demand and cached. */
 export class Issuer {
   readonly #metadata: CachedDocument<IssuerMetadata>;
   readonly keys: RemoteKeys;

@@ -39,7 +39,10 @@ interface OpenMethod {
 
 export class Logins {
   readonly #platform: LoginPlatform;
-  /** By the record of the state store, which a change replaces. */
+  /**
+   * The auth methods that are ready for logins, by their record in the state store. A change
+   * replaces that record, so the method is then opened again.
+   */
   readonly #open = new WeakMap<LoginSettings, OpenMethod>();
 
   constructor(platform: LoginPlatform) {

@@ -55,7 +55,10 @@ const CONSTANTS: ReadonlyMap<string, string> = new Map([
   ["partition", "default"],
 ]);
 
-/** As in Consul, the variable is in lower case. */
+/**
+ * Replaces the variables in a claim assertion. As in Consul, the node name is inserted in lower
+ * case.
+ */
 const insertNode = (assertion: string, node: string): string =>
   assertion.replace(
     VARIABLE,

@@ -33,7 +33,9 @@ const decode = jsonDecoder(OidcState, { unknown: "refuse" });
 const ALGORITHM = "aes-256-gcm";
 const IV_BYTES = 12;
 const TAG_BYTES = 16;
-/** Providers refuse long URLs. */
+/**
+ * The length of the longest `state` parameter. It is limited because providers refuse long URLs.
+ */
 const STATE_MAX_CHARS = 2048;
 
 /** A state belongs to one auth method. */

@@ -23,7 +23,7 @@ import { openState, sealState, type OidcState } from "./oidc-state.ts";
 import { requestProvider } from "./provider.ts";
 import { mappingFault, textOf, textsOf, type Settings } from "./settings.ts";
 
-/** From the request for the URL until the callback. */
+/** The time that a login may take, from the request for the URL until the callback. */
 const LOGIN_MAX_MS = 10 * 60_000;
 const REASON_MAX_CHARS = 100;
 
@@ -42,7 +42,7 @@ const SETTINGS: ReadonlySet<string> = new Set([
   "JWTSupportedAlgs",
   "ClaimMappings",
   "ListClaimMappings",
-  /** Has no effect: tokens and claims are never logged. */
+  /** This setting is accepted but has no effect, because tokens and claims are never logged. */
   "VerboseOIDCLogging",
 ]);
 

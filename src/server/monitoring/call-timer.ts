@@ -16,8 +16,8 @@ interface CallTimerOptions extends Timing {
 }
 
 /**
- * The metric has many label sets. So, as in Consul, only a rule of `telemetry.prefix_filter` with
- * its whole name enables it.
+ * Wraps a delegate so that it measures the duration of each call. The metric has many label sets.
+ * So, as in Consul, only a rule of `telemetry.prefix_filter` with its whole name enables it.
  */
 export function timeCalls(options: CallTimerOptions, next: Delegate): Delegate {
   const { clock, meter, config, isLeader } = options;

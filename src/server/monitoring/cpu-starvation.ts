@@ -5,12 +5,15 @@
 import { everyAligned, type Clock, type Host, type Logger } from "../../platform/index.ts";
 
 const INTERVAL_MS = 5000;
-/** One pause of the process, as by SIGSTOP, looks the same for a single interval. */
+/**
+ * The number of consecutive intervals after which the server counts as starved. One interval is not
+ * enough, because a pause of the process, as by SIGSTOP, looks the same.
+ */
 const INTERVALS_MIN = 2;
 const BUSY_RATIO_MIN = 0.9;
 /**
- * Of one core. A server that is only overloaded by requests gets much more, so callers cannot cause
- * this.
+ * The share of one core below which a busy server counts as starved. A server that is only
+ * overloaded by requests gets much more, so callers cannot cause this.
  */
 const CPU_RATIO_MAX = 0.05;
 

@@ -78,8 +78,8 @@ function leaderGauges({ routines, backups, verifier, metrics }: GaugeSources): r
 }
 
 /**
- * Only the leader checks the logs of the servers. On the others, a server is healthy if it is alive
- * and there is a leader.
+ * Returns the gauges of autopilot. Only the leader checks the logs of the servers. On the others, a
+ * server counts as healthy if it is alive and there is a leader.
  */
 function autopilotGauges({
   consensus: { isLeader, leader, condition },
@@ -151,7 +151,7 @@ export function meshExpiries(
   return { rootS: secondsUntil(rootEndMs), signingS: secondsUntil(signingEndMs) };
 }
 
-/** A damaged certificate counts as expired. */
+/** Returns when a certificate expires. A damaged certificate counts as expired. */
 function endOf(pem: string): number {
   try {
     return parseValidity(new X509Certificate(pem).validTo);

@@ -296,8 +296,8 @@ export function timeTransport(transport: Transport, timing: Timing): Transport {
 type SentRpcMetrics = ReturnType<typeof sentRpcMetrics>;
 
 /**
- * Consul reports each metric of a follower twice: with its ID in a label, and with its ID in the
- * name.
+ * The names of a metric of one follower. Consul reports it twice: with the follower's ID in a
+ * label, and with that ID in the name.
  */
 interface PeerMetric {
   readonly name: string;

@@ -25,14 +25,17 @@ export interface Resource {
 }
 
 export interface Content {
-  /** Undefined while the peer must keep what it has. */
+  /**
+   * The encoded resource. Undefined while nothing should be sent, so that the peer keeps the
+   * version that it has.
+   */
   readonly bytes: Uint8Array | undefined;
   /** Changes whenever the resource must be sent again. */
   readonly version: string;
 }
 
 export interface ExportPlan {
-  /** Of the exported services. */
+  /** The names of the services that the peer may use, sorted. */
   readonly names: readonly string[];
   /** The list of names comes first. */
   readonly resources: readonly Resource[];
@@ -150,8 +153,8 @@ function peerMetaOf(
 }
 
 /**
- * The version contains the indexes. A node or an instance can get another name, which deletes it at
- * the peer, and then its former one again.
+ * Encodes the instances of a service. The version covers their Raft indexes too, because a node or
+ * an instance can get another name, which deletes it at the peer, and then its former name again.
  */
 function instancesContent(instances: readonly CheckServiceNode[]): Content {
   const Items = instances.map((instance) => toInstanceMessage(withOverallCheck(instance)));

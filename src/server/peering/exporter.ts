@@ -19,16 +19,16 @@ interface Tracked extends ResultWaiter {
 }
 
 export class Exporter implements Disposable {
-  /** Of the services that are exported. */
+  /** The names of the services that are exported to the peer. */
   names: readonly string[] = [];
   readonly #store: Store;
   readonly #readPlan: () => CachedResult<ExportPlan>;
   readonly #waiter: ResultWaiter;
   readonly #types = new Set<string>();
   #plan: CachedResult<ExportPlan> | undefined;
-  /** By cache key. */
+  /** The resources that the exporter watches for changes, by their cache keys. */
   #tracked = new Map<string, Tracked>();
-  /** In the order of their turns. */
+  /** The resources that may have changed, in the order in which they will be evaluated. */
   readonly #changed = new Set<Tracked>();
 
   /** @param wake called while a command commits, if `next` may have a result now */
@@ -52,7 +52,7 @@ export class Exporter implements Disposable {
   }
 
   /**
-   * Evaluates one resource.
+   * Evaluates the next resource that may have changed, and returns its update.
    *
    * @returns "unchanged" if the peer has it; undefined if no other one has changed
    */

@@ -21,12 +21,13 @@ import { gatewaysToDial, type PeeringServer } from "./peering-server.ts";
 import { toTimestamp } from "./peering-writes.ts";
 
 /**
- * Only the peer's leader accepts the stream. A round tries all addresses, and that of a load
- * balancer this often.
+ * The least number of attempts in one round of dialing. Only the peer's leader accepts the stream,
+ * so a round tries all addresses, and a single address, such as that of a load balancer, this
+ * often.
  */
 const ROUND_MIN_ATTEMPTS = 3;
 const BACKOFF = { firstMs: 250, maxMs: 8000 };
-/** After a stream that has lasted this long, the backoff restarts. */
+/** The time for which a stream must have lasted so that the backoff restarts. */
 const STABLE_MS = 5000;
 
 export class PeerLink implements Disposable {
@@ -169,8 +170,8 @@ export class PeerLink implements Disposable {
   }
 
   /**
-   * A peering that the peer has ended stays, so that operators see why its services have
-   * disappeared.
+   * Ends the stream, and deletes all records that were imported from the peer. A peering that the
+   * peer has ended stays, so that operators see why its services have disappeared.
    */
   async #deleteImports(signal: AbortSignal): Promise<void> {
     const { platform, store, apply, logger } = this.#server;

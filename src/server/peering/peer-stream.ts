@@ -23,8 +23,8 @@ const HEARTBEAT_MS = 15_000;
 /** The stream ends after this many heartbeats of this side without any message of the peer. */
 const SILENT_HEARTBEATS = 3;
 /**
- * After a failed import, the stream ends after this many heartbeats. The next one receives all
- * resources again.
+ * The number of heartbeats after a failed import at which the stream is ended. The next stream
+ * receives all resources again.
  */
 const RESYNC_HEARTBEATS = 4;
 /** Changes within this time are sent together. */
@@ -33,10 +33,10 @@ const EXPORT_DELAY_MS = 20;
 const WINDOW_BYTES = 256 * 1024;
 /** The memory of a message, besides its bytes. */
 const MESSAGE_BYTES = 512;
-/** For the peer to read the last message of a deleted peering. */
+/** The time that the peer gets to read the last message of a deleted peering. */
 const TERMINATE_WITHIN_MS = 3000;
 const UPSERT = 1;
-/** A status of gRPC. */
+/** The status code `INTERNAL` of gRPC. */
 const INTERNAL = 13;
 const TYPES: readonly string[] = Object.values(RESOURCE_TYPE);
 
@@ -51,7 +51,7 @@ export interface Transport {
 export interface StreamStatus {
   /** Whether the current stream has received a message. */
   isConnected: boolean;
-  /** Whether it has failed to import or to export a resource. */
+  /** Whether the stream has failed to import or to export a resource. */
   hasFailure: boolean;
   imported: readonly string[];
   exported: readonly string[];

@@ -22,7 +22,7 @@ import { isSecret, write } from "./peering-writes.ts";
 
 export class PeeringDuty implements Disposable {
   readonly #server: PeeringServer;
-  /** By the ID of the peering. */
+  /** The link of each peering, by the ID of the peering. */
   readonly #links = new Map<string, PeerLink>();
 
   constructor(server: PeeringServer) {

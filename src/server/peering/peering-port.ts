@@ -17,12 +17,18 @@ import { STREAM_RESOURCES } from "./peer-stream-proto.ts";
 import { handleStream, type PeeringDuty } from "./peering-duty.ts";
 import type { PeeringServer } from "./peering-server.ts";
 
-/** Before it is authenticated, a caller sends only an ID and a secret. */
+/**
+ * The size of the largest request from a caller that is not authenticated yet. Such a caller sends
+ * only an ID and a secret.
+ */
 const REQUEST_MAX_BYTES = 4096;
 const CALLS_PER_CONNECTION = 8;
 /** The share of its lifetime after which a certificate is renewed. */
 const RENEW_AFTER = 0.5;
-/** Anybody can start handshakes. */
+/**
+ * The time for which a failure is remembered. Anybody can start handshakes, so not each of them may
+ * cause a new attempt.
+ */
 const RETRY_MS = 1000;
 
 export interface PeeringPortOptions extends CounterpartOptions {

@@ -19,7 +19,10 @@ import type { IpAddress } from "../../platform/index.ts";
 
 const PeeringToken = struct("PeeringToken", {
   CA: list(text()),
-  /** They replace the addresses of the servers, for example with that of a load balancer. */
+  /**
+   * Addresses that the operator has given in place of those of the servers, such as the address of
+   * a load balancer.
+   */
   ManualServerAddresses: list(text()),
   ServerAddresses: list(text()),
   ServerName: text(),
@@ -69,7 +72,7 @@ function withPrefix<T>(prefix: string, parse: () => T): T {
 }
 
 /**
- * The host can be a name.
+ * Parses the `host:port` of a peer's server. The host can be a name.
  *
  * @throws {RollcallError} `request/refused`
  */

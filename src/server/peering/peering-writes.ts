@@ -38,7 +38,10 @@ import { decodeToken, encodeToken, parseAddress } from "./peering-token.ts";
 
 /** A label of DNS, in lower case. */
 const PEER_NAME = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
-/** Each address is tried at least once. Mesh gateways get their route to the peer meanwhile. */
+/**
+ * The time for which the exchange of secrets is retried, while mesh gateways get their route to the
+ * peer. Each address is tried at least once.
+ */
 const EXCHANGE_WITHIN_MS = 4000;
 const EXCHANGE_RETRY_MS = 150;
 /** The peer can be waiting for a leader. */
@@ -121,8 +124,8 @@ function ownIdentity({ store, config }: PeeringServer): { ServerName: string; CA
 }
 
 /**
- * A further token replaces the former one. An established stream continues until the peer uses the
- * new token.
+ * Creates a peering token, which replaces any earlier token of the peering. An established stream
+ * continues until the peer uses the new token.
  */
 async function generateToken(
   server: PeeringServer,
@@ -157,8 +160,8 @@ async function generateToken(
 }
 
 /**
- * A terminated peering keeps the secrets of the former peer. Only an exchange replaces them, so
- * this makes one that no peer sees.
+ * Replaces the secrets that a terminated peering has kept from its former peer. Only an exchange
+ * replaces secrets, so this writes the steps of an exchange that no peer sees.
  */
 async function revokeSecrets(server: PeeringServer, PeerID: string): Promise<void> {
   const [EstablishmentSecret, Secret] = [newId(server), newId(server)];

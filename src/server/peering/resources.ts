@@ -15,12 +15,15 @@ import {
 const PREFIX = "type.googleapis.com/hashicorp.consul.internal";
 
 export const RESOURCE_TYPE = {
-  /** All instances of one service. */
+  /** The resource that contains all instances of one service. */
   instances: `${PREFIX}.peerstream.ExportedService`,
   /** The names of all exported services. The importer deletes the others. */
   names: `${PREFIX}.peerstream.ExportedServiceList`,
   roots: `${PREFIX}.peering.PeeringTrustBundle`,
-  /** Only the dialer subscribes to them. */
+  /**
+   * The resource that contains the addresses of the servers. Only the dialing cluster subscribes to
+   * it.
+   */
   addresses: `${PREFIX}.peering.PeeringServerAddresses`,
 } as const;
 

@@ -11,8 +11,8 @@ import type { StorageDemand, Tables } from "../state/index.ts";
 
 export class ReserveShares {
   /**
-   * By the key of the record in its table. A record costs at most its size, also if its lock is
-   * taken again and again.
+   * The writer that is charged for each record, and the amount, by the key of the record in its
+   * table. A record costs at most its size, even if its lock is taken again and again.
    */
   readonly #charges = new Map<string, Readonly<{ writer: string; bytes: number }>>();
   readonly #bytesByWriter = new Map<string, number>();
@@ -63,7 +63,7 @@ export class ReserveShares {
     for (const name of this.#charges.keys()) this.#refund(name);
   }
 
-  /** Returns the refunded bytes. */
+  /** Cancels the charge for a record, and returns the number of refunded bytes. */
   #refund(name: string): number {
     const { writer = "", bytes = 0 } = this.#charges.get(name) ?? {};
     this.#charges.delete(name);

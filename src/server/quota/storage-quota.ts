@@ -58,7 +58,10 @@ interface StorageQuotaOptions {
   readonly logger: Logger;
   readonly store: Store;
   readonly memoryLimitBytes: number;
-  /** Without ACLs, any text is a token. */
+  /**
+   * Whether ACLs are enabled. Without them, a caller can send any text as its token, so tokens do
+   * not identify writers.
+   */
   readonly hasAcls: boolean;
   /** Returns `limits.storage_max_bytes`; 0 for the default. */
   readonly configuredBytes: () => number;
@@ -73,8 +76,8 @@ export class StorageQuota {
   /** The size of the commands that were accepted, but are not applied yet. */
   #pendingBytes = 0;
   /**
-   * Like `#pendingBytes`, but without what the commands replace: large updates in flight must not
-   * block the reserve.
+   * The net growth of the state by the commands in flight. Unlike `#pendingBytes`, it excludes the
+   * data that they replace, so that large updates in flight do not block the reserve.
    */
   #pendingGrowthBytes = 0;
   /** The overdraft that denials have used. */

@@ -69,8 +69,8 @@ export class DatacenterRouter implements Disposable {
   }
 
   /**
-   * This server's datacenter, then the others by the median round-trip time to their servers
-   * (estimated from network coordinates), then by name.
+   * The names of all datacenters: this server's first, then the others by the median round-trip
+   * time to their servers (estimated from network coordinates), then by name.
    */
   get names(): readonly string[] {
     const { own, coordinates } = this.#options;

@@ -20,8 +20,8 @@ import type { Consensus } from "../consensus/consensus.ts";
 import type { Store } from "../state/index.ts";
 
 /**
- * While blocking queries wait, the server asks the leader for a read index at this interval. These
- * requests also make the leader send each new commit index without delay.
+ * The interval at which a follower asks the leader for a read index while blocking queries wait.
+ * These requests also make the leader send each new commit index without delay.
  */
 const READ_INDEX_MS = 1000;
 
@@ -49,10 +49,10 @@ export class LocalReads {
   #blockingCount = 0;
   #timer: Disposable | undefined;
   /**
-   * While blocking queries wait, this follower asks the leader for its commit index every second.
-   * This object receives the outcome of the next such request: the Raft index that this server has
-   * then applied, and the time. Both are Infinity until then. A query that keeps the object can
-   * later check that its result is not stale. Undefined unless the previous request succeeded.
+   * The outcome of this follower's next periodic request for a read index: the Raft index that it
+   * has then applied, and the time. Both are Infinity until then. A blocking query that keeps this
+   * object can later check that its result is not stale. Undefined unless the previous request
+   * succeeded.
    */
   #nextRequest: { index: number; appliedAt: number } | undefined;
 

@@ -26,14 +26,14 @@ const META = "meta.json";
 const STATE = "state.bin";
 const SUMS = "SHA256SUMS";
 /**
- * Each part waits for the thread pool twice: to be compressed or decompressed, and to be written.
- * Node's default is 16 KB.
+ * The size of the parts in which an archive is compressed and decompressed. It is far above Node's
+ * default of 16 KB, because each part waits for the thread pool twice: for zlib, and to be written.
  */
 const PART_BYTES = 256 * 1024;
 
 export interface ArchiveContent {
   readonly meta: SnapshotMetaJson;
-  /** `meta.Size` bytes. */
+  /** The encoded state, which must have exactly `meta.Size` bytes. */
   readonly state: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
   /** Modification time of the files, in milliseconds since 1970. */
   readonly nowMs: number;
@@ -207,7 +207,10 @@ async function readTar(tar: ByteSource, state: StateSink): Promise<SnapshotMetaJ
 
 const READ_ERROR = "failed reading snapshot: ";
 const TRUNCATED = `${READ_ERROR}unexpected EOF`;
-/** Consul's prefixes instead of `READ_ERROR` for errors within a file. */
+/**
+ * The prefixes that Consul uses instead of `READ_ERROR` for an error within a file, by the name of
+ * the file.
+ */
 const FILE_READ_ERRORS: Readonly<Record<string, string>> = {
   [META]: "failed to read snapshot metadata: ",
   [STATE]: "failed to read or write snapshot data: ",

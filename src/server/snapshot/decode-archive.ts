@@ -31,7 +31,8 @@ export async function decodeArchive<T>(
 }
 
 /**
- * After an invalid byte, ignores the rest of the state: the archive's checksum is still verified.
+ * A sink that decodes the state as it arrives. After an invalid byte, it ignores the rest, so that
+ * the archive's checksum is still verified.
  */
 class StateDecoder<T> implements StateSink {
   readonly #copy: StateSink | undefined;

@@ -127,8 +127,8 @@ const NO_RESET: BootstrapReset = {
 };
 
 /**
- * The operator writes the index from the error text into this file (Consul docs: "Reset the ACL
- * system").
+ * Returns access to the file that allows another ACL bootstrap. The operator writes the index from
+ * the error text into it (Consul docs: "Reset the ACL system").
  */
 function resetFile({ platform, config }: ServerSetup): BootstrapReset {
   const path = join(config.dataDir, "acl-bootstrap-reset");

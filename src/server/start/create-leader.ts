@@ -40,7 +40,7 @@ export interface Leader {
   readonly bootstrapConfigEntries: () => Promise<void>;
 }
 
-/** The caller starts the loop, and disposes of it. */
+/** Creates the leader loop and its duties. The caller starts the loop, and disposes of it. */
 export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader {
   const { platform, logger, meter, config, currentConfig, nodeId, lookup, pool } = setup;
   const { store, quota, raft, writes, rpc, delegate, ca, verifier, backups } = options;

@@ -227,9 +227,9 @@ export async function bootstrapCluster(
 }
 
 export interface Writes {
-  /** For the leader's own writes, which the storage quota never refuses. */
+  /** Applies a command without checking the storage quota. The leader's own writes use this. */
   readonly apply: EndpointContext["apply"];
-  /** For the data of clients. */
+  /** Applies a command unless it exceeds the storage quota. The writes of clients use this. */
   readonly applyWithinQuota: EndpointContext["apply"];
   /** @throws {RollcallError} the store's error */
   readonly applyOrThrow: (command: Command) => Promise<void>;

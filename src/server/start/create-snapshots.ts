@@ -25,7 +25,7 @@ interface SnapshotsOptions {
   readonly wan: Wan;
   readonly quota: StorageQuota;
   readonly leaderLoop: LeaderLoop;
-  /** Undefined if access control is disabled. */
+  /** Resolves the tokens of requests. Undefined if access control is disabled. */
   readonly tokens: ServerPermissions | undefined;
 }
 

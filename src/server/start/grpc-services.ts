@@ -21,7 +21,7 @@ interface GrpcServicesOptions {
   readonly answerDns: AnswerDns | undefined;
   readonly delegate: Delegate;
   readonly requestLimits: RequestLimits;
-  /** Undefined if access control is disabled. */
+  /** Resolves the tokens of calls. Undefined if access control is disabled. */
   readonly tokens: ServerPermissions | undefined;
 }
 

@@ -43,13 +43,13 @@ export interface ServerOptions {
    * server creates its own recorder.
    */
   readonly recorder?: CallRecorder;
-  /** Default: no TLS. */
+  /** The TLS of RPC connections. By default, they are not encrypted. */
   readonly tls?: RpcTls;
   /**
    * Returns the certificates of the port for RPC, for the report of their expiry. Default: none.
    */
   readonly tlsFiles?: () => Pick<TlsFiles, "hasCertificate" | "certificates">;
-  /** Set if other datacenters are reached through mesh gateways. */
+  /** The routes through mesh gateways. Undefined unless other datacenters are reached that way. */
   readonly gateways?: GatewayRoutes | undefined;
   /** The last index of a log that was imported from Consul; default: 0. */
   readonly importedIndex?: number;

@@ -32,7 +32,7 @@ export const CHUNK_BYTES = 524_288;
 const KVS_CODE = 2;
 const CHECKPOINT_CODE = 41;
 const CHECKPOINT_MAGIC = Buffer.from("03a59203d6f9d1af", "hex");
-/** More than any accepted request needs. */
+/** The largest number of chunks of one command. It is more than any accepted request needs. */
 const CHUNKS_MAX = 65_536;
 
 export interface CommandChunk {
@@ -145,7 +145,7 @@ export class ChunkCollector {
   }
 
   /**
-   * Adds a chunk.
+   * Adds one chunk of a command to those that have arrived.
    *
    * @returns the command once all of its chunks were added
    * @throws {RollcallError} `wire/malformed` if the extensions are invalid; the chunk is ignored

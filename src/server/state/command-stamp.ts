@@ -26,8 +26,8 @@ export interface CommandStamp {
    */
   readonly source: string;
   /**
-   * Set if the token need not belong to the client that caused the change, because an agent can
-   * have synced with a stored token.
+   * Whether the token may belong to someone other than the client that caused the change. That is
+   * so if an agent can have synced the change with a token that it had stored.
    */
   readonly isCallerUnknown?: boolean;
 }

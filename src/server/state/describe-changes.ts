@@ -31,7 +31,9 @@ export const NO_DETAILS = {
 };
 type Details = Readonly<typeof NO_DETAILS>;
 
-/** See `StateChange`. */
+/**
+ * One change of a record, as the history stores it. `StateChange` describes the capitalized fields.
+ */
 export interface RecordedChange {
   readonly Kind: ChangeKind;
   readonly Action: string;
@@ -40,12 +42,12 @@ export interface RecordedChange {
   /** The value of a config entry or an ACL object is its record in msgpack. */
   readonly previous: Pick<DirEntry, "ModifyIndex" | "LockIndex" | "Flags" | "Value"> | undefined;
   /**
-   * For a policy, role or binding rule, `ServiceID` has its ID: version 1.1.0 could not read a
-   * journal with another field.
+   * Further facts about the change. For a policy, role or binding rule, `ServiceID` has its ID,
+   * because version 1.1.0 could not read a journal with another field.
    */
   readonly details: Details;
   /**
-   * Set in a summary: the number of changes that this one stands for. `Name` is then their common
+   * The number of changes that this one summarizes, if it is a summary. `Name` is then their common
    * prefix.
    */
   readonly count?: number;
@@ -102,7 +104,10 @@ export function describeChanges(
   return found;
 }
 
-/** These are the most frequent of the other tables. */
+/**
+ * Whether the history may describe the changes of a table. This excludes early the tables that
+ * change most often and are never described.
+ */
 const isDescribed = (tables: Tables, table: unknown): boolean =>
   table !== tables.indexes && table !== tables.tombstones && table !== tables.coordinates;
 
@@ -343,8 +348,8 @@ function compareSources(...both: readonly ReadonlyMap<string, string>[]): string
 }
 
 /**
- * The table of Consul 1.8 has a record for each source. It counts as a change of its destination,
- * without a value.
+ * Describes a change in the intentions table of Consul 1.8, which has a record for each source. It
+ * counts as a change of the destination, without a value.
  */
 function describeLegacyIntention({
   before,
@@ -372,7 +377,10 @@ export function nodeAt(tables: Tables, address: string): string {
   return first === undefined || second !== undefined ? "" : shortened(first[1].Node);
 }
 
-/** Also finds a token that has deleted itself with these changes. */
+/**
+ * Returns the shortened description of a token, or "". Also finds a token that has deleted itself
+ * with these changes.
+ */
 export function tokenDescriptionOf(
   { aclTokens }: Tables,
   changes: readonly RecordChange[],

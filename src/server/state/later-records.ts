@@ -44,6 +44,9 @@ export const queriesWithExpressions: RecordFinder = (view) =>
     .filter(hasExpressions)
     .map(({ Name }) => `prepared query ${Name}`);
 
-/** Has one result for all keys: there can be millions. */
+/**
+ * Finds the keys that have a TTL. It returns one result for all of them, because there can be
+ * millions.
+ */
 export const keysWithTtl: RecordFinder = (view) =>
   view.expiredKeys(Infinity, 1).map(({ Key }) => `keys with a TTL, such as ${goQuote(Key)}`);

@@ -76,7 +76,8 @@ interface CommandRow<B> {
   readonly code: number;
   readonly codec: BodyCodec<B>;
   /**
-   * Returning nothing means null.
+   * Applies the command to the state, and returns its result. Returning nothing is the same as
+   * returning null.
    *
    * @throws {RollcallError} to refuse the command
    */
@@ -84,7 +85,7 @@ interface CommandRow<B> {
   readonly demands: demand.StorageRule<B>;
   /** The metric for the time of `apply`. */
   readonly metric: string;
-  /** Its label `op`, if the body has no operation of its own. */
+  /** The label `op` of the command's metric, if the body has no operation of its own. */
   readonly op: string | undefined;
   readonly isIgnorable: boolean;
 }
@@ -105,8 +106,8 @@ const protobufBody = <T>(type: MessageType<T>): BodyCodec<T> => ({
 });
 
 /**
- * Consul 1.16 writes `PeerName` also if it is empty, and Consul 1.8 does not have the field. The
- * codec keeps both forms.
+ * The codec of a deregistration, which preserves whether `PeerName` was present. Consul 1.16 writes
+ * that field even if it is empty, and Consul 1.8 does not have it.
  */
 const DEREGISTER = msgpackCodec(
   struct("DeregisterRequest", DeregisterRequest.properties, {
@@ -220,8 +221,9 @@ export function encodeStamped(
 }
 
 /**
- * More than any command that a server proposes. Limits the memory of a decoded command that another
- * host wrote, together with the limit of a message.
+ * The largest number of msgpack elements in a command, which is more than any server proposes.
+ * Together with the size limit of a message, it bounds the memory for a command that another host
+ * wrote.
  */
 const ELEMENTS_MAX = 2_097_152;
 
@@ -261,7 +263,10 @@ function typeOf(encoded: Uint8Array, skipsType?: SkipsType): Command["type"] | u
 export const decodeCommand = (encoded: Uint8Array, skipsType?: SkipsType): Command | undefined =>
   decodeStamped(encoded, skipsType)?.command;
 
-/** Like `decodeCommand`. Bytes after the body that are no valid stamp are ignored. */
+/**
+ * Decodes a command and the stamp that follows it. Bytes after the body that are not a valid stamp
+ * are ignored.
+ */
 export function decodeStamped(
   encoded: Uint8Array,
   skipsType?: SkipsType,

@@ -14,7 +14,10 @@ type Tree<V, K = string> = InstanceType<typeof BTree<K, V>>;
 export type Compare<T> = (a: T, b: T) => number;
 
 export interface KeyOrder {
-  /** Negative, 0 or positive. */
+  /**
+   * Returns a negative number if `a` sorts before `b`, 0 if they are equal, and a positive number
+   * otherwise.
+   */
   compare(a: string, b: string): number;
   /** Called with each key before a map inserts it. The order of existing keys must not change. */
   admit(key: string): void;

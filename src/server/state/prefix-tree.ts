@@ -4,12 +4,12 @@
  */
 import { commonLengthOf } from "./keys.ts";
 
-/** Each node but the root has a value, or at least two children. */
+/** A node of the radix tree. Each node but the root has a value, or at least two children. */
 export interface PrefixNode<V> {
   readonly prefix: string;
   value: V | undefined;
   parent: PrefixNode<V> | undefined;
-  /** By the character that follows `prefix`. */
+  /** The nodes below this one, by the character that follows `prefix`. */
   children: Map<string, PrefixNode<V>> | undefined;
 }
 

@@ -154,14 +154,17 @@ export class ReadView extends IndexView {
     return [...this.#tables.imported.keys()].toSorted().map((peer) => this.ofPeer(peer));
   }
 
-  /** For results that contain what a `StoreObserver` has recorded. */
+  /**
+   * Makes the result depend on the changes that a `StoreObserver` records, for results that contain
+   * such changes.
+   */
   dependOnRecordedChanges(): void {
     this.#dependencies.add(dependency.changes());
   }
 
   /**
-   * For results that contain all nodes, services and checks: cheaper than a dependency on each of
-   * their records.
+   * Makes the result depend on all nodes, services and checks. That is cheaper than a dependency on
+   * each of their records.
    */
   dependOnCatalog(): void {
     for (const name of [indexRow.nodes, indexRow.services]) {
@@ -203,7 +206,7 @@ export class ReadView extends IndexView {
     return only;
   }
 
-  /** Sorted by name. */
+  /** Returns all nodes, sorted by name. */
   nodes(): Node[] {
     return this.table("nodes").rows.values();
   }
@@ -213,7 +216,7 @@ export class ReadView extends IndexView {
     return this.#tables.kv.index("locked").hasPrefix(prefix);
   }
 
-  /** Records no dependency. */
+  /** Returns the number of keys in the KV store. A blocking query does not wake for this read. */
   keyCount(): number {
     return this.#tables.kv.size;
   }
@@ -248,7 +251,7 @@ export class ReadView extends IndexView {
     for (const [name, distinct] of merged) tags[name] = [...distinct].toSorted();
     return tags;
   }
-  /** Sorted by name and kind. */
+  /** Returns the number of instances for each service name and kind, sorted by name and kind. */
   instanceGroups(): readonly InstanceGroup[] {
     this.#dependencies.add(dependency.row(indexRow.services));
     const groups = this.#tables.services.propertiesOf(counted.kind);
@@ -261,8 +264,8 @@ export class ReadView extends IndexView {
   }
 
   /**
-   * Sorted by node and ID. A service's index row also changes with its checks and nodes, so these
-   * need no dependency.
+   * Returns the instances of a service, sorted by node and ID. The service's index row also changes
+   * with their checks and nodes, so these need no dependency.
    */
   instances(service: string): ServiceRecord[] {
     this.#dependencies.add(dependency.row(indexRow.service(service)));
@@ -485,7 +488,7 @@ export class ReadView extends IndexView {
     return new IntentionView(format, (name) => this.table(name));
   }
 
-  /** Sorted by datacenter. */
+  /** Returns all federation states, sorted by datacenter. */
   federationStates(): FederationState[] {
     return this.table("federationStates").rows.values().map(decodeFederationState);
   }
@@ -521,7 +524,7 @@ export class ReadView extends IndexView {
     return this.table("autopilot").get(AUTOPILOT_KEY);
   }
 
-  /** Sorted by node and segment. */
+  /** Returns the network coordinates of all nodes, sorted by node and segment. */
   coordinates(): NodeCoordinate[] {
     return this.table("coordinates").rows.values();
   }
@@ -534,7 +537,7 @@ export class ReadView extends IndexView {
     this.#dependencies.add(dependency.preparedQuery(foldCase(id)));
     return this.#tables.preparedQueries.get(foldCase(id));
   }
-  /** Sorted by ID. */
+  /** Returns all prepared queries, sorted by ID. */
   preparedQueries(): PreparedQuery[] {
     return this.table("preparedQueries").rows.values();
   }

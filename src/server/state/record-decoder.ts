@@ -37,7 +37,7 @@ const codecOf = oncePer((schema: TSchema) => msgpackCodec(schema));
 export const decodeRecordBytes = (schema: TSchema, bytes: Uint8Array): unknown =>
   codecOf(schema).read(new MsgpackReader(bytes, 0, Infinity));
 
-/** Like `decodeStoredEntry`, for a record in msgpack. */
+/** Decodes a config entry from its record in msgpack. See `decodeStoredEntry`. */
 export const decodeEntryBytes = (bytes: Uint8Array): ConfigEntry | undefined =>
   decodeStoredEntry(OPAQUE_RECORD.read(new MsgpackReader(bytes, 0, Infinity)));
 

@@ -21,7 +21,10 @@ const TABLE_ENTRY_BYTES = 40;
 const DIGIT_NINE = 0x39;
 /** Shorter texts are not searched for wide characters. */
 const SHORT_TEXT_CHARS = 64;
-/** One such character makes V8 use two bytes for each. */
+/**
+ * Matches a character beyond Latin-1. One such character makes V8 use two bytes for each character
+ * of the text.
+ */
 const WIDE_CHARACTER = /[\u0100-\uffff]/;
 
 export function sizeOfText(text: string): number {
@@ -64,7 +67,7 @@ function sizeOfMap(map: Readonly<Record<string, unknown>>): number {
 
 const ENTRY_BYTES = HEADER_BYTES + 7 * SLOT_BYTES;
 
-/** Like `sizeOfRecord`, but faster, and without the key. */
+/** Estimates the memory of a KV entry without its key. It is a faster form of `sizeOfRecord`. */
 export function sizeOfEntry(entry: DirEntry): number {
   if (KEPT_FIELDS in entry) return sizeOfRecord(entry);
   const { Value, Session } = entry;
@@ -77,7 +80,9 @@ const TREE_ENTRY_BYTES = 4 * SLOT_BYTES;
 /** Returns the size of an entry in a table or an index, without its record. */
 export const sizeOfKey = (key: string): number => TREE_ENTRY_BYTES + sizeOfText(key);
 
-/** Includes the decoded record, which reads keep beside it. */
+/**
+ * Estimates the memory of an opaque record, including the decoded form that reads keep beside it.
+ */
 export const sizeOfOpaqueRecord = (record: unknown): number => 2 * sizeOfRecord(record);
 
 /**

@@ -45,7 +45,10 @@ export class CachedResult<T extends object> implements Watch {
     return this.#waiters !== undefined && this.#waiters.size > 0;
   }
 
-  /** Must not be called on a stale result: the waiter would never wake. */
+  /**
+   * Registers a waiter, which wakes when the result becomes stale. The result must not be stale
+   * already, or the waiter would never wake.
+   */
   addWaiter(waiter: ResultWaiter): void {
     (this.#waiters ??= new Set()).add(waiter);
   }
@@ -121,8 +124,8 @@ interface Entry {
 type Generation = Map<string, Entry>;
 
 /**
- * One entry is swept for each multiple of this that is added. The smallest result has twice the
- * size.
+ * The number of added bytes for which the cache sweeps one entry. The smallest result has twice
+ * this size.
  */
 const BYTES_PER_STEP = 512;
 /** Size of the dropped results that keep their values for waiters, in generations. */
@@ -130,7 +133,7 @@ const WATCHED_GENERATIONS = 4;
 
 export class ResultCache {
   readonly #watches: WatchRegistry;
-  /** Of one generation; the cache holds up to two. */
+  /** The size limit of one generation of results. The cache holds up to two generations. */
   maxBytes: number;
   #young: Generation = new Map();
   #old: Generation = new Map();

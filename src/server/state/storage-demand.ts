@@ -39,8 +39,8 @@ type Use = StorageDemand["use"];
 export type StorageRule<B> = (body: B, tables: Tables) => readonly StorageDemand[];
 
 /**
- * For commands that a full storage accepts: they delete, or write the few records that a cluster
- * needs.
+ * The rule for commands that a full storage accepts: they delete, or write the few records that a
+ * cluster needs.
  */
 export const nothing = (): readonly StorageDemand[] => [];
 const ofCluster = (bytes: number): readonly StorageDemand[] => [{ use: "cluster", bytes }];
@@ -83,7 +83,10 @@ export const ofVirtualIp: StorageRule<model.ServiceVirtualIp> = (body, tables) =
 export const ofPeering: StorageRule<model.PeeringWriteRequest> = ({ Peering }, tables) =>
   new ReadView(tables).peerings.byId(Peering?.ID ?? "") ? [] : ofCluster(growthOf(Peering));
 
-/** For commands that only Consul servers propose. */
+/**
+ * The rule that counts a command's whole body as new data. It is for commands that only Consul
+ * servers propose.
+ */
 export const ofBody: StorageRule<object> = (body) => [{ use: "data", bytes: growthOf(body) }];
 
 /**
@@ -257,7 +260,10 @@ function countAllows(value: unknown): number {
   return parts.reduce((sum: number, part) => sum + countAllows(part), Action === "allow" ? 1 : 0);
 }
 
-/** Any update of an ACL record can take access away, and so can a new policy that denies. */
+/**
+ * Returns the rule for a command that writes ACL records. A write that can take access away counts
+ * as a denial: any update of a record, and a new policy that denies.
+ */
 export function ofAcls(table: OpaqueTableName, field: string): StorageRule<OpaqueRecord> {
   return (body, tables) =>
     getRecords(body, field).map((next) => {

@@ -56,9 +56,10 @@ export interface StoreObserver {
 /** A cache key contains texts of the request, and the dependencies repeat them. */
 const CACHE_KEY_COPIES = 4;
 /**
- * On a large machine, the share of the result cache is far more than the reads of a small state
- * need. Results that nobody reads again would fill it, and make each full garbage collection
- * longer. So one generation is also limited to this much, plus a multiple of the state.
+ * The base of the size limit for one generation of cached results, to which a multiple of the
+ * state's size is added. On a large machine, the cache's share of the memory is far more than the
+ * reads of a small state need. Results that nobody reads again would fill it, and make each full
+ * garbage collection longer.
  */
 const CACHE_BASE_BYTES = 24 * 1024 * 1024;
 const CACHE_STATE_MULTIPLE = 4;
@@ -204,7 +205,7 @@ export class Store {
     this.#results.invalidateAll();
   }
 
-  /** For leak tests and telemetry. */
+  /** The number of dependencies that cached results watch, for leak tests and telemetry. */
   get watchedDependencyCount(): number {
     return this.#watches.size;
   }

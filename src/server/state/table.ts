@@ -83,7 +83,7 @@ export class Table<R, I extends string = never> {
   get rows(): OrderedMap<R> {
     return this.#primary;
   }
-  /** The records by their keys in a secondary index. */
+  /** Returns a secondary index, which maps its own keys to the records. */
   index(name: I): OrderedMap<R> {
     for (const index of this.#indexes) if (index.name === name) return index.map;
     throw new Error(`no index ${name}`);
@@ -114,7 +114,10 @@ export class Table<R, I extends string = never> {
   put(record: R): R | undefined {
     return this.putAt(this.#schema.key(record), record);
   }
-  /** Like `put`, for callers that have computed the record's key already. */
+  /**
+   * Stores a record under a key that the caller has computed already, and returns the record that
+   * it replaces.
+   */
   putAt(key: string, record: R): R | undefined {
     const isNew = this.#primary.add(key, record);
     const previous = isNew ? undefined : this.#primary.get(key);

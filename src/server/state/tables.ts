@@ -195,7 +195,10 @@ const CHECKS: TableRow<HealthCheck, "byInstance" | "byService" | "byStatus" | "b
     sizeOf: (check) => sizeOfRecord(check) - Math.floor(sizeOfRecord(check.ServiceTags) / 2),
   };
 
-/** In the order of a snapshot, which is that of Consul (agent/consul/fsm/snapshot_oss.go). */
+/**
+ * The definitions of all tables, in the order in which Consul writes them to a snapshot
+ * (agent/consul/fsm/snapshot_oss.go).
+ */
 export const TABLES = {
   virtualIps: table(32, "ServiceVirtualIP", codecs.VIRTUAL_IP, {
     indexRow: "service-virtual-ips",
@@ -224,7 +227,7 @@ export const TABLES = {
         ),
     },
   }),
-  /** By secret: legacy tokens have no accessor. */
+  /** The ACL tokens. Their key is the secret, because legacy tokens have no accessor. */
   aclTokens: table(17, "ACLToken", OPAQUE_RECORD, {
     indexRow: "acl-tokens",
     ...opaque((token) => getText(token, "SecretID"), folded("AccessorID")),
@@ -245,7 +248,7 @@ export const TABLES = {
     indexRow: "acl-auth-methods",
     ...opaque(folded("Name")),
   }),
-  /** Its queue has the keys with a TTL, in the order of their expiry. */
+  /** The KV store. The table's queue has the keys with a TTL, in the order of their expiry. */
   kv: table(2, "KVS", codecs.KV_ENTRY, {
     indexRow: "kvs",
     key: (entry) => entry.Key,
@@ -261,7 +264,7 @@ export const TABLES = {
       compare: (a, b) => (a.ExpiresAt ?? 0) - (b.ExpiresAt ?? 0) || compareTexts(a.Key, b.Key),
     },
   }),
-  /** Its queue has all tombstones, the oldest first. */
+  /** The markers of deleted keys. The table's queue has all of them, the oldest first. */
   tombstones: table(5, "Tombstone", codecs.TOMBSTONE, {
     indexRow: "tombstones",
     key: (tombstone) => tombstone.Key,
@@ -381,7 +384,10 @@ const byName = (create: (name: TableName) => unknown): object =>
 export const indexRow = {
   ...(byName((name) => TABLES[name].indexRow) as Record<IndexedTableName, string>),
   aclBootstrap: "acl-token-bootstrap",
-  /** Its value is not an index, but the last assigned serial number. */
+  /**
+   * The row that stores the last serial number that the built-in CA has assigned. Its value is not
+   * a Raft index.
+   */
   caSerial: "connect-ca-builtin-serial",
   gatewayServices: "gateway-services",
   extinction: "service_last_extinction",

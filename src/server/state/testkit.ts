@@ -6,7 +6,7 @@ export { OrderedMap } from "./ordered-map.ts";
 export interface RecordedCommand {
   readonly file: string;
   readonly bytes: Uint8Array;
-  /** See testdata/README.md. */
+  /** The command as Consul decoded it. testdata/README.md describes the format. */
   readonly decoded: {
     readonly type: number;
     readonly name: string;

@@ -183,7 +183,7 @@ type CheckOp = NonNullable<TxnOp["Check"]>;
  * compare ModifyIndex, where 0 means that the record must not exist.
  */
 interface CatalogRecord<R extends { readonly ModifyIndex: number }> {
-  /** For error texts: `service "web" on node "n1"`. */
+  /** The record's name in error texts, such as `service "web" on node "n1"`. */
   readonly description: string;
   readonly expectedIndex: number;
   get(): R | undefined;
@@ -293,8 +293,8 @@ function applyVerb<R extends { readonly ModifyIndex: number }>(
 }
 
 /**
- * Consul drops the error of this write, and commits the rest of the transaction. The write fails
- * before it changes anything.
+ * Writes a record and ignores a refusal, because Consul drops the error of this write and commits
+ * the rest of the transaction. A refused write fails before it changes anything.
  */
 function setIfValid<R extends { readonly ModifyIndex: number }>(
   target: CatalogRecord<R>,

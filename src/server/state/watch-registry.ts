@@ -22,7 +22,7 @@ export const dependency = {
   session: (id: string): string => `session\0${id}`,
   preparedQuery: (id: string): string => `query\0${id}`,
   changes: (): string => "recorded changes",
-  /** Any change of an imported catalog. */
+  /** The dependency on any change of a catalog that was imported from a peer. */
   imported: (): string => "imported catalogs",
   /**
    * The same dependency in the catalog that was imported from a peer.

@@ -35,7 +35,7 @@ export interface RecordChange {
   readonly previous: unknown;
   /** undefined: the record was removed. */
   readonly next: unknown;
-  /** Set if `removeAll` has removed it. */
+  /** Whether `removeAll` removed the record. */
   readonly isRecursive?: boolean;
 }
 
@@ -60,7 +60,7 @@ export class WriteTx {
   readonly #changedKeys: string[] = [];
   /** Nodes whose services have this command's index already. */
   readonly nodesWithBumpedServices = new Set<string>();
-  /** In the order of the changes. */
+  /** The changes so far, oldest first, from which the transaction can be undone. */
   readonly #undo: RecordChange[];
 
   constructor(
@@ -174,7 +174,10 @@ export class WriteTx {
     this.#setIndex(row, value);
     this.#invalidate(dependency.row(row));
   }
-  /** Like `bump`, but invalidates nothing: Consul updates the row although no result changes. */
+  /**
+   * Raises an index row without waking any query. It is for cases in which Consul updates the row
+   * although no result changes.
+   */
   bumpSilently(row: string): void {
     this.#setIndex(row, this.index);
   }

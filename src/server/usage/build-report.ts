@@ -74,8 +74,9 @@ const later = (a: Row | undefined, b: Row | undefined): Row | undefined =>
   a === undefined || (b !== undefined && b.lastMs > a.lastMs) ? b : a;
 
 /**
- * The leader also records the calls that other servers forward, but without their agent. Drops
- * these rows if that server has recorded them too.
+ * Removes the rows that count a call twice. The leader also records the calls that other servers
+ * forward, but without their agent. Such a row is dropped if the forwarding server has recorded the
+ * call too.
  */
 function withoutRepeats(rows: readonly Row[]): readonly Row[] {
   const namedMs = new Map<string, number>();
@@ -187,8 +188,9 @@ class ReportBuilder {
   }
 
   /**
-   * A row can be one step of `RESOLUTION_MS` older than its last call, and another for each of a
-   * wrong clock and `withoutRepeats`.
+   * Whether a use may lie in the period of the report. The test allows three steps of
+   * `RESOLUTION_MS`: a row can be one step older than its last call, a wrong clock can add another,
+   * and so can `withoutRepeats`.
    */
   #isInPeriod(use: LastUse | undefined): boolean {
     const startMs = this.#sources.nowMs - this.#query.PeriodMs;

@@ -43,7 +43,7 @@ export class ServerRuns implements KnownRuns {
   readonly #runs = new Map<string, Run>();
   floorMs = 0;
 
-  /** Sorted by their start. */
+  /** The known runs of all servers, sorted by their start. */
   get runs(): readonly Run[] {
     return [...this.#runs.values()].toSorted((a, b) => a.startMs - b.startMs);
   }

@@ -47,7 +47,7 @@ interface ServerUsageOptions {
   readonly nodeId: string;
   readonly store: Store;
   readonly rpc: RpcPool;
-  /** Undefined if access control is disabled. */
+  /** Resolves tokens to their permissions. Undefined if access control is disabled. */
   readonly tokens: TokenResolver | undefined;
   /** Returns the token of the servers; "" until the first leader has created it. */
   readonly serverToken: () => string;
@@ -73,11 +73,14 @@ export class ServerUsage implements AsyncDisposable {
   readonly #options: ServerUsageOptions;
   readonly #table: UsageTable;
   readonly #runs = new ServerRuns();
-  /** Undefined on a development agent. */
+  /** The path of the file with the table. Undefined on a development agent. */
   readonly #path: string | undefined;
-  /** For the long loops over the table: one must not move the rows that another reads. */
+  /**
+   * Runs the long loops over the table one at a time, because one loop must not move the rows that
+   * another reads.
+   */
   readonly #withTable = sequence();
-  /** Each report has a copy of the rows of all servers, so only one is built at a time. */
+  /** Builds reports one at a time, because each has a copy of the rows of all servers. */
   readonly #withReport = sequence();
   /**
    * The last report that each caller has requested, by the accessor ID of its token, until that
@@ -158,13 +161,19 @@ export class ServerUsage implements AsyncDisposable {
     this.#informSoon();
   }
 
-  /** Handles `Internal.ExchangeUsage`. */
+  /**
+   * Handles `Internal.ExchangeUsage`: merges the runs that another server knows, and returns this
+   * server's encoded record.
+   */
   async exchange(request: UsageExchange): Promise<string> {
     this.#runs.merge(decodeTable(request.Table).summary, "without rows");
     return (await this.#encode(request)).join("\n");
   }
 
-  /** Handles `Internal.HandOverUsage`. */
+  /**
+   * Handles `Internal.HandOverUsage`: merges the whole table of another server into this server's
+   * table.
+   */
   async takeOver({ Name, Table }: UsageExchange): Promise<void> {
     if (!this.#runs.isOpen(Name)) throw refused("Only a server can hand over its record of usage");
     if (!this.#isEnabled) throw refused("This server has usage.enabled = false");
@@ -172,8 +181,8 @@ export class ServerUsage implements AsyncDisposable {
   }
 
   /**
-   * Each token has at most one report in the common queue, so that the requests of one token cannot
-   * keep the others waiting.
+   * Builds a usage report. Each token has at most one report in the common queue, so that the
+   * requests of one token cannot keep the others waiting.
    */
   report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport> {
     const accessor = caller?.accessor ?? "";
@@ -194,7 +203,10 @@ export class ServerUsage implements AsyncDisposable {
       signal?.throwIfAborted();
       const { config, nodeId, raftIds, store, hasState, hasOtherDatacenters } = this.#options;
       const [table, runs, answering] = [new UsageTable(), new ServerRuns(), new Set<string>()];
-      /** By the ID of each server. The problem is "" if the server has sent its rows. */
+      /**
+       * The servers by ID, each with the reason why its rows are missing, or "" if it has sent
+       * them.
+       */
       const servers = new Map<string, Readonly<{ name: string; problem: string }>>();
       for (const id of raftIds()) {
         servers.set(id, { name: id, problem: "is not in the gossip pool" });

@@ -36,7 +36,10 @@ export class UnseenUses {
     this.#caller = caller;
   }
 
-  /** The caller must be allowed to read the service. */
+  /**
+   * Returns why a service may be in use without recorded calls, or "". The caller must be allowed
+   * to read the service.
+   */
   ofService(name: string): string {
     const view = this.#sources.view();
     const instances = view.instances(name);

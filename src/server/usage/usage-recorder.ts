@@ -15,7 +15,10 @@ import type { LastUse, UsageTable } from "./usage-table.ts";
 
 const LOCAL_SOURCES: ReadonlySet<string> = new Set(["", "127.0.0.1", "::1"]);
 
-/** Without an authorizer, each call that has not failed is allowed. */
+/**
+ * The token that made a call. If it has no authorizer, each call that has not failed counts as
+ * allowed.
+ */
 type Caller = Pick<ResolvedToken, "accessor"> & { readonly authorizer?: Authorizer };
 const WITHOUT_ACLS: Caller = { accessor: "" };
 /**
@@ -39,7 +42,7 @@ interface UsageRecorderOptions {
   readonly table: UsageTable;
   readonly datacenter: string;
   readonly nodeName: string;
-  /** Undefined if access control is disabled. */
+  /** Resolves the secrets of calls to tokens. Undefined if access control is disabled. */
   readonly tokens: TokenResolver | undefined;
 }
 
@@ -177,7 +180,10 @@ export class UsageRecorder implements UsageSink {
     return isFound ? name : undefined;
   }
 
-  /** A prepared query also uses its service, and the token that is stored in it. */
+  /**
+   * Records the use of a prepared query. That is also a use of its service, and of the token that
+   * is stored in the query.
+   */
   #addQuery(call: UsingCall, caller: Caller, agent: string, name: string): boolean {
     let query: PreparedQuery | undefined;
     try {

@@ -50,7 +50,10 @@ export interface Row extends Readonly<LastUse> {
   readonly accessor: string;
   /** `node NAME`, `address IP`, `MANY`, or "" if the server does not know the caller. */
   readonly agent: string;
-  /** That of a `UsingCall`, an "other …", or "" for the calls without a subject. */
+  /**
+   * The thing that was used: the subject of a `UsingCall`, a collective subject that starts with
+   * "other", or "" for the calls without a subject.
+   */
   readonly subject: string;
 }
 

@@ -71,9 +71,9 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
 
 export interface HashOptions {
   /**
-   * Also hashes the `CreateIndex` and `ModifyIndex` of catalog nodes, as the table `NODE_INDEXES`.
-   * Use it only if this server hashes both compared states itself, because other servers leave that
-   * table out.
+   * Whether to also hash the `CreateIndex` and `ModifyIndex` of catalog nodes, as the table
+   * `NODE_INDEXES`. Use it only if this server hashes both compared states itself, because other
+   * servers leave that table out.
    */
   readonly hasNodeIndexes?: boolean;
 }

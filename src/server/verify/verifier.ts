@@ -46,9 +46,9 @@ const INTERVAL_MS = 24 * 3_600_000;
 const DAMAGE_REASON = "its state differs from that of a majority of the voters";
 
 /**
- * Before a server obeys a request to repair its state, it asks the sender to confirm the request's
- * ID with this prefix. Without the prefix, any server could forge such a request with the ID of a
- * running comparison, which all servers know.
+ * Returns the ID that confirms a repair. Before a server obeys a request to repair its state, it
+ * asks the sender to confirm the request's ID with this prefix. Without the prefix, any server
+ * could forge such a request with the ID of a running comparison, which all servers know.
  */
 const repairId = (id: string): string => `repair ${id}`;
 

@@ -90,7 +90,7 @@ export const aclCommand = {
     setRoles({ Roles: roles, AllowMissingLinks: true }),
   setBindingRule: (rule: AclBindingRule): Command => setBindingRules({ BindingRules: [rule] }),
   setAuthMethod: (method: AclAuthMethod): Command => setAuthMethods({ AuthMethods: [method] }),
-  /** By accessor. */
+  /** Deletes tokens by their accessor IDs. */
   deleteTokens: ids("ACLTokenDelete", "ACLTokenBatchDeleteRequest", "TokenIDs"),
   deletePolicies: ids("ACLPolicyDelete", "ACLPolicyBatchDeleteRequest", "PolicyIDs"),
   deleteRoles: ids("ACLRoleDelete", "ACLRoleBatchDeleteRequest", "RoleIDs"),

@@ -52,7 +52,7 @@ export class AclView {
     );
     return [...roles, ...ofRoles, ...(token?.Policies ?? [])].map(({ ID }) => foldCase(ID));
   }
-  /** Sorted by secret. */
+  /** Returns all tokens, sorted by secret. */
   tokens(): AclToken[] {
     return this.#table("aclTokens")
       .rows.values()
@@ -65,7 +65,7 @@ export class AclView {
   policyByName(name: string): AclPolicy | undefined {
     return mapped(this.#table("aclPolicies").index("secondary").get(foldCase(name)), decodePolicy);
   }
-  /** Sorted by name. */
+  /** Returns all policies, sorted by name. */
   policies(): AclPolicy[] {
     return this.#table("aclPolicies").index("secondary").values().map(decodePolicy);
   }
@@ -78,7 +78,7 @@ export class AclView {
     const record = this.#table("aclRoles").index("secondary").get(foldCase(name));
     return record === undefined ? undefined : this.#withCurrentPolicies(decodeRole(record));
   }
-  /** Sorted by name. */
+  /** Returns all roles, sorted by name. */
   roles(): AclRole[] {
     return this.#table("aclRoles")
       .index("secondary")
@@ -90,7 +90,7 @@ export class AclView {
     return mapped(this.#table("aclBindingRules").get(foldCase(id)), decodeBindingRule);
   }
   /**
-   * Sorted by ID.
+   * Returns the binding rules of an auth method, sorted by ID.
    *
    * @param authMethod "" for the rules of all auth methods
    */
@@ -106,7 +106,7 @@ export class AclView {
   authMethod(name: string): AclAuthMethod | undefined {
     return mapped(this.#table("aclAuthMethods").get(foldCase(name)), decodeAuthMethod);
   }
-  /** Sorted by name. */
+  /** Returns all auth methods, sorted by name. */
   authMethods(): AclAuthMethod[] {
     return this.#table("aclAuthMethods").rows.values().map(decodeAuthMethod);
   }

@@ -33,7 +33,7 @@ function hashText(token: AclToken): string {
 }
 
 /**
- * Command 4.
+ * Applies log command 4, an operation of the legacy ACL system.
  *
  * @returns the secret for a set or a bootstrap; for `bootstrap-init` whether a bootstrap is allowed
  */
@@ -91,7 +91,7 @@ export function tokenOfLegacy(acl: OpaqueRecord): OpaqueRecord {
  */
 const ZERO_TIME_TEXT = `\x01${"\0".repeat(12)}\udcff\udcff`;
 
-/** Command 11. */
+/** Applies log command 11, which creates the first management token. */
 export function applyAclBootstrap(tx: WriteTx, request: OpaqueRecord): null {
   bootstrap(tx, getRecord(request, "Token"), getIndex(request, "ResetIndex"));
   return null;
@@ -123,7 +123,7 @@ const DEFAULT_OPTIONS: TokenWriteOptions = {
 };
 const LEGACY: TokenWriteOptions = { ...DEFAULT_OPTIONS, isLegacy: true };
 
-/** Command 17. */
+/** Applies log command 17, which creates or updates tokens. */
 export function applyTokenSet(tx: WriteTx, request: OpaqueRecord): null {
   const options: TokenWriteOptions = {
     isLegacy: false,
@@ -255,7 +255,7 @@ export function applyTokenDelete(tx: WriteTx, request: OpaqueRecord): null {
   return null;
 }
 
-/** Command 19. */
+/** Applies log command 19, which creates or updates policies. */
 export function applyPolicySet(tx: WriteTx, request: OpaqueRecord): null {
   for (const policy of getRecords(request, "Policies")) {
     requireIdAndName(tx, "aclPolicies", policy, "Policy");
@@ -271,7 +271,7 @@ export function applyPolicySet(tx: WriteTx, request: OpaqueRecord): null {
 const storedBuiltInName = (tx: WriteTx, id: string): string | undefined =>
   tx.tables.aclPolicies.get(id) && BUILT_IN_POLICIES.get(id);
 
-/** Command 23. */
+/** Applies log command 23, which creates or updates roles. */
 export function applyRoleSet(tx: WriteTx, request: OpaqueRecord): null {
   const allowsMissingLinks = request["AllowMissingLinks"] === true;
   for (const role of getRecords(request, "Roles")) {
@@ -302,7 +302,7 @@ function requireIdAndName(
   }
 }
 
-/** Command 20. */
+/** Applies log command 20, which deletes policies. Built-in policies cannot be deleted. */
 export function applyPolicyDelete(tx: WriteTx, request: OpaqueRecord): null {
   for (const id of getTexts(request, "PolicyIDs")) {
     const name = storedBuiltInName(tx, id);
@@ -314,13 +314,13 @@ export function applyPolicyDelete(tx: WriteTx, request: OpaqueRecord): null {
   return null;
 }
 
-/** Command 24. */
+/** Applies log command 24, which deletes roles. */
 export function applyRoleDelete(tx: WriteTx, request: OpaqueRecord): null {
   for (const id of getTexts(request, "RoleIDs")) tx.deleteOpaque("aclRoles", foldCase(id));
   return null;
 }
 
-/** Command 25. */
+/** Applies log command 25, which creates or updates binding rules. */
 export function applyBindingRuleSet(tx: WriteTx, request: OpaqueRecord): null {
   for (const rule of getRecords(request, "BindingRules")) {
     if (getText(rule, "ID") === "") throw refused("Missing ACL Binding Rule ID");
@@ -333,7 +333,7 @@ export function applyBindingRuleSet(tx: WriteTx, request: OpaqueRecord): null {
   return null;
 }
 
-/** Command 26. */
+/** Applies log command 26, which deletes binding rules. */
 export function applyBindingRuleDelete(tx: WriteTx, request: OpaqueRecord): null {
   for (const id of getTexts(request, "BindingRuleIDs")) {
     tx.deleteOpaque("aclBindingRules", foldCase(id));
@@ -341,7 +341,7 @@ export function applyBindingRuleDelete(tx: WriteTx, request: OpaqueRecord): null
   return null;
 }
 
-/** Command 27. */
+/** Applies log command 27, which creates or updates auth methods. */
 export function applyAuthMethodSet(tx: WriteTx, request: OpaqueRecord): null {
   for (const method of getRecords(request, "AuthMethods")) {
     if (getText(method, "Name") === "") throw refused("Missing ACL Auth Method Name");

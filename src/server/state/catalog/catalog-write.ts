@@ -360,7 +360,10 @@ function bumpServicesOfNode(tx: WriteTx, node: string): void {
   }
 }
 
-/** A check of a service affects this service only, a check of a node all services on it. */
+/**
+ * Raises the index of the services that a check affects: its own service, or all services on the
+ * node for a check of a node.
+ */
 function bumpServicesOfCheck(tx: WriteTx, { Node, ServiceID }: HealthCheck): void {
   if (ServiceID === "") {
     bumpServicesOfNode(tx, Node);

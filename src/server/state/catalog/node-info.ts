@@ -19,6 +19,6 @@ export function nodeInfo(view: ReadView, name: string): NodeInfo | undefined {
   return PeerName ? { ...info, PeerName } : info;
 }
 
-/** Sorted by name. */
+/** Returns all nodes with their services and checks, sorted by name. */
 export const nodeInfos = (view: ReadView): readonly NodeInfo[] =>
   view.nodes().flatMap(({ Node }) => nodeInfo(view, Node) ?? []);

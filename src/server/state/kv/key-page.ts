@@ -11,7 +11,7 @@ export interface KeyPageOptions {
   readonly limit: number;
   /** Cuts names after the first separator that follows the prefix; "" for complete keys. */
   readonly separator?: string;
-  /** Only names that contain this text. */
+  /** A text that each name on the page must contain. */
   readonly search?: string;
   /** Other keys have no effect on the page. Undefined: the caller may read all. */
   readonly readable: ReadableKeys | undefined;

@@ -114,7 +114,10 @@ function deleteTree(tx: WriteTx, prefix: string): void {
   if (prefix !== "") putTombstone(tx, prefix);
 }
 
-/** More ranges of one command share their tombstones. */
+/**
+ * The largest number of ranges in one command that get separate tombstones. More ranges share
+ * theirs.
+ */
 const SEPARATE_RANGES_MAX = 64;
 
 /**

@@ -35,7 +35,10 @@ export const caCommand = {
   /** Replaces all roots, unless they have changed since `Index`. */
   setRoots: (Roots: readonly CaRoot[], Index: number): Command =>
     request({ ...PLAIN, Op: "set-roots", Roots, Index }),
-  /** As `setRoots`. The `ModifyIndex` of the configuration must be current. */
+  /**
+   * Replaces the roots, as `setRoots` does, and the configuration, whose `ModifyIndex` must be
+   * current.
+   */
   setRootsAndConfiguration: (
     Roots: readonly CaRoot[],
     Index: number,

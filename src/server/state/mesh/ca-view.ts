@@ -19,7 +19,10 @@ export class CaView {
     this.#addDependency = addDependency;
   }
 
-  /** Undefined until the first leader has created the authority. Records no dependency. */
+  /**
+   * Returns the configuration of the authority, or undefined until the first leader has created it.
+   * A blocking query does not wake for this read.
+   */
   configuration(): CaConfiguration | undefined {
     const record = this.#tables.caConfig.get(CA_CONFIG_KEY);
     return record && decodeConfiguration(record);
@@ -30,13 +33,13 @@ export class CaView {
     return this.#tables.caProviderStates.rows.values().map(decodeProviderState);
   }
 
-  /** Sorted by ID. */
+  /** Returns all roots, sorted by ID. */
   roots(): readonly CaRoot[] {
     this.#addDependency(indexRow.caRoots);
     return this.#tables.caRoots.rows.values().map(decodeRoot);
   }
 
-  /** The roots, without the fields that only servers may know. */
+  /** Returns the roots without the fields that only servers may know, such as private keys. */
   publicRoots(): CaRoots {
     const clusterId = this.configuration()?.ClusterID ?? "";
     const Roots = this.roots().map(({ SigningKey: _key, SigningCert: _cert, ...root }) => root);

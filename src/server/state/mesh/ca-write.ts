@@ -35,7 +35,7 @@ export function applyConnectCa(tx: WriteTx, request: OpaqueRecord): boolean | nu
 }
 
 /**
- * Changes nothing.
+ * Applies log command 21, which changes no table and only uses up a Raft index.
  *
  * @returns the index of a new certificate
  */
@@ -54,7 +54,10 @@ function setCaConfig(tx: WriteTx, config: OpaqueRecord): boolean | null {
   throw refused("ModifyIndex did not match existing");
 }
 
-/** Each of the two conditions decides only about its own part. */
+/**
+ * Sets the roots and the configuration, each with a compare-and-set of its own. One part can
+ * succeed although the other fails.
+ */
 function setRootsAndConfig(tx: WriteTx, request: OpaqueRecord): boolean {
   const config = getRecord(request, "Config");
   const areRootsSet = setCaRoots(tx, request);
@@ -85,7 +88,7 @@ function compareAndSetCaConfig(tx: WriteTx, config: OpaqueRecord, index: number)
   return true;
 }
 
-/** A configuration without a ClusterID leaves the cluster's ID unchanged. */
+/** Stores the CA configuration. One without a `ClusterID` leaves the cluster's ID unchanged. */
 function putCaConfig(tx: WriteTx, config: OpaqueRecord, index: number): void {
   const known = tx.tables.caConfig.get(CA_CONFIG_KEY);
   const ClusterID = getText(config, "ClusterID") || (known?.["ClusterID"] ?? "");

@@ -22,8 +22,8 @@ const intentionRequest = commandBuilder(
 );
 
 /**
- * Always writes `Datacenter`, as Consul does: the previous release applies a command without that
- * field by an older rule.
+ * Builds the command that changes one intention. It always has `Datacenter`, as in Consul, because
+ * the previous release applies a command without that field by an older rule.
  */
 export const intentionCommand = (
   Op: "create" | "update" | "upsert" | "delete",
@@ -36,8 +36,9 @@ export const federationStateCommand = (Op: "upsert" | "delete", State: Federatio
   federationStateRequest({ Datacenter: "", Op, State, Token: "" });
 
 /**
- * Without it, the state machine of Consul 1.16.4 takes the new protocol for TCP, and refuses the
- * entry if a router needs it.
+ * Returns the field `Protocol` for a `proxy-defaults` entry. Without it, the state machine of
+ * Consul 1.16.4 takes the new protocol for TCP, and refuses the entry if a router needs another
+ * protocol.
  */
 const protocolField = (entry: ConfigEntry): OpaqueRecord =>
   "Config" in entry ? { Protocol: globalProtocolOf(entry) ?? "" } : {};

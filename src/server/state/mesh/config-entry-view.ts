@@ -41,7 +41,7 @@ export class ConfigEntryView {
     return record && (decodeStoredEntry(record) as ConfigEntryOf<K>);
   };
 
-  /** Sorted by name. */
+  /** Returns all entries of a kind, sorted by name. */
   list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[] {
     const table = this.#derivedFrom(kind);
     const found = table ? derivedEntriesOf(table) : this.#decodeAll(joinKey(kind, ""));

@@ -75,8 +75,9 @@ function withProtocol(entry: OpaqueRecord): OpaqueRecord {
 }
 
 /**
- * Consul 1.16.4 validates `proxy-defaults` before it copies the protocol: with the `Protocol` of
- * the command, which it leaves empty.
+ * Returns an entry as Consul's validation sees it. Consul 1.16.4 validates `proxy-defaults` with
+ * the field `Protocol` of the command, which it leaves empty, and copies the protocol from `Config`
+ * only afterwards.
  */
 function asValidated(entry: OpaqueRecord): OpaqueRecord {
   const { Kind, Protocol: protocol } = entry;

@@ -63,7 +63,7 @@ export class IntentionView {
     return this.#read("intentions").rows.values().map(decodeIntention);
   }
 
-  /** In no particular order. */
+  /** Returns all intentions, in no particular order. */
   all(): readonly Intention[] {
     return this.origin === "config"
       ? this.entries().flatMap(intentionsOf)
@@ -71,8 +71,8 @@ export class IntentionView {
   }
 
   /**
-   * Also finds an intention without an ID by the one that agents of Consul 1.8 have received for
-   * it.
+   * Returns the intention with this ID. An intention without an ID is found by the substitute ID
+   * that agents of Consul 1.8 have received for it.
    */
   find(id: string): Intention | undefined {
     if (this.origin === "legacy") {

@@ -38,7 +38,10 @@ export function applyLegacyIntention(
   applyIntentionOfTxn(tx, request);
 }
 
-/** As in Consul, a transaction writes the table after the migration too, when nothing reads it. */
+/**
+ * Applies a transaction's operation on an intention. As in Consul, it writes the old table even
+ * after the migration, when nothing reads that table.
+ */
 export function applyIntentionOfTxn(tx: WriteTx, request: OpaqueRecord): void {
   const intention = getRecord(request, "Intention");
   const op = getText(request, "Op");

@@ -25,13 +25,13 @@ export class PeeringView {
     return this.#tables.peerings.get(foldCase(id));
   }
 
-  /** Sorted by name. */
+  /** Returns all peerings, sorted by name. */
   all(): readonly Peering[] {
     this.#addDependency(indexRow.peerings);
     return this.#tables.peerings.index("byName").values();
   }
 
-  /** Records no dependency. */
+  /** Returns the secrets of a peering. A blocking query does not wake for this read. */
   secrets(id: string): PeeringSecrets | undefined {
     return this.#tables.peeringSecrets.get(foldCase(id));
   }
@@ -41,7 +41,7 @@ export class PeeringView {
     return this.#tables.trustBundles.get(foldCase(name));
   }
 
-  /** Sorted by the name of the peer. */
+  /** Returns the trust bundles of all peers, sorted by the name of the peer. */
   trustBundles(): readonly TrustBundle[] {
     this.#addDependency(indexRow.trustBundles);
     return this.#tables.trustBundles.rows.values();

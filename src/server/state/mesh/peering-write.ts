@@ -161,7 +161,10 @@ export function deleteTrustBundle(tx: WriteTx, { Key: name }: PeeringKey): void 
   if (removed !== undefined) tx.bump(indexRow.trustBundles);
 }
 
-/** Both operations compare the version, which is the index of the last write. */
+/**
+ * Writes or deletes a resource. Both operations require its current version, which is the index of
+ * its last write.
+ */
 export function applyResource(tx: WriteTx, request: ResourceRequest): void {
   const table = tx.tables.resources;
   const given = request.write?.resource ?? request.delete ?? Resource.zero;

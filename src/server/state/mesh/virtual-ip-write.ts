@@ -27,7 +27,7 @@ import { getRecords, getText } from "../opaque-record.ts";
 import { indexRow, virtualIpKeyOf } from "../tables.ts";
 import type { WriteTx } from "../write-tx.ts";
 
-/** The offset of 255.255.255.254. */
+/** The offset at which the virtual IPs are used up: that of the address 255.255.255.254. */
 const END_OFFSET = 0x0fff_fffe;
 const GATEWAY = "terminating-gateway";
 /** A service has a virtual IP while it has one of these entries. */

@@ -81,7 +81,10 @@ function countChars({ length }: string, scope: Scope): void {
   }
 }
 
-/** An operand counts like a result, because a conversion or a comparison reads its whole text. */
+/**
+ * Evaluates an operand, and counts its text toward the limit on characters, because a conversion or
+ * a comparison reads the whole text.
+ */
 function evaluateOperand(expression: Expression, scope: Scope): Value {
   const operand = evaluate(expression, scope);
   if (operand.kind === "text") countChars(operand.value, scope);
@@ -153,7 +156,10 @@ function call(
   return { kind: "text", value: callee(Number(value)) };
 }
 
-/** By precedence, the lowest first. Operators of one row are evaluated from the left. */
+/**
+ * The binary operators, with one row for each precedence, the lowest first. Operators of one row
+ * are evaluated from the left.
+ */
 const OPERATORS: readonly (readonly Operator[])[] = [
   ["||"],
   ["&&"],
@@ -285,7 +291,10 @@ class Parser {
     return { kind: "index", target, index, at: bracket };
   }
 
-  /** A comma may follow the last argument. */
+  /**
+   * Parses the arguments of a call, up to the closing parenthesis. A comma may follow the last
+   * argument.
+   */
   #parseArgs(): readonly Expression[] {
     const args: Expression[] = [];
     do {
@@ -345,7 +354,10 @@ class Parser {
   }
 }
 
-/** Unlike a text that is converted, a literal with leading zeros is decimal. */
+/**
+ * Returns the value of a number literal. A literal with leading zeros is decimal, unlike a text
+ * that is converted to a number.
+ */
 function numberValue(text: string): Value {
   const { value } = text.includes(".") ? parseFloat64(text) : parseInt64(text.replace(/^0+\B/, ""));
   if (value === undefined) throw syntaxError();

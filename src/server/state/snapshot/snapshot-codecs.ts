@@ -82,7 +82,7 @@ export const FEDERATION_STATE = converted(
   (State: OpaqueRecord) => ({ Datacenter: "", Op: "upsert", State, Token: "" }),
 );
 
-/** Go encodes a map in any order. */
+/** Returns a peering with its metadata sorted by key, because Go encodes a map in any order. */
 export const withSortedMeta = (peering: Peering): Peering => ({
   ...peering,
   Meta: peering.Meta.toSorted((a, b) => compareTexts(a.key, b.key)),

@@ -36,8 +36,8 @@ import { VALUE_CHUNK_BYTES } from "../kv/value-arena.ts";
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 /**
- * While V8 marks a large heap, it adds 5 ms for each 64 KB of new objects. Decoding 64 KB in one
- * step would then take 50 ms.
+ * The number of bytes that are decoded in one step. It is small because V8 adds 5 ms for each 64 KB
+ * of new objects while it marks a large heap. Decoding 64 KB in one step would then take 50 ms.
  */
 const STEP_BYTES = 8192;
 
@@ -303,8 +303,8 @@ function putRegistration(content: SnapshotContent, request: RegisterRequest): vo
 }
 
 /**
- * All checks of a service have one list of tags: copies would need more memory than before the
- * restart.
+ * Returns a check that shares its list of tags with its service. With a copy in each check, the
+ * state would need more memory than before the restart.
  */
 function withSharedTags({ services }: Tables, check: HealthCheck): HealthCheck {
   const service = services.get(joinKey(foldCase(check.Node), foldCase(check.ServiceID)))?.Service;

@@ -37,7 +37,7 @@ export const SLICE_BYTES = 65_536;
 export const SLICE_RECORDS = 256;
 
 export interface SnapshotContent {
-  /** `Store.snapshot()`. */
+  /** The tables to encode, as `Store.snapshot()` returns them. */
   readonly tables: Tables;
   readonly lastIndex: number;
   readonly chunks: ChunkingState;

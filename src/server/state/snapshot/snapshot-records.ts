@@ -36,8 +36,8 @@ export interface SnapshotRecord {
 }
 
 /**
- * Consul's names, by type byte (`requestTypeStrings`). `Census` is from Consul 1.22, and cannot be
- * restored.
+ * The names that Consul gives the types of records, by type byte (`requestTypeStrings`). `Census`
+ * is from Consul 1.22, and cannot be restored.
  */
 const TYPE_NAMES: Readonly<Record<number, string>> = {
   0: "Register",

@@ -127,8 +127,8 @@ function withRequests(page: string): readonly Block[] {
 }
 
 test("each runbook runs on a cluster", () => {
-  // interop/platforms/docker-cluster.test.ts runs the page for containers, and ../platforms/kubernetes.test.ts
-  // that for the Helm chart.
+  // interop/platforms/docker-cluster.test.ts runs the page for containers, and
+  // ../platforms/kubernetes.test.ts that for the Helm chart.
   const pages = ["README", "containers", "kubernetes", ...CLUSTERS.flat()].map(fileOf);
   expect(readdirSync(FOLDER).toSorted()).toEqual([...new Set(pages)].toSorted());
 });

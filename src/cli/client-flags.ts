@@ -1,4 +1,6 @@
-/** Flags that several commands share. `api/api-config.ts` reads them, together with the environment. */
+/**
+ * Flags that several commands share. `api/api-config.ts` reads them, together with the environment.
+ */
 import { flag, type CommandFlag } from "./flags.ts";
 
 const httpFlag = (name: string, help: string, value = "value"): CommandFlag =>

@@ -5,7 +5,9 @@
 import type { MemoryBudget } from "../limits/index.ts";
 import type { Job, Scheduler } from "../platform/index.ts";
 
-/** OpenSSL's buffers, with the largest messages that `platform/node/handshake-reader.ts` accepts. */
+/**
+ * OpenSSL's buffers, with the largest messages that `platform/node/handshake-reader.ts` accepts.
+ */
 const HANDSHAKE_BYTES = 50_000;
 
 export interface Handshake extends Disposable {

@@ -92,8 +92,8 @@ export function toComparable(
 const show = (value: unknown): string => JSON.stringify(value)?.slice(0, 400) ?? "missing";
 
 function compareValues(path: string, consul: unknown, rollcall: unknown): string[] {
-  // The leader writes the status of a route after the response. interop/mesh/api-gateway-binding.test.ts
-  // compares it.
+  // The leader writes the status of a route after the response.
+  // interop/mesh/api-gateway-binding.test.ts compares it.
   if (consul === rollcall || path.endsWith(".Status.Conditions")) return [];
   const lengthOf = (value: unknown) => (Array.isArray(value) ? value.length : undefined);
   if (!isObject(consul) || !isObject(rollcall) || lengthOf(consul) !== lengthOf(rollcall)) {

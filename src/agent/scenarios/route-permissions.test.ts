@@ -199,8 +199,8 @@ type Named = readonly [name: string, operation: Operation];
 const OPERATIONS: readonly Named[] = ROUTES.flatMap(
   ({ path, operations }) =>
     [...operations].map(([method, operation]) => [`${method} ${path}`, operation] as const),
-  // Without a backend, it responds with 404 to every caller. http/routes/metrics-proxy.test.ts has its
-  // permissions.
+  // Without a backend, it responds with 404 to every caller. http/routes/metrics-proxy.test.ts has
+  // its permissions.
 ).filter(([name]) => !name.includes("metrics-proxy"));
 const isPublic = ([, { permission }]: Named): boolean => permission === "none";
 const ofMesh = ([name]: Named): boolean =>

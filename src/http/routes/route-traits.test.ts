@@ -1,5 +1,5 @@
-// The routes that an overloaded agent prefers. agent/scenarios/overload.test.ts and dispatch.test.ts show the
-// effects of these traits.
+// The routes that an overloaded agent prefers. agent/scenarios/overload.test.ts and
+// dispatch.test.ts show the effects of these traits.
 import { expect, test } from "vitest";
 import type { Route } from "../route.ts";
 import { ROUTES } from "./routes.ts";
